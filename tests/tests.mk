@@ -278,7 +278,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
 MUTATED_UNITS := redis service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm \
-	replica_sessions replica_evict lock_jobs replica reload store_refused client_cause
+	replica_sessions replica_evict lock_due lock_jobs replica reload store_refused client_cause
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@
@@ -367,7 +367,8 @@ IN_RELEASED = env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_
 	make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build
 released-dlockd: $(BUILD)/released/Makefile
 	@$(IN_RELEASED) build/dlockd
-released-3-programs released-4-programs: %-programs: $(BUILD)/%/Makefile
+.PHONY: released-5-programs
+released-3-programs released-4-programs released-5-programs: %-programs: $(BUILD)/%/Makefile
 	@$(IN_RELEASED) build/dlockd build/dlockctl
 # CI builds this one. Without the optimizer it builds faster.
 released-5-dlockd: $(BUILD)/released-5/Makefile

@@ -20,6 +20,8 @@ static bool is_new(const struct due_record *record, const struct due_start *star
 
 enum due_verdict due_judge(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
+        if (record->is_paused)
+                return DUE_SKIP;
         if (is_new(record, start, age_ms))
                 return DUE_FIRST;
         if (record->may_repeat)

@@ -17,6 +17,16 @@ struct due_start {
         bool until_success;
 };
 
+/* A time zone as its minutes east of UTC. So zones with other names and the same clock are equal. */
+struct due_zone {
+        int16_t january_min, july_min;
+};
+
+static inline bool due_zone_equal(struct due_zone a, struct due_zone b)
+{
+        return a.january_min == b.january_min && a.july_min == b.july_min;
+}
+
 /* The record of the job in the cluster. All zero: the job is unknown. */
 struct due_record {
         uint64_t done_wall_ms;      /* the last due time that was begun, or the time of the declaration */
@@ -26,6 +36,7 @@ struct due_record {
         uint64_t period_end_age_ms; /* of the job's period; 0: it has none */
         bool may_repeat;            /* reset-period has allowed one more run */
         bool is_running;
+        bool is_paused;
 };
 
 /* The numbers are in log entries. */

@@ -12,7 +12,21 @@
 #define PERIOD_AT_BEGIN (UINT64_C(1) << 63)
 
 /* The numbers are those of enum dlock_due_kind. */
-enum lock_due_kind { LOCK_DUE_RUN = 1, LOCK_DUE_ADD = 2, LOCK_DUE_REVIVE = 3 };
+enum lock_due_kind {
+        LOCK_DUE_RUN = 1,
+        LOCK_DUE_ADD = 2,
+        LOCK_DUE_REVIVE = 3,
+        LOCK_DUE_SET_HOST = 4,
+        LOCK_DUE_FORGET_HOST = 5,
+        LOCK_DUE_PAUSE = 6,
+        LOCK_DUE_RESUME = 7,
+};
+
+/* These kinds only change a job that exists. They need LEVEL_JOB_HOSTS. */
+static inline bool lock_due_amends(enum lock_due_kind kind)
+{
+        return kind >= LOCK_DUE_SET_HOST;
+}
 
 /* The fields of a DUE, which dlock.h explains. Its schedule is the note of the holder. */
 struct lock_due {
@@ -20,6 +34,9 @@ struct lock_due {
         uint64_t grace_ms;
         uint32_t missed, uid;
         enum lock_due_kind kind;
+        struct due_zone zone; /* SET_HOST */
+        bool has_timer;       /* SET_HOST */
+        uint64_t id;          /* FORGET_HOST, RESUME */
 };
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */
@@ -65,6 +82,20 @@ enum {
         RUN_UNUSED = UINT16_MAX, /* the holder began nothing, so its BEGIN does not count */
 };
 
+/* From LEVEL_RUN_DETAILS on, RUN_EXITED may have these bits. */
+enum {
+        RUN_SIGNALED = 1024,         /* the status is 128 plus the signal that ended the command */
+        RUN_KILLED_PROCESSES = 2048, /* the holder killed processes that the command left behind */
+};
+
+/* For older nodes, which would take an end with these bits for a lost run. */
+static inline uint16_t run_without_details(uint16_t run)
+{
+        uint16_t plain = (uint16_t)(run & ~(RUN_SIGNALED | RUN_KILLED_PROCESSES));
+
+        return plain >= RUN_EXITED && plain < RUN_STOPPED ? plain : run;
+}
+
 static inline bool run_is_end(uint64_t run)
 {
         return run >= RUN_EXITED && run <= RUN_STOPPED;
@@ -96,6 +127,7 @@ void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);
 void lock_fields_code_end(struct codec codec, struct lock_fields *fields);
 /* The field due. It must fit the token and the holder, so these come first. */
 void lock_fields_code_due(struct codec codec, struct lock_fields *fields);
+void lock_fields_code_zone(struct codec codec, struct due_zone *zone);
 bool lock_fields_due_is_valid(const struct lock_fields *fields);
 /* The new time of an EXTEND, and only_longer. */
 void lock_fields_code_extend(struct codec codec, struct lock_fields *fields);

@@ -36,9 +36,11 @@ enum {
 
         /* Version 1.3.0. */
         LEVEL_1_3 = 6,
-        LEVEL_SUM = LEVEL_1_3,  /* nodes store and compare the sums of their tables (U1, U3) */
-        LEVEL_DISK = LEVEL_1_3, /* members tell that their disk is nearly full */
-        LEVEL_STOP = LEVEL_1_3, /* hold units obey "dlockctl service stop" (V11) */
+        LEVEL_SUM = LEVEL_1_3,         /* nodes store and compare the sums of their tables (U1, U3) */
+        LEVEL_DISK = LEVEL_1_3,        /* members tell that their disk is nearly full */
+        LEVEL_STOP = LEVEL_1_3,        /* hold units obey "dlockctl service stop" (V11) */
+        LEVEL_JOB_HOSTS = LEVEL_1_3,   /* a job knows its hosts, can be paused, and keeps its user (L12 to L14) */
+        LEVEL_RUN_DETAILS = LEVEL_1_3, /* the end of a run tells of a signal, and of killed processes */
 
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

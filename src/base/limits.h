@@ -94,6 +94,10 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_JOBS_PLAIN (LIMIT_JOBS / 2)
 /* A month of a daily job. */
 #define LIMIT_JOB_RUNS 30
+/* The recorded hosts of a job. With the longest names and different schedules, they take 11 KiB. */
+#define LIMIT_JOB_HOSTS 32
+/* A paused job stays for 100 years, because its hosts would run a job that the cluster has forgotten. */
+#define LIMIT_JOB_PAUSED_KEPT_MS UINT64_C(3153600000000)
 /* A job is forgotten 40 days after its last run, or after 400 days if it can be late or ran for a word. */
 #define LIMIT_JOB_KEPT_MS UINT64_C(3456000000)
 #define LIMIT_JOB_WATCHED_MS UINT64_C(34560000000)

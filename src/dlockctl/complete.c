@@ -113,7 +113,7 @@ static void offer_job(const struct job *job, void *line)
 {
         const char *result = job->run_count > 0 ? job_result_name(job->runs[0].result) : "no run yet";
 
-        if (!job->removed)
+        if (!job->is_hidden)
                 complete_offer(line, job->name, job->late ? "late" : result);
 }
 

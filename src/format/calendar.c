@@ -234,6 +234,55 @@ int64_t calendar_latest(const struct calendar *calendar, int64_t time_s)
         return search(calendar, time_s, -MINUTE_S);
 }
 
+bool calendar_same_schedule(const char *one, const char *other)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar a, b;
+
+        if (strcmp(one, other) == 0)
+                return true;
+        return calendar_parse(one, &a, problem) && calendar_parse(other, &b, problem) &&
+               memcmp(a.values, b.values, sizeof(a.values)) == 0 &&
+               memcmp(a.has_star, b.has_star, sizeof(a.has_star)) == 0;
+}
+
+static bool has_minute_of_day(const struct calendar *calendar, int minute)
+{
+        return has_value(calendar, CALENDAR_MINUTE, minute % 60) &&
+               has_value(calendar, CALENDAR_HOUR, minute / 60 % 24);
+}
+
+bool calendar_repeats_after(const struct calendar *calendar, int minutes)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar daily = { .zone = NULL };
+
+        (void)calendar_parse("@daily", &daily, problem);
+        for (int field = CALENDAR_DAY; field < CALENDAR_FIELDS; field++)
+                if (calendar->values[field] != daily.values[field])
+                        return false;
+        for (int minute = 0; minute < 24 * 60; minute++)
+                if (has_minute_of_day(calendar, minute) != has_minute_of_day(calendar, minute + abs(minutes)))
+                        return false;
+        return true;
+}
+
+static int16_t offset_in_month(int64_t time_s, int month)
+{
+        struct tm now = { .tm_year = 0 }, then = { .tm_mon = month, .tm_mday = 15 };
+
+        (void)gmtime_r(&(time_t){ time_s }, &now);
+        then.tm_year = now.tm_year + (now.tm_mon >= month);
+        return (int16_t)(offset_s(timegm(&then)) / MINUTE_S);
+}
+
+struct due_zone calendar_zone(const struct calendar *calendar, int64_t time_s)
+{
+        _cleanup_(leave_zone) _unused_ char *former = enter_zone(calendar);
+
+        return (struct due_zone){ offset_in_month(time_s, 0), offset_in_month(time_s, 6) };
+}
+
 uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s)
 {
         _cleanup_(leave_zone) _unused_ char *former = enter_zone(calendar);

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/due.h"
+
 #define CALENDAR_TEXT_BYTES 256
 #define CALENDAR_PROBLEM_BYTES 200
 
@@ -33,6 +35,13 @@ bool calendar_parse(const char *text, struct calendar *ret_calendar, char proble
 /* The first due time after time_s, and the last one up to time_s. 0: there is none after 1970, or within 41 years. */
 int64_t calendar_next(const struct calendar *calendar, int64_t time_s);
 int64_t calendar_latest(const struct calendar *calendar, int64_t time_s);
+
+/* The two texts are equal, or they are two spellings of one schedule. */
+bool calendar_same_schedule(const char *one, const char *other);
+/* The schedule is the same on all days, and a shift by these minutes gives the same due times. */
+bool calendar_repeats_after(const struct calendar *calendar, int minutes);
+/* The zone in the next January and the next July after time_s. */
+struct due_zone calendar_zone(const struct calendar *calendar, int64_t time_s);
 
 /* The minutes of the schedule in UTC, a bit for each, in all seasons of the year after time_s. */
 uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s);

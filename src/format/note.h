@@ -5,6 +5,9 @@
 
 #define NOTE_BYTES (LIMIT_NOTE_BYTES + 1)
 
+/* The word of a run that stands for a test message of the alarm begins so. */
+#define NOTE_ALARM_TEST "test-"
+
 /* The state of a turn to reboot: "patience_ms=600000". Any other text means LIMIT_REBOOT_PATIENCE_MS. */
 void note_format_patience(uint64_t patience_ms, char text[NOTE_BYTES]);
 uint64_t note_parse_patience(const char *text);

@@ -13,10 +13,15 @@ static uint16_t kind_of(uint64_t bits)
 }
 
 /* Older programs may leave any period in a release. */
-static uint16_t end_of(uint64_t value)
+static uint16_t end_of(const struct dlock_request *asked)
 {
-        if (value >= DLOCK_RUN_EXITED && value <= DLOCK_RUN_STOPPED)
-                return (uint16_t)(RUN_EXITED + (value - DLOCK_RUN_EXITED));
+        int details = (asked->signaled ? RUN_SIGNALED : 0) | (asked->killed_processes ? RUN_KILLED_PROCESSES : 0);
+        uint64_t value = asked->period_ms;
+
+        if (value == DLOCK_RUN_STOPPED)
+                return RUN_STOPPED;
+        if (value >= DLOCK_RUN_EXITED && value < DLOCK_RUN_STOPPED)
+                return (uint16_t)(RUN_EXITED | details | (uint8_t)value);
         return value == DLOCK_PERIOD_UNUSED ? RUN_UNUSED : 0;
 }
 
@@ -26,7 +31,7 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
         uint64_t period_ms = asked->period_ms & ~(begins ? KINDS : DLOCK_PERIOD_AT_BEGIN);
 
         if (asked->operation == DLOCK_OP_RELEASE)
-                request->run = end_of(asked->period_ms);
+                request->run = end_of(asked);
         if (!begins && (asked->operation != DLOCK_OP_PREEMPT || asked->period_ms == 0))
                 return 0;
         if (!limit_period_is_valid(period_ms))
@@ -66,6 +71,12 @@ int request_set_due(struct dlock *dlock, const struct dlock_request *asked, stru
                 .uid = due->uid,
                 .kind = (enum lock_due_kind)due->kind,
         };
+        if (due->kind == DLOCK_DUE_SET_HOST) {
+                request->due.zone = (struct due_zone){ due->january_min, due->july_min };
+                request->due.has_timer = due->has_timer != 0;
+        }
+        if (due->kind == DLOCK_DUE_FORGET_HOST || due->kind == DLOCK_DUE_RESUME)
+                request->due.id = due->id;
         if (lock_fields_due_is_valid(&request->fields))
                 return 0;
         return set_error(dlock, -EINVAL,

@@ -252,6 +252,10 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
                 finish_too_old(dlock, request, request->copies > 0 ? DLOCK_UNKNOWN : DLOCK_REJECTED, operation->lack);
                 return;
         }
+        if (lock_due_amends(request->due.kind) && dlock->link.version < WIRE_VERSION_JOB_HOSTS && !request->cancelling) {
+                finish_too_old(dlock, request, request->copies > 0 ? DLOCK_UNKNOWN : DLOCK_REJECTED, "has no pauses and hosts of jobs");
+                return;
+        }
         /* Not before: it may have waited for longer than the nodes know a handle. */
         if (request_changes(request) && !request->finding && !request->cancelling && request->first_sent == 0)
                 next_request_id(slot, dlock->cluster, now);
@@ -266,6 +270,8 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
                 request->exact = false;
         if (request->type == WIRE_JOBS && dlock->link.version < WIRE_VERSION_DUE)
                 request->exact = false;
+        if (request->type == WIRE_RELEASE && dlock->link.version < WIRE_VERSION_JOB_HOSTS)
+                request->run = run_without_details(request->run);
         if (dlock->link.version < WIRE_VERSION_STATE)
                 request->holder = holder_view_without_state(holder);
         wire_write_request(&dlock->link.out, &request->frame);

@@ -607,10 +607,12 @@ static void apply_to_job(struct lock_table *table, const struct lock_change *cha
                 lock_period_reset(table, &change->name, change->token, &change->principal);
         else if (change->kind == LOCK_CHANGE_BEGIN)
                 lock_job_begin(table, &change->fields);
+        else if (change->kind == LOCK_CHANGE_DUE && lock_due_amends(change->due.kind))
+                lock_job_amend(table, &change->fields);
         else if (change->kind == LOCK_CHANGE_DUE)
                 lock_job_apply_due(table, change);
         else
-                lock_job_remove(table, &change->name);
+                lock_job_remove(table, &change->name, change->holder);
         if (table->waiter_count > 0)
                 look_after(table, &change->name);
 }

@@ -542,24 +542,22 @@ static void decide_due_run(const struct lock_table *table, const struct lock_fli
         decision->change.verdict = verdict;
 }
 
-/* L9: a declaration or a removal. */
+/* L9: a declaration, a removal, a pause, or a change of the hosts. */
 static void decide_job(const struct lock_table *table, const struct lock_flight *flight,
                        const struct lock_request *request, struct lock_decision *decision)
 {
-        struct lock_job_view view;
-
         if (request->asker.host && is_forbidden(table, request, decision))
                 return;
         if (lock_flight_moves(flight, &request->name))
                 refuse(LOCK_LATER, NULL, decision);
         else if (!lock_job_permits(table, &request->fields, &request->principal))
                 refuse(LOCK_FOREIGN_JOB, NULL, decision);
+        else if (!lock_job_would_change(table, &request->fields))
+                refuse(LOCK_NOT_OWNER, NULL, decision);
         else if (request->kind == LOCK_CHANGE_DUE)
                 accept_begin(table, flight, request, decision);
-        else if (lock_table_find_job(table, &request->name, 0, &view) && !view.job.state.is_removed)
-                accept_if_there_is_room(table, flight, request, request->kind, view.period.token, decision);
         else
-                refuse(LOCK_NOT_OWNER, NULL, decision);
+                accept_if_there_is_room(table, flight, request, request->kind, lock_table_get_period(table, &request->name)->token, decision);
 }
 
 static void decide_note_or_state(const struct lock_table *table, const struct lock_flight *flight,

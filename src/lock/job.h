@@ -5,6 +5,7 @@
  * holds no lock was lost. The table keeps a job as the bytes of its image, so that it takes little memory. */
 #pragma once
 
+#include "lock/job_hosts.h"
 #include "lock/schedule.h"
 #include "lock/table.h"
 
@@ -17,6 +18,9 @@ struct lock_run {
         uint64_t missed, missed_wall_ms; /* the number of due times without a run before it, and the first of them */
         char host[LIMIT_HOST_BYTES + 1];
         char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
+        /* From LEVEL_1_3 on: */
+        bool was_signaled, has_killed_processes;
+        bool is_for_other_user; /* root has repeated the job of another user (L14) */
 };
 
 /* The fields of a job that a BEGIN sets, beside the period and the runs. Times are ages of the cluster. */
@@ -47,6 +51,10 @@ struct lock_job {
         } undo;
         uint64_t run_count;                   /* below LEVEL_DUE, at least 1 */
         struct lock_run runs[LIMIT_JOB_RUNS]; /* newest first */
+        /* From LEVEL_JOB_HOSTS on, and only with a schedule: */
+        struct lock_job_hosts hosts;
+        uint64_t pause_id; /* the index of the entry that paused the job; 0: it is not paused */
+        uint64_t paused_wall_ms;
 };
 
 struct lock_job_view {

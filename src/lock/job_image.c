@@ -105,7 +105,7 @@ static void code_due_run(struct codec codec, struct lock_run *run)
                 code_distance(codec, run->due_wall_ms, &run->missed_wall_ms);
 }
 
-/* These fields come last, so an image without them is that of version 1.1.0. */
+/* An image that ends before these fields is that of version 1.1.0. */
 static void code_due(struct codec codec, struct lock_job *job)
 {
         if (codec.in)
@@ -118,6 +118,52 @@ static void code_due(struct codec codec, struct lock_job *job)
                 code_due_state(codec, &job->undo.state);
         for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++)
                 code_due_run(codec, &job->runs[i]);
+}
+
+/* Most hosts have the schedule of the host before them. */
+static void code_host(struct codec codec, struct lock_job_host *host, const char schedule_before[LIMIT_NOTE_BYTES + 1])
+{
+        bool is_same = strcmp(host->schedule, schedule_before) == 0;
+
+        code_number(codec, &host->id);
+        code_number(codec, &host->since_ms);
+        lock_fields_code_zone(codec, &host->zone);
+        codec_flags(codec, 2, (bool *const[]){ &host->has_timer, &is_same });
+        code_clean_text(codec, host->name, sizeof(host->name));
+        if (is_same)
+                (void)memcpy(host->schedule, schedule_before, sizeof(host->schedule));
+        else
+                code_clean_text(codec, host->schedule, sizeof(host->schedule));
+}
+
+static bool needs_level_6(const struct lock_job *job)
+{
+        for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++)
+                if (job->runs[i].was_signaled || job->runs[i].has_killed_processes || job->runs[i].is_for_other_user)
+                        return true;
+        return job->hosts.count > 0 || job->pause_id != 0;
+}
+
+/* These fields are written only if one is set. So the other rows keep their bytes and their hashes. */
+static void code_level_6(struct codec codec, struct lock_job *job)
+{
+        struct lock_job_host *hosts = job->hosts.all;
+
+        if (codec.out ? !needs_level_6(job) : codec.in->left == 0)
+                return;
+        code_number(codec, &job->pause_id);
+        code_number(codec, &job->paused_wall_ms);
+        code_number(codec, &job->hosts.count);
+        codec_check(codec, job->hosts.count <= LIMIT_JOB_HOSTS);
+        for (size_t i = 0; i < job->hosts.count && i < LIMIT_JOB_HOSTS; i++)
+                code_host(codec, &hosts[i], i > 0 ? hosts[i - 1].schedule : job->state.schedule.text);
+        for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++) {
+                struct lock_run *run = &job->runs[i];
+
+                codec_flags(codec, 3,
+                            (bool *const[]){ &run->was_signaled, &run->has_killed_processes, &run->is_for_other_user });
+        }
+        codec_check(codec, needs_level_6(job));
 }
 
 void lock_job_code(struct codec codec, struct lock_job *job)
@@ -147,4 +193,5 @@ void lock_job_code(struct codec codec, struct lock_job *job)
                 code_text(codec, job->runs, i, offsetof(struct lock_run, user), sizeof(run->user));
         }
         code_due(codec, job);
+        code_level_6(codec, job);
 }

@@ -35,6 +35,14 @@ void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms)
                 expect_next(schedule, now_ms);
 }
 
+/* L13: the record moves only if its next due time has passed. So a clock that is behind cannot reopen the last one. */
+void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms)
+{
+        if (now_ms >= schedule->next_age_ms)
+                lock_schedule_move(schedule, start, now_ms);
+        lock_schedule_succeed(schedule, now_ms);
+}
+
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms)
 {
         uint64_t until_ms = MIN(schedule->next_age_ms, now_ms + LIMIT_DUE_RUN_MS);

@@ -19,6 +19,8 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms);
 /* After a declaration. A job in trouble stays in trouble. */
 void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms);
+/* After a pause. The due times that have passed count as done, and the job is not in trouble. */
+void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms);
 void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms);
 /* The run failed, was stopped, or is lost. */

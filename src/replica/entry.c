@@ -215,12 +215,27 @@ static void detail_end(const struct raft_entry *entry, char detail[LIMIT_REASON_
 {
         struct lock_change change;
 
-        if (!lock_change_get(LOCK_CHANGE_RELEASE, entry->body, entry->size, &change) || !run_is_end(change.run))
+        if (!lock_change_get(LOCK_CHANGE_RELEASE, entry->body, entry->size, &change) || !run_is_end(run_without_details(change.run)))
                 return;
         if (change.run == RUN_STOPPED)
                 (void)strcpy(detail, "stopped");
         else
-                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "status %d", change.run - RUN_EXITED);
+                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "status %d", (uint8_t)change.run);
+}
+
+/* "paused by uid:0 on web1: @daily" */
+static void detail_due(const struct raft_entry *entry, char detail[LIMIT_REASON_BYTES + 1])
+{
+        static const char *const verbs[] = { [LOCK_DUE_SET_HOST] = "host recorded", [LOCK_DUE_FORGET_HOST] = "host forgotten",
+                                             [LOCK_DUE_PAUSE] = "paused", [LOCK_DUE_RESUME] = "resumed" };
+        char user[LIMIT_REASON_BYTES + 1];
+        struct lock_change change;
+
+        detail_user(entry, false, detail);
+        if (!lock_change_get(LOCK_CHANGE_DUE, entry->body, entry->size, &change) || !lock_due_amends(change.due.kind))
+                return;
+        (void)strcpy(user, detail);
+        end_cleanly(detail, (size_t)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s by %s", verbs[change.due.kind], user));
 }
 
 static void detail_state(const struct raft_entry *entry, char detail[LIMIT_REASON_BYTES + 1])
@@ -253,6 +268,8 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
         detail[0] = 0;
         if (entry->kind == RAFT_ENTRY_CONFIGURATION)
                 detail_configuration(entry, detail);
+        else if (entry->kind == RAFT_ENTRY_DUE)
+                detail_due(entry, detail);
         else if (entry->kind == RAFT_ENTRY_BREAK || entry->kind == RAFT_ENTRY_EVICT || entry->kind == RAFT_ENTRY_RESET_PERIOD ||
                  lock_change_schedules((enum lock_change_kind)entry->kind))
                 detail_user(entry, false, detail);

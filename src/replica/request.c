@@ -167,7 +167,8 @@ static bool is_too_new(const struct replica *replica, const struct lock_request 
 
         return (is_new && level < LEVEL_JOBS) || (request->kind == LOCK_CHANGE_NOTE && level < LEVEL_NOTES) ||
                (request->kind == LOCK_CHANGE_STATE && level < LEVEL_STATE) || (request->fixed && level < LEVEL_FIXED) ||
-               (lock_change_schedules(request->kind) && level < LEVEL_DUE);
+               (lock_change_schedules(request->kind) && level < LEVEL_DUE) ||
+               (lock_due_amends(request->due.kind) && level < LEVEL_JOB_HOSTS);
 }
 
 /* H4: older members cannot read a state, and the client wants the lock also without it. */
@@ -175,6 +176,9 @@ static void drop_early_state(const struct replica *replica, struct lock_request 
 {
         if (request->kind == LOCK_CHANGE_PREEMPT && raft_configuration(replica->raft)->level < LEVEL_STATE)
                 request->holder = holder_view_without_state(request->holder);
+        /* The same holds for the details of a run's end. */
+        if (request->kind == LOCK_CHANGE_RELEASE && raft_configuration(replica->raft)->level < LEVEL_RUN_DETAILS)
+                request->run = run_without_details(request->run);
 }
 
 /* --- deciding: leader --- */

@@ -5,8 +5,14 @@
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "base/text.h"
 #include "format/calendar.h"
+#include "format/note.h"
 #include "format/principal.h"
+#include "format/rule.h"
+
+/* The alarm looks every 5 minutes. It must also see a scheduler that loses a task in only some of its runs. */
+#define KILLS_KEPT_MS 1800000
 
 const struct job_run *job_last_ended(const struct job *job)
 {
@@ -38,7 +44,7 @@ static enum job_trouble find_trouble(const struct job *job)
 
 static enum job_trouble find_problem(const struct job *job)
 {
-        if (job->removed)
+        if (job->removed || job->due.is_paused)
                 return JOB_WELL;
         if (job->late && job->trouble != JOB_NO_SUCCESS)
                 return job->trouble;
@@ -75,6 +81,8 @@ void job_judge(struct job *job)
         job->late = job->late_age_ms != 0 && job->age_ms >= job->late_age_ms;
         job->trouble = find_trouble(job);
         job->problem = find_problem(job);
+        job->is_hidden = job->removed || (job->run_count == 1 && text_after(job->name, RULE_ALARM) &&
+                                          text_after(job->note, NOTE_ALARM_TEST));
         job->usual_ms = find_usual_ms(job);
         /* The node counts a run as a failure until it has succeeded. */
         if (job->due.is_running && job->failures > 0) {
@@ -99,10 +107,25 @@ uint64_t job_failing_since(const struct job *job)
         return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
 }
 
+const struct job_run *job_find_killing_run(const struct job *job)
+{
+        const struct job_run *last = job_last_ended(job), *end = job->runs + job->run_count;
+
+        for (const struct job_run *run = last; run && run < end; run++) {
+                /* A repeat has the due time of the run before it. People use it to try a repair. */
+                if (run > last && (run->due_wall_ms == run[-1].due_wall_ms ||
+                                   run->since_wall_ms + KILLS_KEPT_MS < last->since_wall_ms))
+                        break;
+                if (run->has_killed_processes)
+                        return run;
+        }
+        return NULL;
+}
+
 static bool has_run_of_root(const struct job *job)
 {
         for (size_t i = 0; i < job->run_count; i++)
-                if (principal_is_root(job->runs[i].user))
+                if (principal_is_root(job->runs[i].user) && !job->runs[i].is_for_other_user)
                         return true;
         return false;
 }

@@ -20,6 +20,8 @@ bool job_run_has_failed(const struct job_run *run);
 bool job_has_recovered(const struct job *job);
 /* For JOB_FAILING: when the first failure of the series ended. For a lost run, its start counts. */
 uint64_t job_failing_since(const struct job *job);
+/* The last run, or another recent one, whose background processes were killed; NULL: none. */
+const struct job_run *job_find_killing_run(const struct job *job);
 bool job_is_of_root(const struct job *job);
 /* True: root has run this job, and another user began this run. Without a rule, every user can take every name. */
 bool job_run_is_foreign(const struct job *job, const struct job_run *run);

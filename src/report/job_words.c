@@ -112,14 +112,36 @@ const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE])
         return tool_duration(ms, buffer);
 }
 
+const char *jobs_signal(const struct job_run *run, char buffer[JOBS_WORDS_SIZE])
+{
+        *buffer = 0;
+        if (run->signal == 0)
+                return buffer;
+        if (sigabbrev_np(run->signal))
+                return text_add(buffer, JOBS_WORDS_SIZE, "SIG%s", sigabbrev_np(run->signal));
+        return text_add(buffer, JOBS_WORDS_SIZE, "signal %d", run->signal);
+}
+
+const char *jobs_status(const struct job_run *run, char buffer[JOBS_WORDS_SIZE])
+{
+        char name[JOBS_WORDS_SIZE];
+
+        (void)snprintf(buffer, JOBS_WORDS_SIZE, "status %d", run->status);
+        if (run->signal != 0)
+                text_add(buffer, JOBS_WORDS_SIZE, " (%s)", jobs_signal(run, name));
+        return buffer;
+}
+
 const char *jobs_result(const struct job *job, const struct job_run *run, const char *user,
                         char buffer[JOBS_WORDS_SIZE])
 {
-        char usual[JOBS_WORDS_SIZE];
+        char usual[JOBS_WORDS_SIZE], status[JOBS_WORDS_SIZE];
 
         (void)snprintf(buffer, JOBS_WORDS_SIZE, "%s", job_result_name(run->result));
         if (run->result == JOB_FAILED)
-                text_add(buffer, JOBS_WORDS_SIZE, ", status %d", run->status);
+                text_add(buffer, JOBS_WORDS_SIZE, ", %s", jobs_status(run, status));
+        if (run->has_killed_processes)
+                text_add(buffer, JOBS_WORDS_SIZE, ", %s processes were killed", run->result == JOB_OK ? "but" : "and");
         if (run->result == JOB_RUNS && job->usual_ms > 0)
                 text_add(buffer, JOBS_WORDS_SIZE, ", usually for %s", jobs_took((int64_t)job->usual_ms, usual));
         if (job_run_is_foreign(job, run))
@@ -155,7 +177,7 @@ const char *jobs_describe_trouble(const struct job *job, enum job_trouble troubl
                 return text_add(buffer, JOBS_TROUBLE_SIZE, "is late: no success for %s",
                                 jobs_span(job->unsuccessful_ms, words));
         if (run->result == JOB_FAILED)
-                return text_add(buffer, JOBS_TROUBLE_SIZE, "failed%s%s: status %d", on, run->host, run->status);
+                return text_add(buffer, JOBS_TROUBLE_SIZE, "failed%s%s: %s", on, run->host, jobs_status(run, words));
         return text_add(buffer, JOBS_TROUBLE_SIZE, "was %s%s%s", job_result_name(run->result), on, run->host);
 }
 

@@ -3,7 +3,7 @@
 
 #include "report/job_state.h"
 
-#define JOBS_WORDS_SIZE 64
+#define JOBS_WORDS_SIZE 96
 #define JOBS_TROUBLE_SIZE (LIMIT_HOST_BYTES + 2 * JOBS_WORDS_SIZE)
 /* A quote in a name takes four bytes. */
 #define JOBS_QUOTED_SIZE (4 * LIMIT_LOCK_NAME_BYTES + 8)
@@ -21,6 +21,10 @@ const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE]);
 const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
 /* The words after "every": "day", "6 hours", "90 s" */
 const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
+/* "SIGKILL", "signal 34"; "" if no signal ended the run */
+const char *jobs_signal(const struct job_run *run, char buffer[JOBS_WORDS_SIZE]);
+/* "status 3", "status 137 (SIGKILL)" */
+const char *jobs_status(const struct job_run *run, char buffer[JOBS_WORDS_SIZE]);
 /* "ok", "failed, status 1", "runs, usually for 9 min", and for a foreign run "ok, by USER" */
 const char *jobs_result(const struct job *job, const struct job_run *run, const char *user,
                         char buffer[JOBS_WORDS_SIZE]);

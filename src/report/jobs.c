@@ -1,7 +1,9 @@
 #include "jobs.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/fields.h"
 #include "format/line.h"
 #include "report/job_state.h"
@@ -48,6 +50,11 @@ static void read_run(struct line *line, struct job_run *run)
                 run->missed = read_number(line);
                 run->missed_wall_ms = read_number(line);
         }
+        if (line_has_field(line)) {
+                run->signal = read_number(line) != 0 && run->status > 128 ? run->status - 128 : 0;
+                run->has_killed_processes = read_number(line) != 0;
+                run->is_for_other_user = read_number(line) != 0;
+        }
         if (strcmp(end, "exited") == 0) {
                 run->result = run->status == 0 ? JOB_OK : JOB_FAILED;
                 return;
@@ -68,6 +75,38 @@ static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
         return to_ms > from_ms ? to_ms - from_ms : 0;
 }
 
+static void read_host(struct line *line, struct job_host *host)
+{
+        line_read_text(line, host->name, sizeof(host->name));
+        line_read_text(line, host->schedule, sizeof(host->schedule));
+        host->id = read_number(line);
+        host->since_ms = read_number(line);
+        host->zone.january_min = (int16_t)read_number(line);
+        host->zone.july_min = (int16_t)read_number(line);
+        host->has_timer = read_number(line) != 0;
+}
+
+static int compare_hosts(const void *a, const void *b)
+{
+        return strverscmp(((const struct job_host *)a)->name, ((const struct job_host *)b)->name);
+}
+
+static void read_pause_and_hosts(struct line *line, struct job *job)
+{
+        uint64_t count;
+
+        job->knows_hosts = true;
+        job->pause_id = read_number(line);
+        job->paused_wall_ms = read_number(line);
+        count = read_number(line);
+        while (job->host_count < MIN(count, (uint64_t)LIMIT_JOB_HOSTS))
+                read_host(line, &job->hosts[job->host_count++]);
+        qsort(job->hosts, job->host_count, sizeof(job->hosts[0]), compare_hosts);
+        job->due.is_paused = job->pause_id != 0;
+        if (job->due.is_paused)
+                job->due.next_wall_ms = 0;
+}
+
 static void read_schedule(struct line *line, struct job *job)
 {
         uint64_t alarm_age_ms;
@@ -84,6 +123,8 @@ static void read_schedule(struct line *line, struct job *job)
         job->unwatched_age_ms = read_number(line);
         if (line_has_field(line))
                 line_read_text(line, job->user, sizeof(job->user));
+        if (line_has_field(line))
+                read_pause_and_hosts(line, job);
         if (!*job->schedule)
                 return;
         job->expect_ms = job->pause_left_ms = 0;
@@ -184,4 +225,17 @@ int jobs_ask(struct dlock *dlock, const char *name, bool consistent, void (*each
                 }
         } while (ret_answer->more && moved);
         return 0;
+}
+
+void jobs_copy(const struct job *job, void *copy)
+{
+        *(struct job *)copy = *job;
+}
+
+bool jobs_look(struct dlock *dlock, const char *name, struct job *ret_job)
+{
+        struct dlock_answer answer;
+
+        *ret_job = (struct job){ .run_count = 0 };
+        return jobs_ask(dlock, name, false, jobs_copy, ret_job, &answer) == 0 && answer.outcome == DLOCK_YES;
 }

@@ -38,6 +38,19 @@ struct job_run {
         uint64_t missed, missed_wall_ms; /* the number of due times without a run before it, and the first of them */
         char host[LIMIT_HOST_BYTES + 1];
         char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
+        int signal;                           /* that ended the command; 0: none is known */
+        bool has_killed_processes;            /* dlockctl killed what the command left behind */
+        bool is_for_other_user;               /* root has repeated the job of another user */
+};
+
+/* A host that starts a job with a schedule. */
+struct job_host {
+        char name[LIMIT_HOST_BYTES + 1];
+        char schedule[DLOCK_SCHEDULE_MAX + 1];
+        struct due_zone zone;
+        bool has_timer;    /* of "job add"; otherwise a crontab or a person starts it */
+        uint64_t id;       /* a newer record has a higher one */
+        uint64_t since_ms; /* the age of the cluster when it was recorded */
 };
 
 /* An age is a time on the cluster's own clock. It never falls, and a wrong wall clock does not change it. */
@@ -64,10 +77,15 @@ struct job {
         char user[LIMIT_PRINCIPAL_BYTES + 1];  /* of the schedule, as in a run */
         struct due_record due;
         uint64_t grace_ms;                   /* of --late-after */
-        bool removed;                        /* only its next start and the alarm need it: do not show it */
+        bool removed;                        /* only its next start and the alarm need it */
+        bool is_hidden;                      /* it is removed, or is an alarm that has only sent its first test */
         uint64_t unwatched_age_ms;           /* when its trouble ended without a success; 0: it did not */
         size_t run_count;                    /* 0: it was only declared, and runs[0] says nothing */
         struct job_run runs[LIMIT_JOB_RUNS]; /* newest first */
+        bool knows_hosts;                    /* all members run 1.3.0, and so record the fields below */
+        uint64_t pause_id, paused_wall_ms;   /* 0: it is not paused */
+        size_t host_count;
+        struct job_host hosts[LIMIT_JOB_HOSTS]; /* by name */
 };
 
 /* "ok", "failed", "stopped", "lost" or "runs". */
@@ -88,3 +106,7 @@ struct dlock_request jobs_request(const char *name, const char *after);
  * handle. Returns -errno of dlock_ask, or 0: ret_answer is the last answer, and a YES if all jobs were read. */
 int jobs_ask(struct dlock *dlock, const char *name, bool consistent, void (*each)(const struct job *job, void *data),
              void *data, struct dlock_answer *ret_answer);
+/* Reads one job from the node. An unknown job is all zero. False: the node has not answered with yes. */
+bool jobs_look(struct dlock *dlock, const char *name, struct job *ret_job);
+/* For jobs_ask: copy points to a struct job. */
+void jobs_copy(const struct job *job, void *copy);

@@ -1,11 +1,23 @@
 #include "report/jobs_json.h"
 
 #include "base/cleanup.h"
+#include "report/job_hosts.h"
+#include "report/job_words.h"
 
 static const char *const run_fields[] = { "token", "host", "since_wall_ms", "took_ms", "result", "status" };
 static const char *const outputs[] = {
         [JOB_IN_TERMINAL] = "terminal", [JOB_IN_JOURNAL] = "journal", [JOB_IN_MAIL] = "mail"
 };
+
+void jobs_json_add_details(struct json_object *object, const struct job_run *run)
+{
+        char name[JOBS_WORDS_SIZE];
+
+        if (run->signal != 0)
+                json_object_object_add(object, "signal", json_object_new_string(jobs_signal(run, name)));
+        if (run->has_killed_processes)
+                json_object_object_add(object, "killed_processes", json_object_new_boolean(true));
+}
 
 static struct json_object *add_run(struct json_object *object, const struct job_run *run)
 {
@@ -15,6 +27,7 @@ static struct json_object *add_run(struct json_object *object, const struct job_
         json_object_object_add(object, "took_ms", tool_json_age(run->took_ms));
         json_object_object_add(object, "result", json_object_new_string(job_result_name(run->result)));
         json_object_object_add(object, "status", tool_json_age(run->status));
+        jobs_json_add_details(object, run);
         return object;
 }
 
@@ -36,6 +49,25 @@ static void add_due_time(struct json_object *object, const struct job_run *run)
         json_object_object_add(object, "missed_wall_ms", tool_json_token(run->missed_wall_ms));
 }
 
+static void add_hosts(struct json_object *object, const struct job *job)
+{
+        struct json_object *list = json_object_new_array();
+        char zone[32];
+
+        for (const struct job_host *host = job->hosts; host < job->hosts + job->host_count; host++) {
+                struct json_object *each = json_object_new_object();
+
+                json_object_object_add(each, "host", json_object_new_string(host->name));
+                json_object_object_add(each, "schedule", json_object_new_string(host->schedule));
+                json_object_object_add(each, "zone", json_object_new_string(job_zone_text(host->zone, zone)));
+                json_object_object_add(each, "timer", json_object_new_boolean(host->has_timer));
+                (void)json_object_array_add(list, each);
+        }
+        json_object_object_add(object, "hosts", list);
+        json_object_object_add(object, "hosts_differ",
+                               json_object_new_boolean(job_hosts_differ_since(job, &(bool){ false }) != 0));
+}
+
 static void add_schedule(struct json_object *object, const struct job *job)
 {
         uint64_t times[JOBS_MISSED_MAX];
@@ -44,6 +76,10 @@ static void add_schedule(struct json_object *object, const struct job *job)
         json_object_object_add(object, "schedule", tool_json_text(job->schedule));
         json_object_object_add(object, "next_wall_ms", tool_json_token(job->due.next_wall_ms));
         json_object_object_add(object, "grace_ms", tool_json_token(job->grace_ms));
+        json_object_object_add(object, "paused", json_object_new_boolean(job->due.is_paused));
+        json_object_object_add(object, "repeats", json_object_new_boolean(job->due.may_repeat));
+        if (job->knows_hosts)
+                add_hosts(object, job);
         (void)add_missed_times(object, times, jobs_missed_times(job, times));
 }
 

@@ -57,6 +57,10 @@ static const struct {
         [PROBLEM_JOB_LOST] = { "job-lost", TOPIC_JOB },
         [PROBLEM_JOB_MISSED] = { "job-missed", TOPIC_JOB },
         [PROBLEM_JOB_LATE] = { "job-late", TOPIC_JOB },
+        [PROBLEM_JOB_HOSTS_DIFFER] = { "job-hosts-differ", TOPIC_JOB_SCHEDULES },
+        [PROBLEM_JOB_HOST_FAILING] = { "job-host-failing", TOPIC_JOB_HOST },
+        [PROBLEM_JOB_PROCESSES_KILLED] = { "job-processes-killed", TOPIC_JOB_PROCESSES },
+        [PROBLEM_ALARM_FAILED] = { "alarm-failed", TOPIC_ALARM },
         [PROBLEM_REBOOTS_STOPPED] = { "reboots-stopped", TOPIC_REBOOTS },
         [PROBLEM_MAP_REPAIRED] = { "map-repaired", TOPIC_MAP },
 };
@@ -137,21 +141,41 @@ void problems_add_other(struct problems *problems, enum problem_topic topic, con
                 (struct problem_subject){ .topic = topic, .verdict = verdict, .name = alloc_text(name, strlen(name)) };
 }
 
-enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject)
+/* False: the reading has not met this subject. */
+static bool find_verdict(const struct problems *problems, enum problem_topic topic, const char *subject,
+                         enum problem_verdict *ret_verdict)
 {
+        *ret_verdict = VERDICT_LASTS;
         for (size_t i = 0; i < problems->count; i++)
                 if (problems->all[i].topic == topic && strcmp(problems->all[i].subject, subject) == 0)
-                        return VERDICT_LASTS;
+                        return true;
         for (size_t i = 0; i < problems->other_count; i++)
-                if (problems->others[i].topic == topic && strcmp(problems->others[i].name, subject) == 0)
-                        return problems->others[i].verdict;
+                if (problems->others[i].topic == topic && strcmp(problems->others[i].name, subject) == 0) {
+                        *ret_verdict = problems->others[i].verdict;
+                        return true;
+                }
+        return false;
+}
+
+enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject)
+{
+        enum problem_verdict verdict;
+
+        if (find_verdict(problems, topic, subject, &verdict))
+                return verdict;
+        /* These topics are judged with each job that is watched. */
+        if (topic == TOPIC_JOB_SCHEDULES || topic == TOPIC_JOB_HOST || topic == TOPIC_JOB_PROCESSES) {
+                if (find_verdict(problems, TOPIC_JOB, subject, &verdict))
+                        return verdict == VERDICT_PAUSED ? verdict : VERDICT_WELL;
+                topic = TOPIC_JOB;
+        }
         if (!problems->seen[topic])
                 return VERDICT_UNKNOWN;
         /* The lock of a loop also ends when its host dies. */
         if (topic == TOPIC_REBOOTS && problems_host_in_loop(subject))
                 return VERDICT_GONE;
-        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_MAP ||
-            topic == TOPIC_DISK)
+        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_ALARM ||
+            topic == TOPIC_MAP || topic == TOPIC_DISK)
                 return VERDICT_GONE;
         return VERDICT_WELL;
 }
@@ -256,7 +280,7 @@ static void take_jobs(struct problems *problems, const struct dlock_answer *answ
                 problems_fail(problems, "the node's list of jobs is malformed");
         if (answer->more)
                 return;
-        problems->seen[TOPIC_JOB] = true;
+        problems->seen[TOPIC_JOB] = problems->seen[TOPIC_ALARM] = true;
         problems->services = services_new(SERVICES_UNITS, LOCK_PAGES);
         reading->step = STEP_SERVICES;
 }

@@ -29,6 +29,10 @@ enum problem_kind {
         PROBLEM_JOB_LOST,
         PROBLEM_JOB_MISSED,
         PROBLEM_JOB_LATE, /* no success for too long, or a run hangs */
+        PROBLEM_JOB_HOSTS_DIFFER,
+        PROBLEM_JOB_HOST_FAILING,
+        PROBLEM_JOB_PROCESSES_KILLED,
+        PROBLEM_ALARM_FAILED,
         PROBLEM_REBOOTS_STOPPED,
         PROBLEM_MAP_REPAIRED,
         PROBLEM_KINDS
@@ -43,6 +47,10 @@ enum problem_topic {
         TOPIC_VOTER,
         TOPIC_DISK,
         TOPIC_JOB,
+        TOPIC_JOB_SCHEDULES, /* of its hosts */
+        TOPIC_JOB_HOST,      /* on which it fails */
+        TOPIC_JOB_PROCESSES,
+        TOPIC_ALARM, /* one of its programs */
         TOPIC_REBOOTS,
         TOPIC_MAP,       /* of one node */
         TOPIC_AGREEMENT, /* of the maps of all voters */
@@ -67,6 +75,7 @@ enum problem_verdict {
         VERDICT_LASTS,   /* it is in the list */
         VERDICT_WELL,    /* seen: the voter is connected, the service runs, the job's last run succeeded */
         VERDICT_GONE,    /* it was removed, is no longer reported, or is watched anew and has had no success yet */
+        VERDICT_PAUSED,  /* somebody has paused the job */
 };
 
 /* A subject without a problem. */

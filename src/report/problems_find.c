@@ -129,41 +129,6 @@ bool problems_find_voter(struct problems *problems, const struct member *member)
         return true;
 }
 
-/* --- jobs --- */
-
-void problems_find_job(struct problems *problems, const struct job *job)
-{
-        char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE], words[JOBS_TROUBLE_SIZE];
-        struct problem problem = { .kind = PROBLEM_JOB_LATE, .subject = job->name, .command = command };
-        enum job_trouble trouble = job->problem;
-
-        /* The alarm must not tell of its own runs. */
-        if (text_after(job->name, RULE_ALARM))
-                return;
-        if (trouble == JOB_WELL) {
-                problems_add_other(problems, TOPIC_JOB, job->name,
-                                   job_has_recovered(job) ? VERDICT_WELL : VERDICT_GONE);
-                return;
-        }
-        problem.is_of_user = !job_is_of_root(job);
-        problem.may_heal = *job->schedule && !job->late;
-        if (job->late)
-                problem.since_wall_ms = wall_ms_before(job->age_ms - job->late_age_ms);
-        (void)snprintf(command, sizeof(command), "dlockctl jobs %s", jobs_quote(job->name, name));
-        if (trouble == JOB_FAILING) {
-                problem.kind = job_last_ended(job)->result == JOB_LOST ? PROBLEM_JOB_LOST : PROBLEM_JOB_FAILED;
-                problem.since_wall_ms = job_failing_since(job);
-        } else if (trouble == JOB_MISSED) {
-                problem.kind = PROBLEM_JOB_MISSED;
-                problem.since_wall_ms = job->due.next_wall_ms;
-                (void)snprintf(command, sizeof(command), "dlockctl job run %s", name);
-        } else if (trouble == JOB_HANGS) {
-                (void)jobs_break_command(name, command);
-        }
-        problems_add(problems, problem, "%s %s%s", job->name, jobs_describe_trouble(job, trouble, words),
-                     trouble == JOB_FAILING && job->trouble == JOB_NO_SUCCESS ? ", and is late" : "");
-}
-
 /* --- reboots --- */
 
 const char *problems_name_host(const char *name)

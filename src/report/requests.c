@@ -42,6 +42,8 @@ struct dlock_request request_release(const char *lock, uint64_t token, struct ru
                 .lock = lock,
                 .token = token,
                 .period_ms = encode_end(end),
+                .signaled = end.signaled,
+                .killed_processes = end.killed_processes,
         };
 }
 

@@ -26,7 +26,8 @@ enum run_end_kind {
 /* It is small enough for an atomic variable that processes share. */
 struct run_end {
         uint8_t kind;   /* enum run_end_kind */
-        uint8_t status; /* RUN_END_EXITED */
+        uint8_t status; /* RUN_END_EXITED, and so are the next two */
+        bool signaled, killed_processes;
 };
 
 struct invite_terms {

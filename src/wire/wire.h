@@ -28,6 +28,8 @@
 #define WIRE_VERSION_FIXED 3
 /* In version 4, a result, page or piece that refuses ends with a byte: its enum dlock_cause. */
 #define WIRE_VERSION_CAUSE 4
+/* The hosts and the pause of a job, and the details of a run's end. */
+#define WIRE_VERSION_JOB_HOSTS 4
 #define WIRE_VERSION_MAX WIRE_VERSION_CAUSE
 /* As after_token of SHOW: of all grants the last that --once-per counts, in a row whose expires_ms says for how long. Older nodes answer without a row. */
 #define WIRE_LAST_GRANT UINT64_MAX

@@ -55,3 +55,11 @@ def dlockd_of_level_5():
         fcntl.flock(lock, fcntl.LOCK_EX)
         make("released-5-dlockd")
     return BUILD / "released-5/build/dlockd"
+
+
+def programs_of_level_5():
+    """The directory with dlockd and dlockctl of version 1.2.0."""
+    with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-5-programs")
+    return BUILD / "released-5/build"

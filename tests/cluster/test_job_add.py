@@ -2,46 +2,11 @@
 import json
 
 from days import NIGHTLY, Days
+from job_hosts import Host
 from kinds import needs_root
 from runs import NOT_FOUND, NOT_RUN, one_line
 
-ENTER = ('mount --bind "$0" /etc/systemd/system && mount -t tmpfs none /run && mkdir -p /run/systemd/system && '
-         'exec "$@"')
-# A start runs the service to its end. A shell reads these command lines as systemd does.
-SYSTEMCTL = """#!/bin/sh
-shift
-cd /etc/systemd/system
-case $1 in
-show) echo inactive; exit ;;
-start) sh -c "$(sed -n 's/[\\]x20/" "/g; s/^ExecStart=-://p' "$2")" >>output 2>&1 ;;
-esac
-echo "$*" >>calls
-"""
 UNITS = ["dlock-job-backup.service", "dlock-job-backup.timer"]
-
-
-class Host:
-    def __init__(self, days, name="web1"):
-        self.days, self.units = days, days.directory / name
-        self.units.mkdir()
-        self.systemctl = days.directory / "systemctl"
-        self.systemctl.write_text(SYSTEMCTL)
-        self.systemctl.chmod(0o755)
-
-    def job(self, *words):
-        return self.days.ctl("job", *words, prefix=["unshare", "--mount", "sh", "-c", ENTER, self.units],
-                             DLOCK_SYSTEMCTL=str(self.systemctl), DLOCK_CONFIG_DIR=str(self.days.directory))
-
-    def add(self, *options, at=NIGHTLY, command=("echo", "ran")):
-        status, out, error = self.job("add", "backup", at, *options, "--", *command)
-        assert status == 0, (status, out, error)
-        return out, error
-
-    def files(self):
-        return sorted(file.name for file in self.units.glob("dlock-*"))
-
-    def read(self, name):
-        return (self.units / name).read_text()
 
 
 @needs_root
@@ -51,7 +16,9 @@ def test_add_writes_the_units_runs_nothing_past_and_watches_the_job():
         out, error = host.add()
         assert host.files() == UNITS and all(host.read(name) in out for name in UNITS), out
         assert all(f"-01-0{day} 02:30 " in out for day in (2, 3, 4)) and "-01-05" not in out, out
-        assert one_line(error) and "no alarm is set up" in error, error
+        summary, warning = error.splitlines()
+        assert "was added. It runs as root in /root, on " in summary and summary.endswith("/echo ran"), error
+        assert "no alarm is set up" in warning, error
         assert host.read("calls") == "enable --now dlock-job-backup.timer\n"
         assert days.job()["runs"] == [] and days.night("01-01 12:30") == 0
         days.go_to("01-02 03:31")
@@ -133,3 +100,31 @@ def test_remove_ends_the_alarm_a_remaining_host_revives_the_job_and_add_begins_a
         assert not days.is_late() and days.night("01-03 04:30") == 0 and days.night("01-04 02:30") == 1
         assert days.ctl("run", "--every", "1d", "other", "true")[0] == 0
         assert first.job("remove", "other")[0] == 0 and not days.job("other")
+
+
+@needs_root
+def test_add_says_what_changed_keeps_a_variable_private_and_warns_of_a_pipe():
+    with Days() as days:
+        host = Host(days)
+        assert [json.loads(host.add("--json")[0])["changed"] for _ in range(2)] == [True, False]
+        assert "is unchanged" in host.add()[1]
+        error = host.add(command=("env", "PASSWORD=x", "true"))[1]
+        assert "was changed" in error and "/etc/default/dlock-job-backup," in error, error
+        assert (host.units / UNITS[0]).stat().st_mode & 0o077 == 0
+        for line, warns in (("echo rows | gzip >db.gz", True), ("'echo rows | gzip >db.gz'", False)):
+            screen = host.type(f'script -qec "dlockctl job add backup @daily -- {line}" /dev/null')[1]
+            assert ("your shell has taken" in screen) == warns and "echo rows" in screen, screen
+            assert "[Unit]" not in screen, screen
+        assert "your shell" in host.type('script -qec "dlockctl job add backup @daily -- true >>log 2>&1" /dev/null')[1]
+
+
+@needs_root
+def test_the_line_that_add_advises_for_a_slip_runs():
+    with Days() as days:
+        host = Host(days)
+        (host.config / "x.sh").touch(0o755)
+        for slip in ("-- timeout 3h ./x.sh", "-- './x.sh --full'", "-- A=b printenv A", "-- root true",
+                     "--timeout 30min -- 'true | true'", "-- test '\\%' = %"):
+            said = host.type(f"dlockctl job add backup @daily {slip}")[1]
+            status, said = host.follow(said, "(?:expected|did you mean)")
+            assert status == 0 and "warning" not in said and host.job("run", "backup")[0] == 0, (slip, said)

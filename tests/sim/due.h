@@ -1,7 +1,7 @@
 /* due.h - hosts that start one job with a schedule.
  *
  *   due_host.c      each host does what "dlockctl run --at" does, and asks the shipped due_judge
- *   due_watch.c     judges the committed entries in true time (L7, L8, L9)
+ *   due_watch.c     judges the committed entries in true time (L7 to L9, L12, L13)
  *   sentence_due.c  lets scenarios drive the hosts
  *
  * The job is due every few seconds, and its interval divides an hour. A wrong clock is off by whole hours (wall.c).
@@ -12,7 +12,7 @@
 #include "sim.h"
 
 #define DUE_CONNECTION UINT64_C(2000000000)
-/* The last host is another user, who only tries to remove the job. */
+/* The last host is another user, who only tries to remove, pause or amend the job. */
 #define DUE_STRANGER (SIM_CLIENTS - 1)
 
 enum due_step { STEP_IDLE, STEP_ACQUIRES, STEP_BEGINS, STEP_WORKS, STEP_ASKS };
@@ -21,7 +21,7 @@ struct due_host {
         unsigned number;
         enum due_step step;
         struct lock_request request;
-        uint8_t holder[32];
+        uint8_t holder[48];
         struct sim_node *node; /* that it asks */
         uint64_t attempt, tries_left;
         uint64_t token;
@@ -33,6 +33,7 @@ struct due_model {
         unsigned time;     /* the true due time of the last first run, or of the declaration, plus 1 */
         int64_t lag_ms;    /* of the age behind true time, as the record has it */
         uint64_t clock_ms; /* how far the clock in the record is off */
+        uint64_t index;    /* of the entry that moved the record */
         unsigned runs;     /* for that time, since the last repeat */
         bool has_succeeded, may_repeat;
 };
@@ -42,10 +43,14 @@ struct due_world {
         bool until_success;
         struct due_host hosts[SIM_CLIENTS];
         struct due_model model, before;
-        uint64_t token;             /* of the last run */
-        uint64_t alarm_ms, next_ms; /* of the record, after the last entry */
-        uint64_t succeeded_at;      /* virtual time of the last success */
-        bool is_open;               /* the last run has no end */
+        uint64_t token;                 /* of the last run */
+        uint64_t alarm_ms, next_ms;     /* of the record, after the last entry */
+        uint64_t succeeded_at;          /* virtual time of the last success */
+        bool is_open;                   /* the last run has no end */
+        uint64_t next_age_ms;           /* of the record, after the last entry */
+        uint64_t pause_id;              /* the entry that paused the job; 0: it is not paused */
+        uint64_t host_ids[SIM_CLIENTS]; /* the entry that recorded each host; 0: none */
+        int16_t host_zones[SIM_CLIENTS];
 };
 
 extern const struct lock_name due_name;

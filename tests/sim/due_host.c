@@ -96,17 +96,22 @@ static void prepare(struct sim *sim, struct due_host *host, enum lock_change_kin
                 host->outcome = 0;
 }
 
-static void prepare_due(struct sim *sim, struct due_host *host, enum lock_due_kind kind, enum due_step step)
+static void describe_holder(struct due_host *host)
 {
         struct bytes bytes = { 0 };
 
-        prepare(sim, host, LOCK_CHANGE_DUE, step);
-        holder_put(&bytes, &(struct holder){ .note = "* * * * *" });
+        holder_put(&bytes, &(struct holder){ .note = "* * * * *", .host = { 'c', (char)('0' + host->number) } });
         assert(bytes.size <= sizeof(host->holder));
         memcpy(host->holder, bytes.data, bytes.size);
         host->request.holder = (struct holder_view){ .data = host->holder, .size = (uint16_t)bytes.size };
-        host->request.due = (struct lock_due){ compute(sim, host), .grace_ms = sim->due->grace_ms, .kind = kind };
         bytes_done(&bytes);
+}
+
+static void prepare_due(struct sim *sim, struct due_host *host, enum lock_due_kind kind, enum due_step step)
+{
+        prepare(sim, host, LOCK_CHANGE_DUE, step);
+        describe_holder(host);
+        host->request.due = (struct lock_due){ compute(sim, host), .grace_ms = sim->due->grace_ms, .kind = kind };
 }
 
 /* What DLOCK_OP_JOBS would tell on this node. */
@@ -122,14 +127,24 @@ static struct due_record read_record(const struct sim_node *node, bool *ret_is_r
                                     .next_age_ms = schedule->next_age_ms,
                                     .tries = schedule->tries,
                                     .period_end_age_ms = view.period.end_age_ms,
-                                    .may_repeat = view.job.state.may_repeat };
+                                    .may_repeat = view.job.state.may_repeat,
+                                    .is_paused = view.job.pause_id != 0 };
 }
 
 void due_declare(struct sim *sim, struct due_host *host, struct sim_node *node, enum lock_due_kind kind)
 {
+        struct lock_job_view view = { .job.run_count = 0 };
+
+        (void)lock_table_find_job(replica_table(node->replica), &due_name, 0, &view);
         host->node = node;
         prepare_due(sim, host, kind, STEP_ASKS);
-        if (kind == LOCK_DUE_ADD)
+        if (kind == LOCK_DUE_SET_HOST && !sim->script && sim_chance(sim, 200))
+                host->request.due.zone.july_min = -60;
+        if (kind == LOCK_DUE_FORGET_HOST)
+                host->request.due.id = view.job.hosts.all->id;
+        if (kind == LOCK_DUE_RESUME)
+                host->request.due.id = view.job.pause_id;
+        if (kind == LOCK_DUE_ADD || kind == LOCK_DUE_RESUME)
                 host->request.due.start.due_wall_ms = host->request.due.start.now_wall_ms;
         send_copy(sim, host);
 }
@@ -138,6 +153,7 @@ void due_remove(struct sim *sim, struct due_host *host, struct sim_node *node)
 {
         host->node = node;
         prepare(sim, host, LOCK_CHANGE_REMOVE_JOB, STEP_ASKS);
+        describe_holder(host);
         send_copy(sim, host);
 }
 
@@ -196,7 +212,9 @@ static void look(struct sim *sim, struct due_host *host, struct sim_node *node)
         const struct due_record record = read_record(node, &is_removed);
         const struct due_start start = compute(sim, host);
 
-        if (due_judge(&record, &start, replica_age_ms(node->replica)) != DUE_SKIP || sim_chance(sim, 200))
+        if (record.is_paused && (!sim->faults || sim_chance(sim, 250)))
+                due_declare(sim, host, node, LOCK_DUE_RESUME);
+        else if (due_judge(&record, &start, replica_age_ms(node->replica)) != DUE_SKIP || sim_chance(sim, 200))
                 due_start(sim, host, node);
         else if (is_removed)
                 due_declare(sim, host, node, LOCK_DUE_REVIVE);
@@ -218,6 +236,8 @@ static void cut_power(struct sim *sim)
 
 static void wake_up(struct sim *sim, struct due_host *host)
 {
+        static const enum lock_due_kind amendments[] = { LOCK_DUE_SET_HOST,    LOCK_DUE_SET_HOST, LOCK_DUE_SET_HOST,
+                                                         LOCK_DUE_FORGET_HOST, LOCK_DUE_PAUSE,    LOCK_DUE_RESUME };
         struct sim_node *node = client_any_node(sim);
         uint64_t dice = sim->faults ? sim_random(sim, 100) : 100;
 
@@ -225,6 +245,8 @@ static void wake_up(struct sim *sim, struct due_host *host)
                 cut_power(sim);
         if (!is_up(sim, node) || (host->number == DUE_STRANGER && dice >= 20)) {
                 rest(sim, host);
+        } else if ((sim->faults && dice >= 82) || (host->number == DUE_STRANGER && dice >= 12)) {
+                due_declare(sim, host, node, amendments[sim_random(sim, ARRAY_SIZE(amendments))]);
         } else if (dice < 2 || host->number == DUE_STRANGER) {
                 due_remove(sim, host, node);
         } else if (dice < 6) {
@@ -239,7 +261,8 @@ static void wake_up(struct sim *sim, struct due_host *host)
 /* The command ends, or its host loses power. */
 static void finish_work(struct sim *sim, struct due_host *host)
 {
-        static const uint16_t ends[] = { RUN_EXITED, RUN_EXITED, RUN_EXITED + 3, RUN_STOPPED, RUN_UNUSED };
+        static const uint16_t ends[] = { RUN_EXITED, RUN_EXITED | RUN_KILLED_PROCESSES,
+                                         (RUN_EXITED + 137) | RUN_SIGNALED, RUN_STOPPED, RUN_UNUSED };
 
         if (sim->faults && sim_chance(sim, 100))
                 rest(sim, host);

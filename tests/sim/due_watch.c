@@ -21,6 +21,7 @@ static int64_t lag_of(const struct sim *sim, const struct raft_entry *entry, con
 static void move_model(struct sim *sim, const struct raft_entry *entry, const struct due_start *start)
 {
         sim->due->model = (struct due_model){ .time = true_time(sim, start->due_wall_ms),
+                                              .index = entry->index,
                                               .lag_ms = lag_of(sim, entry, start),
                                               .clock_ms = start->now_wall_ms - wall_true_ms(start->now_wall_ms) };
 }
@@ -48,7 +49,9 @@ static void commit_first(struct sim *sim, const struct raft_entry *entry, const 
         if (sim->wall.excused_ms == 0 && model->time != 0) {
                 if (true_time(sim, start->due_wall_ms) <= model->time)
                         sim_fail(sim, "L7: the run at %" PRIu64 " is for a due time that is done", entry->index);
-                check_missed(sim, entry, start, run);
+                /* The host counts after its grant. It cannot know of a pause that ends later. */
+                if (model->index < run->token)
+                        check_missed(sim, entry, start, run);
         }
         move_model(sim, entry, start);
 }
@@ -61,6 +64,8 @@ static void commit_run(struct sim *sim, const struct raft_entry *entry, const st
 
         if (due->is_open || job->runs->token != change->token)
                 sim_fail(sim, "L7: the run at %" PRIu64 " overlaps with another one, or has no record", entry->index);
+        if (due->pause_id != 0)
+                sim_fail(sim, "L13: the run at %" PRIu64 " begins in a pause", entry->index);
         due->before = *model;
         due->token = change->token;
         due->is_open = true;
@@ -90,7 +95,7 @@ static bool commit_end(struct sim *sim, const struct raft_entry *entry, const st
                 due->model = due->before;
                 return true;
         }
-        if (is_release && change->run == RUN_EXITED) {
+        if (is_release && run_without_details(change->run) == RUN_EXITED) {
                 due->model.has_succeeded = true;
                 due->succeeded_at = sim->now;
                 return true;
@@ -98,6 +103,76 @@ static bool commit_end(struct sim *sim, const struct raft_entry *entry, const st
         if (lock_job_late_age_ms(&job->state) > latest_ms)
                 sim_fail(sim, "L8: the run that ends at %" PRIu64 " without a success has no alarm", entry->index);
         return false;
+}
+
+static void commit_resume(struct sim *sim, const struct raft_entry *entry, const struct lock_due *resume,
+                          const struct lock_job *job)
+{
+        struct due_world *due = sim->due;
+        uint64_t age_ms = sim->history->ages[entry->index];
+
+        if (due->pause_id == 0 || resume->id != due->pause_id)
+                sim_fail(sim, "L13: entry %" PRIu64 " ends another pause than its own", entry->index);
+        if (job->state.schedule.alarm_age_ms <= age_ms)
+                sim_fail(sim, "L13: the job is late when entry %" PRIu64 " resumes it", entry->index);
+        /* The due times of the pause count as done. So a catch-up fails like a second run. */
+        if (age_ms >= due->next_age_ms)
+                move_model(sim, entry, &resume->start);
+        else if (job->state.schedule.next_age_ms != due->next_age_ms)
+                sim_fail(sim, "L13: entry %" PRIu64 " moves a due time that has not passed", entry->index);
+        due->model.may_repeat = false;
+        due->model.runs = 0;
+        due->pause_id = 0;
+}
+
+static size_t count_hosts(const struct due_world *due)
+{
+        size_t count = 0;
+
+        for (size_t i = 0; i < SIM_CLIENTS; i++)
+                count += due->host_ids[i] != 0;
+        return count;
+}
+
+static void record_host(struct sim *sim, uint64_t index, size_t number, int16_t zone)
+{
+        struct due_world *due = sim->due;
+        size_t oldest = number;
+
+        if (due->host_ids[number] != 0 && due->host_zones[number] == zone)
+                sim_fail(sim, "L12: entry %" PRIu64 " records a host that has not changed", index);
+        due->host_ids[number] = index;
+        due->host_zones[number] = zone;
+        for (size_t i = 0; i < SIM_CLIENTS; i++)
+                if (due->host_ids[i] != 0 && due->host_ids[i] < due->host_ids[oldest])
+                        oldest = i;
+        if (count_hosts(due) > LIMIT_JOB_HOSTS)
+                due->host_ids[oldest] = 0;
+}
+
+static void commit_hosts_and_pause(struct sim *sim, uint64_t index, const struct lock_change *change,
+                                   const struct lock_job *job)
+{
+        struct due_world *due = sim->due;
+        size_t number = (size_t)(change->client.text[1] - '0');
+        bool is_equal;
+
+        if (change->due.kind == LOCK_DUE_PAUSE)
+                due->pause_id = index;
+        if (change->due.kind == LOCK_DUE_SET_HOST)
+                record_host(sim, index, number, change->due.zone.july_min);
+        if (change->kind == LOCK_CHANGE_REMOVE_JOB)
+                due->host_ids[number] = 0;
+        /* The job has no schedule if its first run was taken back. */
+        for (size_t i = 0; i < SIM_CLIENTS; i++)
+                if (!*job->state.schedule.text ||
+                    (change->due.kind == LOCK_DUE_FORGET_HOST && due->host_ids[i] == change->due.id))
+                        due->host_ids[i] = 0;
+        is_equal = job->hosts.count == count_hosts(due) && job->pause_id == due->pause_id;
+        for (const struct lock_job_host *host = job->hosts.all; host < job->hosts.all + job->hosts.count; host++)
+                is_equal = is_equal && host->id == due->host_ids[host->name[1] - '0'];
+        if (!is_equal)
+                sim_fail(sim, "L12, L13: the job has other hosts or another pause after entry %" PRIu64, index);
 }
 
 void due_commit(struct sim *sim, const struct raft_entry *entry)
@@ -112,15 +187,21 @@ void due_commit(struct sim *sim, const struct raft_entry *entry)
             !lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change))
                 return;
         (void)lock_table_find_job(sim->truth, &due_name, 0, &view);
-        if (change.kind == LOCK_CHANGE_REMOVE_JOB && !principal_is_root(change.principal.text))
-                sim_fail(sim, "L9: another user removes the job at %" PRIu64, entry->index);
+        if ((change.kind == LOCK_CHANGE_REMOVE_JOB || lock_due_amends(change.due.kind)) &&
+            !principal_is_root(change.principal.text))
+                sim_fail(sim, "L9: another user changes the job at %" PRIu64, entry->index);
         if (change.kind == LOCK_CHANGE_DUE && change.token != 0) {
                 commit_run(sim, entry, &change, &view.job);
+        } else if (change.due.kind == LOCK_DUE_RESUME) {
+                commit_resume(sim, entry, &change.due, &view.job);
+                may_be_well = true;
         } else if (change.kind == LOCK_CHANGE_DUE && due->alarm_ms == 0 &&
                    (change.due.kind == LOCK_DUE_ADD || due->next_ms == 0)) {
                 /* It begins afresh, and forgets a run that is going on. */
                 move_model(sim, entry, &change.due.start);
                 due->is_open = false;
+                if (count_hosts(due) == 0)
+                        due->pause_id = 0;
         } else if (due->is_open && !lock_table_find_hold(sim->truth, &due_name, due->token, &hold)) {
                 may_be_well = commit_end(sim, entry, &change, &view.job);
         } else if (view.job.state.schedule.next_wall_ms != due->next_ms) {
@@ -133,6 +214,8 @@ void due_commit(struct sim *sim, const struct raft_entry *entry)
                 sim_fail(sim, "L8: entry %" PRIu64 " moves the alarm of a job that is in trouble", entry->index);
         due->alarm_ms = lock_job_late_age_ms(&view.job.state);
         due->next_ms = view.job.state.schedule.next_wall_ms;
+        due->next_age_ms = view.job.state.schedule.next_age_ms;
+        commit_hosts_and_pause(sim, entry->index, &change, &view.job);
 }
 
 const char *due_what_is_wrong(const struct sim *sim)

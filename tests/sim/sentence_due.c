@@ -46,6 +46,24 @@ static bool revives(struct sim *sim, const struct words *words)
         return true;
 }
 
+static bool pauses(struct sim *sim, const struct words *words)
+{
+        due_declare(sim, host_of(sim, words), words->n, LOCK_DUE_PAUSE);
+        return true;
+}
+
+static bool resumes(struct sim *sim, const struct words *words)
+{
+        due_declare(sim, host_of(sim, words), words->n, LOCK_DUE_RESUME);
+        return true;
+}
+
+static bool records_host(struct sim *sim, const struct words *words)
+{
+        due_declare(sim, host_of(sim, words), words->n, LOCK_DUE_SET_HOST);
+        return true;
+}
+
 static bool removes(struct sim *sim, const struct words *words)
 {
         due_remove(sim, host_of(sim, words), words->n);
@@ -113,6 +131,9 @@ const struct sentence sentences_due[] = {
         { "C starts the job at node N", DO, starts },
         { "C adds the job at node N", DO, adds },
         { "C revives the job at node N", DO, revives },
+        { "C pauses the job at node N", DO, pauses },
+        { "C resumes the job at node N", DO, resumes },
+        { "C records its host at node N", DO, records_host },
         { "C removes the job at node N", DO, removes },
         { "C allows a repeat at node N", DO, allows_repeat },
         { "C runs the job", UNTIL, runs },

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lock/job.h"
 #include "lock/record.h"
 
 static const char *const names[] = { "a", "b", "c" };
@@ -122,7 +123,20 @@ static void fill_preempt(struct lock_request *request, unsigned level)
                 request->period_ms |= PERIOD_AT_BEGIN;
 }
 
-static void fill_due(struct lock_request *request, uint64_t now_ms)
+static void fill_amendment(struct lock_request *request)
+{
+        struct lock_job_view view = { .job.run_count = 0 };
+        struct lock_due *due = &request->due;
+
+        (void)lock_table_find_job(table, &request->name, 0, &view);
+        due->kind = (enum lock_due_kind)ONE_OF(LOCK_DUE_SET_HOST, LOCK_DUE_SET_HOST, LOCK_DUE_FORGET_HOST,
+                                               LOCK_DUE_PAUSE, LOCK_DUE_RESUME, LOCK_DUE_RESUME);
+        due->id = due->kind == LOCK_DUE_RESUME ? view.job.pause_id : view.job.hosts.all->id;
+        due->zone = (struct due_zone){ -300, (int16_t)pick(2) };
+        due->has_timer = pick(2);
+}
+
+static void fill_due(struct lock_request *request, unsigned level, uint64_t now_ms)
 {
         uint64_t wall_ms = WALL_MS + now_ms + ONE_OF(0, 0, 0, 0, 90000000);
         uint64_t every_ms = ONE_OF(3000, 86400000), due_ms = wall_ms - wall_ms % every_ms;
@@ -133,6 +147,8 @@ static void fill_due(struct lock_request *request, uint64_t now_ms)
         due->missed = pick(3);
         due->uid = (uint32_t)ONE_OF(0, 7);
         due->kind = (enum lock_due_kind)ONE_OF(LOCK_DUE_RUN, LOCK_DUE_RUN, LOCK_DUE_ADD, LOCK_DUE_REVIVE);
+        if (level >= LEVEL_JOB_HOSTS && pick(2) == 0)
+                fill_amendment(request);
         if (due->kind == LOCK_DUE_RUN)
                 name_hold(request);
 }
@@ -185,7 +201,9 @@ struct lock_request pick_request(enum lock_change_kind kind, unsigned level, uin
                 break;
         case LOCK_CHANGE_RELEASE:
                 if (level >= LEVEL_JOBS)
-                        request.run = (uint16_t)ONE_OF(0, RUN_EXITED, RUN_EXITED + 1, RUN_STOPPED, RUN_UNUSED);
+                        request.run =
+                                (uint16_t)ONE_OF(0, RUN_EXITED, RUN_EXITED + 1, RUN_STOPPED, RUN_UNUSED,
+                                                 RUN_EXITED | RUN_KILLED_PROCESSES, (RUN_EXITED + 137) | RUN_SIGNALED);
                 break;
         case LOCK_CHANGE_LEAVE:
                 request.kind = LOCK_CHANGE_RELEASE;
@@ -214,7 +232,7 @@ struct lock_request pick_request(enum lock_change_kind kind, unsigned level, uin
                 fill_holder(&request, kind == LOCK_CHANGE_STATE && pick(2), holder);
                 break;
         case LOCK_CHANGE_DUE:
-                fill_due(&request, now_ms);
+                fill_due(&request, level, now_ms);
                 fill_holder(&request, false, holder);
                 break;
         case LOCK_CHANGE_EXTEND:

@@ -61,6 +61,20 @@ static void expect_changes(void)
                .due = { .kind = LOCK_DUE_RUN, .start = { DUE_TIMES }, GRACE });
         CHANGE(DUE, "add", REQUEST_ID, LOCK, HOLDER,
                .due = { .kind = LOCK_DUE_ADD, .start = { DUE_TIMES, .until_success = true }, GRACE });
+        CHANGE(DUE, "set host", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_SET_HOST,
+                        .start = { DUE_TIMES },
+                        GRACE,
+                        .zone = { -300, 60 },
+                        .has_timer = true });
+        CHANGE(DUE, "forget host", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_FORGET_HOST, .start = { DUE_TIMES }, GRACE, .id = 13 });
+        CHANGE(DUE, "pause", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_PAUSE, .start = { DUE_TIMES }, GRACE });
+        CHANGE(DUE, "resume", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_RESUME, .start = { DUE_TIMES }, GRACE, .id = 13 });
+        CHANGE(RELEASE, "signaled", OF_HOLD, .run = (RUN_EXITED + 137) | RUN_SIGNALED);
+        CHANGE(RELEASE, "killed processes", OF_HOLD, .run = RUN_EXITED | RUN_KILLED_PROCESSES);
         CHANGE(REMOVE_JOB, "", REQUEST_ID, LOCK, HOLDER);
         CHANGE(EXTEND, "", OF_HOLD, .ttl_ms = 5000, .only_longer = true);
 }

@@ -179,6 +179,20 @@ static void expect_rows(unsigned level, void (*add_log)(void))
 
 /* --- the end of a job's row: no short log gives each of its fields another value --- */
 
+static void expect_image(const char *variant, struct lock_job *job)
+{
+        struct lock_job back = { .run_count = 0 };
+        struct bytes written = { 0 }, again = { 0 };
+        struct bytes_reader reader;
+
+        lock_job_code((struct codec){ .out = &written }, job);
+        reader = bytes_reader_of(written.data, written.size);
+        lock_job_code((struct codec){ .in = &reader }, &back);
+        if (bytes_reader_finished(&reader))
+                lock_job_code((struct codec){ .out = &again }, &back);
+        expect_both("job", variant, &written, &again);
+}
+
 static void expect_job(const char *variant, bool knows_due, bool can_undo)
 {
         struct lock_job job = {
@@ -210,16 +224,25 @@ static void expect_job(const char *variant, bool knows_due, bool can_undo)
                             .user = "uid:2" },
                           { .token = 41, .wall_ms = 62000, .host = "web2", .user = "uid:2" } },
         };
-        struct lock_job back = { .run_count = 0 };
-        struct bytes written = { 0 }, again = { 0 };
-        struct bytes_reader reader;
 
-        lock_job_code((struct codec){ .out = &written }, &job);
-        reader = bytes_reader_of(written.data, written.size);
-        lock_job_code((struct codec){ .in = &reader }, &back);
-        if (bytes_reader_finished(&reader))
-                lock_job_code((struct codec){ .out = &again }, &back);
-        expect_both("job", variant, &written, &again);
+        expect_image(variant, &job);
+}
+
+static void expect_job_with_hosts(void)
+{
+        struct lock_job job = {
+                .state.schedule = { .text = "@daily", .user = "uid:1" },
+                .knows_due = true,
+                .run_count = 3,
+                .runs = { { .was_signaled = true }, { .has_killed_processes = true }, { .is_for_other_user = true } },
+                .hosts = { 2,
+                           { { 11, 12, { -300, 60 }, false, "web1", "@daily" },
+                             { 13, 14, { 0, 0 }, true, "web2", "@hourly" } } },
+                .pause_id = 15,
+                .paused_wall_ms = 16000,
+        };
+
+        expect_image("hosts and pause", &job);
 }
 
 /* --- the store's own formats --- */
@@ -299,6 +322,7 @@ TEST(rows_have_their_released_bytes)
         expect_job("undo", false, true);
         expect_job("due", true, false);
         expect_job("due undo", true, true);
+        expect_job_with_hosts();
         expect_grant();
         expect_snapshot();
         expect_kinds("src/raft/entry.h", "enum raft_table {", NULL);

@@ -24,6 +24,8 @@ struct host {
         uint64_t interval_ms, offset_ms, ahead_ms, grace_ms;
         bool until_success;
         uint32_t uid;
+        unsigned number; /* in its name */
+        uint64_t id;     /* of the pause or host that it names */
 };
 
 static const struct host nightly = { ROOT, "0 2 * * *", DAY_MS, 2 * HOUR_MS, .grace_ms = HOUR_MS };
@@ -52,11 +54,12 @@ static void apply_now(const struct lock_change *change)
 static enum lock_outcome ask(struct lock_request request)
 {
         struct bytes holder = { 0 }, body = { 0 };
-        struct holder described = { .host = "web1" };
+        struct holder described = { .pid = 0 };
         struct lock_decision decision;
         struct lock_change change;
 
         (void)snprintf(described.note, sizeof(described.note), "%s", host.schedule);
+        (void)snprintf(described.host, sizeof(described.host), "web%u", host.number + 1);
         holder_put(&holder, &described);
         if (request.kind == LOCK_CHANGE_DUE)
                 request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
@@ -79,7 +82,7 @@ static enum lock_outcome ask_due(enum lock_due_kind kind, uint64_t token)
         uint64_t wall_ms = WALL_MS + now_ms + host.ahead_ms;
         uint64_t due_ms = wall_ms - (wall_ms - host.offset_ms) % host.interval_ms;
 
-        request.due = (struct lock_due){ .kind = kind, .grace_ms = host.grace_ms, .uid = host.uid };
+        request.due = (struct lock_due){ .kind = kind, .grace_ms = host.grace_ms, .uid = host.uid, .id = host.id };
         request.due.start = (struct due_start){ due_ms - host.interval_ms, kind == LOCK_DUE_ADD ? wall_ms : due_ms,
                                                 due_ms + host.interval_ms, wall_ms, host.until_success };
         return ask(request);
@@ -235,8 +238,10 @@ TEST(until_success_runs_three_times_and_waits_for_the_grace)
         for (unsigned i = 0; i < 3; i++, now_ms += MINUTE_MS)
                 ck_assert(start(FAILED));
         ck_assert_uint_eq(alarm_ms(), DAY_MS + 3 * HOUR_MS);
-        ck_assert_uint_eq(
-                start_hourly(&(struct host){ ROOT, "0 2 * * *", DAY_MS, 2 * HOUR_MS, 0, HOUR_MS, true, 0 }, 1, 2), 0);
+        ck_assert_uint_eq(start_hourly(&(struct host){ ROOT, "0 2 * * *", DAY_MS, 2 * HOUR_MS, 0, HOUR_MS,
+                                                       .until_success = true },
+                                       1, 2),
+                          0);
         at(2, 2);
         ck_assert(start(FAILED) && start(OK) && !start(OK));
 }
@@ -470,4 +475,55 @@ TEST(job_that_ran_once_stays_for_36_hours)
         ck_assert(job());
         now_ms++;
         ck_assert(!job());
+}
+
+TEST(pause_outlasts_years_and_stops_lines_with_every)
+{
+        lock_table_set_level(table, LEVEL_JOB_HOSTS);
+        (void)add();
+        ck_assert_int_eq(ask_due(LOCK_DUE_PAUSE, 0), LOCK_ACCEPTED);
+        at(1000, 12);
+        reset();
+        ck_assert(!start(OK));
+        ck_assert(!start_every(OK));
+        host.id = job()->pause_id - 1;
+        ck_assert_int_eq(ask_due(LOCK_DUE_RESUME, 0), LOCK_NOT_OWNER);
+        host.id++;
+        ck_assert_int_eq(ask_due(LOCK_DUE_RESUME, 0), LOCK_ACCEPTED);
+        ck_assert(!start(OK));
+        at(1001, 2);
+        ck_assert(start(OK));
+}
+
+TEST(full_list_of_hosts_drops_the_oldest_but_not_for_another_user)
+{
+        lock_table_set_level(table, LEVEL_JOB_HOSTS);
+        host.uid = 33;
+        (void)add();
+        host.user = "uid:1000";
+        for (; host.number < LIMIT_JOB_HOSTS; host.number++)
+                ck_assert_int_eq(ask_due(LOCK_DUE_SET_HOST, 0), LOCK_ACCEPTED);
+        ck_assert_int_eq(ask_due(LOCK_DUE_SET_HOST, 0), LOCK_FOREIGN_JOB);
+        host.user = WWW;
+        ck_assert_int_eq(ask_due(LOCK_DUE_SET_HOST, 0), LOCK_ACCEPTED);
+        ck_assert_uint_eq(job()->hosts.count, LIMIT_JOB_HOSTS);
+        ck_assert_str_eq(job()->hosts.all->name, "web2");
+        host.user = "uid:1000";
+        host.schedule = "@yearly";
+        ck_assert_int_eq(ask_due(LOCK_DUE_SET_HOST, 0), LOCK_FOREIGN_JOB);
+}
+
+TEST_LOOP(repeat_by_root_changes_no_owner, 0, 2)
+{
+        bool (*run)(uint16_t how) = _i == 0 ? start : start_every;
+
+        lock_table_set_level(table, LEVEL_JOB_HOSTS);
+        host.user = WWW;
+        ck_assert(run(FAILED));
+        at(1, 12);
+        reset();
+        host.user = ROOT;
+        ck_assert(run(OK));
+        host.user = WWW;
+        ck_assert_int_eq(remove_job(), LOCK_ACCEPTED);
 }

@@ -102,3 +102,17 @@ def test_the_page_and_dlockctl_list_the_same_missed_due_times():
             for text in printed, page.text("#lock"):
                 missed = "".join(line for line in text.splitlines() if line.endswith("missed"))
                 assert [day for day in range(2, 10) if f"{YEAR}-03-0{day} 02:30" in missed] == [3, 4, 6, 7, 8], text
+
+
+@needs_browser
+def test_the_page_shows_the_hosts_the_pause_and_the_signal_of_a_job():
+    with Days() as days:
+        days.start(command=("sh", "-c", "kill -KILL $$"))
+        assert days.ctl("job", "pause", "backup")[0] == 0
+        (host,) = (each["host"] for each in days.job()["hosts"])
+        with Web(days) as web, Browser() as page:
+            page.open(f"http://127.0.0.1:{web.port}/#backup")
+            page.wait_for("#lock", "dlockctl job resume backup")
+            page.wait_for("#jobs .next", "paused")
+            assert host in page.text("#jobs tbody th") and "Hosts" in page.text("#lock")
+            assert page.text("#jobs .result") == "failed, status 137 (SIGKILL)"

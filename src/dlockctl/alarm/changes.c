@@ -8,6 +8,9 @@
 #include "base/sanitize.h"
 #include "base/text.h"
 
+#define DAY_MS UINT64_C(86400000)
+#define HALF_TICK_MS 150000
+
 /* --- comparing --- */
 
 static int compare_told(const void *one, const void *other)
@@ -32,10 +35,18 @@ static void add_item(struct changes *changes, struct change item)
         changes->counts[item.kind]++;
 }
 
+/* A message that arrives ends the failure of its own program. So only the other programs tell of that. */
+static bool is_own_failure(const struct changes *changes, const struct problem *problem)
+{
+        return problem->topic == TOPIC_ALARM && changes->program && strcmp(problem->subject, changes->program) == 0;
+}
+
 static void add_listed(struct changes *changes, const struct problem *problem)
 {
         enum change_kind change = was_told(&changes->told, problem) ? CHANGE_LASTS : CHANGE_BEGAN;
 
+        if (is_own_failure(changes, problem))
+                return;
         if (change == CHANGE_LASTS || !problem->may_heal)
                 add_item(changes, (struct change){ change, problem->is_of_user, .problem = problem });
 }
@@ -48,6 +59,8 @@ static void add_ended(struct changes *changes, const struct told *told)
 
         if (verdict == VERDICT_WELL)
                 add_item(changes, (struct change){ CHANGE_OVER, told->is_of_user, .told = told });
+        else if (verdict == VERDICT_PAUSED)
+                add_item(changes, (struct change){ CHANGE_PAUSED, told->is_of_user, .told = told });
         else if (verdict == VERDICT_GONE && !may_lack)
                 add_item(changes, (struct change){ CHANGE_GONE, told->is_of_user, .told = told });
 }
@@ -70,6 +83,14 @@ bool changes_exist(const struct changes *changes)
         return changes->count > changes->counts[CHANGE_LASTS];
 }
 
+/* Reminders come on the days 1, 2, 4, 8, 15, 22 and so on. Half a tick less keeps them at their time of day. */
+uint64_t changes_reminder_ms(uint64_t told_for_ms)
+{
+        uint64_t days = MIN(told_for_ms + DAY_MS / 2, 7 * DAY_MS) / DAY_MS;
+
+        return MAX(days, UINT64_C(1)) * DAY_MS - HALF_TICK_MS;
+}
+
 void changes_done(struct changes *changes)
 {
         free(changes->told.all);
@@ -78,6 +99,20 @@ void changes_done(struct changes *changes)
 }
 
 /* --- words --- */
+
+static const char *describe_job_end(const struct change *item)
+{
+        static const char *const over[TOPICS] = {
+                [TOPIC_JOB] = "is well again",
+                [TOPIC_JOB_SCHEDULES] = "has the same due times on all its hosts",
+                [TOPIC_JOB_HOST] = "has no failing host in its last runs",
+                [TOPIC_JOB_PROCESSES] = "left no processes behind in its last run",
+        };
+
+        if (item->kind == CHANGE_PAUSED)
+                return "is paused";
+        return item->kind == CHANGE_OVER ? over[item->told->topic] : "is no longer watched";
+}
 
 static void describe_end(const struct changes *changes, const struct change *item, char line[MESSAGE_LINE_BYTES])
 {
@@ -104,7 +139,14 @@ static void describe_end(const struct changes *changes, const struct change *ite
                          is_over ? "has enough free space again" : "is no longer a member");
                 break;
         case TOPIC_JOB:
-                text_add(line, MESSAGE_LINE_BYTES, "%s %s", name, is_over ? "is well again" : "is no longer watched");
+        case TOPIC_JOB_SCHEDULES:
+        case TOPIC_JOB_HOST:
+        case TOPIC_JOB_PROCESSES:
+                text_add(line, MESSAGE_LINE_BYTES, "%s %s", name, describe_job_end(item));
+                break;
+        case TOPIC_ALARM:
+                text_add(line, MESSAGE_LINE_BYTES, "the alarm program %s %s", name,
+                         is_over ? "has sent a message again" : "is no longer watched");
                 break;
         case TOPIC_REBOOTS:
                 if (is_over)
@@ -154,7 +196,7 @@ static void write_subject(const struct changes *changes, char subject[MESSAGE_LI
 
 static void write_item(const struct changes *changes, const struct change *item, char *text)
 {
-        static const char *const labels[CHANGE_KINDS] = { "New: ", "", "", "Still: " };
+        static const char *const labels[CHANGE_KINDS] = { "New: ", "", "", "", "Still: " };
         char line[MESSAGE_LINE_BYTES] = "", since[32] = "";
         struct tm local;
 
@@ -186,11 +228,20 @@ static void write_items(const struct changes *changes, bool of_users, char *text
                          of_users ? " about jobs of users" : "");
 }
 
+static size_t count_others(const struct changes *changes)
+{
+        size_t count = 0;
+
+        for (size_t i = 0; i < changes->problems->count; i++)
+                count += !is_own_failure(changes, &changes->problems->all[i]);
+        return count;
+}
+
 void changes_write(const struct changes *changes, const char *host, struct message *ret_message)
 {
         char *text = ret_message->text;
         /* The end of an outage knows nothing of the other problems that were told. */
-        bool is_all_over = changes->problems->count == 0 && changes->counts[CHANGE_OVER] == changes->told.count &&
+        bool is_all_over = count_others(changes) == 0 && changes->counts[CHANGE_OVER] == changes->told.count &&
                            changes->told.all->topic != TOPIC_MAJORITY;
 
         assert(changes->count > 0);

@@ -17,6 +17,7 @@ struct told {
         char subject[DLOCK_NOTE_MAX + 1];
         bool is_of_user;
         bool is_from_elsewhere; /* another host has told it */
+        uint64_t wall_ms;       /* when it was first told */
 
         /* The hold that remembers it. */
         char lock[DLOCK_NAME_MAX + 1];
@@ -30,17 +31,18 @@ struct told_list {
 };
 
 /* In the order of a message. */
-enum change_kind { CHANGE_BEGAN, CHANGE_OVER, CHANGE_GONE, CHANGE_LASTS, CHANGE_KINDS };
+enum change_kind { CHANGE_BEGAN, CHANGE_OVER, CHANGE_GONE, CHANGE_PAUSED, CHANGE_LASTS, CHANGE_KINDS };
 
 struct change {
         enum change_kind kind;
         bool is_of_user;
         const struct problem *problem; /* BEGAN, LASTS */
-        const struct told *told;       /* OVER, GONE */
+        const struct told *told;       /* OVER, GONE, PAUSED */
 };
 
 struct changes {
         const struct problems *problems;
+        const char *program; /* that will send the message; NULL: not known */
         struct told_list told;
         struct change *items;
         size_t count, capacity;
@@ -57,6 +59,8 @@ struct message {
 void changes_find(struct changes *changes, bool of_outage);
 /* A problem has begun or ended. */
 bool changes_exist(const struct changes *changes);
+/* The time from a message to its reminder. told_for_ms: for how long its newest problem had been told by then. */
+uint64_t changes_reminder_ms(uint64_t told_for_ms);
 /* There must be an item. Without a change, the message is a reminder. host: the sender. */
 void changes_write(const struct changes *changes, const char *host, struct message *ret_message);
 void changes_done(struct changes *changes);

@@ -197,8 +197,11 @@ static int remove_way(struct tool *tool, const struct way *way)
         (void)told_set_outage(way->name, 0);
         setup_sync();
         /* A host that keeps this program then tells the open problems once more. */
-        if (tool_open(tool) == EXIT_YES && alarm_find_role(tool->dlock) > ALARM_GUEST)
+        if (tool_open(tool) == EXIT_YES && alarm_find_role(tool->dlock) > ALARM_GUEST) {
                 (void)told_forget_all(tool, text_add(lock, sizeof(lock), "%s", way->name));
+                (void)dlock_ask(tool->dlock, &(struct dlock_request){ .operation = DLOCK_OP_REMOVE_JOB, .lock = lock },
+                                &(struct dlock_answer){ .token = 0 });
+        }
         if (tool->json) {
                 tool_put_json(JSON_OBJECT(JSON_STRING("program", way->name), JSON_BOOL("removed", true)));
         } else {

@@ -12,10 +12,10 @@
 #include "base/text.h"
 #include "dlockctl/jobs/jobs.h"
 #include "dlockctl/lease/lease.h"
+#include "format/note.h"
+#include "report/job_hosts.h"
 #include "report/requests.h"
 
-/* A day less half a tick of the timer, so that the reminder keeps its time of day. */
-#define REMINDER_MS (24 * 3600000 - 150000)
 #define LEASE_MS 15000
 /* For the program of one other host. After that, the next tick tries again. */
 #define TURN_MS (ALARM_PROGRAM_MS + 2 * LEASE_MS)
@@ -75,12 +75,17 @@ static void read_problems(struct look *look)
         }
 }
 
-static void keep_job(const struct job *job, void *copy)
+/* A wrong wall clock only chooses another time between a day and a week. */
+static uint64_t find_reminder_ms(const struct told_list *told, uint64_t sent_wall_ms)
 {
-        *(struct job *)copy = *job;
+        uint64_t newest_ms = 0;
+
+        for (size_t i = 0; i < told->count; i++)
+                newest_ms = MAX(newest_ms, told->all[i].wall_ms);
+        return changes_reminder_ms(sent_wall_ms - MIN(newest_ms, sent_wall_ms));
 }
 
-/* Each message names the problems that last, so a reminder is due a day after any message. */
+/* Each message names the problems that last, so the time to a reminder counts from any message. */
 static int read_changes(const struct look *look, struct changes *changes, bool *ret_is_due)
 {
         const struct members *members = look->problems->members;
@@ -88,6 +93,7 @@ static int read_changes(const struct look *look, struct changes *changes, bool *
         int code;
 
         changes->problems = look->problems;
+        changes->program = look->program;
         code = told_read(look->tool, look->lock, members ? members : &members_none, &changes->told);
         if (code)
                 return code;
@@ -95,8 +101,9 @@ static int read_changes(const struct look *look, struct changes *changes, bool *
         *ret_is_due = changes_exist(changes);
         if (*ret_is_due || changes->count == 0)
                 return EXIT_YES;
-        code = jobs_read(look->tool, look->lock, false, keep_job, &job);
-        *ret_is_due = job.succeeded_wall_ms == 0 || job.unsuccessful_ms >= REMINDER_MS;
+        code = jobs_read_one(look->tool, look->lock, false, &job);
+        *ret_is_due = job.succeeded_wall_ms == 0 ||
+                      job.unsuccessful_ms >= find_reminder_ms(&changes->told, job.succeeded_wall_ms);
         return code;
 }
 
@@ -127,9 +134,11 @@ static int tell_outage(struct look *look)
                 *changes.told.all = (struct told){ .topic = TOPIC_MAJORITY, .subject = "cluster" };
         }
         changes_find(&changes, true);
+        if (changes.counts[CHANGE_LASTS] > 0)
+                changes.told.all->wall_ms = changes.items->problem->since_wall_ms;
         /* The clock may have been set back. */
-        if (!changes_exist(&changes) &&
-            (changes.count == 0 || MAX(now_ms, told_ms) - MIN(now_ms, told_ms) < REMINDER_MS))
+        if (!changes_exist(&changes) && (changes.count == 0 || MAX(now_ms, told_ms) - MIN(now_ms, told_ms) <
+                                                                       find_reminder_ms(&changes.told, told_ms)))
                 return EXIT_YES;
         is_over = changes.items->told;
         if (send_changes(look, &changes, (struct delivery){ 0 }) != 0)
@@ -154,7 +163,8 @@ static int report_changes(struct look *look, const struct delivery *delivery, st
         code = tool_request(look->tool, &begin, &answer);
         if (code)
                 return code == EXIT_NO ? tool_fail(code, "%s: the lock was lost", look->lock) : code;
-        *ret_end = (struct run_end){ RUN_END_EXITED, (uint8_t)send_changes(look, &changes, *delivery) };
+        *ret_end =
+                (struct run_end){ .kind = RUN_END_EXITED, .status = (uint8_t)send_changes(look, &changes, *delivery) };
         return ret_end->status != 0 ? EXIT_NO : told_write(look->tool, look->lock, &changes);
 }
 
@@ -170,7 +180,7 @@ static int take_turn(struct look *look)
                 .note = text_add(word, sizeof(word), "message-%" PRIu64, clock_wall_ms()),
         };
         struct delivery delivery = { .dlock = look->tool->dlock };
-        struct run_end end = { RUN_END_UNTOLD, 0 };
+        struct run_end end = { .kind = RUN_END_UNTOLD };
         struct dlock_answer answer;
         int code = tool_request(look->tool, &request, &answer);
 
@@ -185,6 +195,32 @@ static int take_turn(struct look *look)
         (void)tool_request(look->tool, &request, &answer);
         problems_free(&look->problems);
         return code;
+}
+
+/* A success after a success is not recorded, because it would put the reminder off. */
+void alarm_record_test(const struct tool *tool, const char *program)
+{
+        const struct run_rhythm rhythm = { .period_ms = DLOCK_PERIOD_MAX, .once_for = true };
+        char lock[ALARM_LOCK_BYTES] = RULE_ALARM, word[32] = "", host[LIMIT_HOST_BYTES + 1] = "";
+        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
+                                         .lock = text_add(lock, sizeof(lock), "%s", program),
+                                         .ttl_ms = LEASE_MS,
+                                         .wait_ms = LEASE_MS,
+                                         .note = text_add(word, sizeof(word), NOTE_ALARM_TEST "%" PRIu64,
+                                                          clock_wall_ms()) };
+        struct dlock_answer answer;
+        struct job job;
+
+        if (!jobs_look(tool->dlock, lock, &job) || gethostname(host, sizeof(host) - 1) < 0)
+                return;
+        if (job_has_recovered(&job) && !job_run_has_failed(job_hosts_last_run(&job, host)))
+                return;
+        if (dlock_ask(tool->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return;
+        request = request_begin_run(lock, answer.token, &rhythm);
+        (void)dlock_ask(tool->dlock, &request, &answer);
+        request = request_release(lock, request.token, (struct run_end){ .kind = RUN_END_EXITED });
+        (void)dlock_ask(tool->dlock, &request, &answer);
 }
 
 static int serve_program(struct look *look, const char *program)

@@ -19,9 +19,21 @@ static const struct folder {
         enum problem_topic topic;
         bool is_of_user;
 } folders[] = {
-        { "service/", TOPIC_SERVICE, false }, { "voter/", TOPIC_VOTER, false },     { "job/", TOPIC_JOB, false },
-        { "user-job/", TOPIC_JOB, true },     { "reboots/", TOPIC_REBOOTS, false }, { "map/", TOPIC_MAP, false },
-        { "maps/", TOPIC_AGREEMENT, false },  { "disk/", TOPIC_DISK, false },
+        { "service/", TOPIC_SERVICE, false },
+        { "voter/", TOPIC_VOTER, false },
+        { "job/", TOPIC_JOB, false },
+        { "user-job/", TOPIC_JOB, true },
+        { "reboots/", TOPIC_REBOOTS, false },
+        { "map/", TOPIC_MAP, false },
+        { "maps/", TOPIC_AGREEMENT, false },
+        { "disk/", TOPIC_DISK, false },
+        { "alarm/", TOPIC_ALARM, false },
+        { "schedules/", TOPIC_JOB_SCHEDULES, false },
+        { "user-schedules/", TOPIC_JOB_SCHEDULES, true },
+        { "job-host/", TOPIC_JOB_HOST, false },
+        { "user-job-host/", TOPIC_JOB_HOST, true },
+        { "processes/", TOPIC_JOB_PROCESSES, false },
+        { "user-processes/", TOPIC_JOB_PROCESSES, true },
 };
 
 static void add_row(struct told_list *list, const struct dlock_row *row, const char *rest, const char *here)
@@ -34,6 +46,7 @@ static void add_row(struct told_list *list, const struct dlock_row *row, const c
                 ARRAY_RESERVE(list->all, list->capacity, list->count + 1);
                 told = &list->all[list->count++];
                 *told = (struct told){ .topic = folder->topic, .is_of_user = folder->is_of_user, .token = row->token };
+                told->wall_ms = row->since_wall_ms;
                 told->is_from_elsewhere = strcmp(row->host, here) != 0;
                 (void)snprintf(told->subject, sizeof(told->subject), "%s", row->note);
                 (void)snprintf(told->lock, sizeof(told->lock), "%s", row->lock);

@@ -92,6 +92,8 @@ static int print_result(const struct tool *tool, char *line)
                 (void)printf("%s: the test message was not sent: status %d%s%s\n", program, status, *said ? ": " : "",
                              said);
         }
+        if (status == 0 && program)
+                alarm_record_test(tool, program);
         return status == 0 ? EXIT_YES : EXIT_NO;
 }
 

@@ -237,6 +237,7 @@ static int join_cluster(struct join *join)
         print_result(join);
         if (!join->was_here)
                 join_offer_removal(join);
+        join_name_lacks(join);
         return EXIT_YES;
 }
 

@@ -95,3 +95,6 @@ int join_wait(struct join *join);
 
 /* Names members that belonged to an earlier installation of this host. Offers to remove them, or says how. */
 void join_offer_removal(const struct join *join);
+
+/* join_lacks.c. Names the jobs, services and alarms that other hosts have, and this one does not. */
+void join_name_lacks(const struct join *join);

@@ -4,6 +4,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "cluster.h"
+#include "dlockctl/jobs/hosts.h"
 #include "dlockctl/locks/allow.h"
 #include "report/json.h"
 #include "report/requests.h"
@@ -16,6 +17,7 @@ struct options {
 /* The cluster without the node. */
 struct outlook {
         char host_name[LINKS_HOST_TEXT_BYTES]; /* of the removed node; "": not known */
+        char job_host[LIMIT_HOST_BYTES + 1];   /* its name in jobs; "": not known, or that host has another node */
         bool is_member, votes;
         int voters, connected, servers; /* the other voters; those that are connected; those that serve clients */
         int spare;                      /* how many of them may fail; -1: they have no majority */
@@ -42,6 +44,17 @@ static bool is_no_operator(const struct tool *tool)
                answer.outcome == DLOCK_REJECTED;
 }
 
+static void find_job_host(const struct members *members, const struct member *removed, char host[LIMIT_HOST_BYTES + 1])
+{
+        const char *name = removed->link.guest ? removed->name : removed->link.host_name;
+
+        for (size_t i = 0; i < members->count; i++)
+                if (&members->all[i] != removed && strcmp(members->all[i].link.host_name, name) == 0)
+                        return;
+        if (removed->level >= LEVEL_JOB_HOSTS)
+                (void)snprintf(host, LIMIT_HOST_BYTES + 1, "%s", name);
+}
+
 static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_outlook)
 {
         _cleanup_members_ struct members *members = NULL;
@@ -59,6 +72,8 @@ static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_o
                 if (&members->all[i] != removed)
                         count_other(&members->all[i], ret_outlook);
         ret_outlook->is_member = removed;
+        if (removed)
+                find_job_host(members, removed, ret_outlook->job_host);
         (void)strcpy(ret_outlook->host_name, removed ? removed->host_text : "");
         ret_outlook->votes = removed && removed->voter;
         ret_outlook->spare = ret_outlook->servers > 0 ? members_spare(members, removed) : -1;
@@ -206,6 +221,8 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
         else
                 (void)json_object_put(object);
         allow_warn_of_former(tool, operands[0]);
+        if (*outlook->job_host)
+                hosts_forget_everywhere(tool->dlock, outlook->job_host, false);
         return EXIT_YES;
 }
 

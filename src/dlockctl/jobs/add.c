@@ -1,4 +1,4 @@
-/* add.c - dlockctl job add: checks the command, declares the job, and writes its timer and its service.
+/* add.c - dlockctl job add: declares the job, and writes its timer and its service.
  *
  * The declaration comes first, because the new timer fires at once, and that start must find nothing to do. */
 #include <errno.h>
@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <pwd.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -14,59 +15,29 @@
 #include "base/os/file.h"
 #include "base/text.h"
 #include "dlockctl/cluster/join.h"
-#include "dlockctl/cluster/program.h"
 #include "dlockctl/cluster/units.h"
-#include "dlockctl/lease/spawn.h"
-#include "dlockctl/run/run.h"
 #include "dlockctl/service/service.h"
+#include "command.h"
+#include "hosts.h"
 #include "schedule.h"
 
 /* The scripts that purge and uninstall dlock know the files by this line. */
 #define HEAD "# Written by \"dlockctl job add\". \"dlockctl job remove\" deletes this file.\n"
 #define TEXT_BYTES 32768
 #define DUE_TIMES_SHOWN 3
+/* From this time on, --timeout was probably meant for the command. */
+#define TIMEOUT_OF_RUN_MS 30000
 
 struct addition {
         const char *name;
         const struct job_units *units;
         const struct schedule *schedule;
-        char **command;
-        char program[PATH_MAX]; /* absolute, because the service has another PATH and directory */
-        const struct passwd *user;
+        struct job_command command;
         char timer[TEXT_BYTES], service[TEXT_BYTES];
+        bool has_timer, has_service; /* this host has these texts already */
+        bool had_units, has_changed;
+        struct job job; /* all zero with --print */
 };
-
-/* --- the command --- */
-
-static bool user_may_run(const struct addition *addition)
-{
-        char uid[32], gid[32];
-        const char *words[] = { "setpriv", uid, gid, "--init-groups", "test", "-x", addition->program, NULL };
-
-        if (geteuid() != 0 || addition->user->pw_uid == 0)
-                return true;
-        (void)snprintf(uid, sizeof(uid), "--reuid=%u", addition->user->pw_uid);
-        (void)snprintf(gid, sizeof(gid), "--regid=%u", addition->user->pw_gid);
-        return program_run((char *const *)words, NULL, NULL, 0) == 0;
-}
-
-static int check_program(struct addition *addition)
-{
-        const char *typed = addition->command[0];
-        char found[PATH_MAX], directory[PATH_MAX] = "";
-        int r = spawn_look_up(typed, found);
-
-        if (r == 0 && *found != '/' && !getcwd(directory, sizeof(directory)))
-                r = -errno;
-        if (r < 0)
-                return run_refuse_command(typed, -r);
-        text_add(addition->program, PATH_MAX, "%s%s%s", directory, *directory ? "/" : "",
-                 strncmp(found, "./", 2) == 0 ? found + 2 : found);
-        if (!user_may_run(addition))
-                return tool_fail(RUN_EXIT_NOT_RUN, "%s cannot be run by the user %s", addition->program,
-                                 addition->user->pw_name);
-        return run_check_interpreter(addition->program);
-}
 
 /* --- the units --- */
 
@@ -131,7 +102,7 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
                  "Wants=dlock-nodes.target\nAfter=network.target dlock-nodes.target\nConditionFileIsExecutable=%s\n"
                  "StartLimitIntervalSec=0\n\n"
                  "[Service]\nType=exec\nUser=%s\nWorkingDirectory=-~\nDelegate=yes\nExecStart=-:",
-                 self, addition->user->pw_name);
+                 self, addition->command.user->pw_name);
         add_program(text, self);
         text_add(text, TEXT_BYTES, " run --at");
         add_word(text, addition->schedule->calendar.text);
@@ -142,8 +113,8 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
         text_add(text, TEXT_BYTES, "%s%s%s", options->until_success ? " --until-success" : "",
                  options->exact_name ? " --exact-name" : "", *addition->name == '-' ? " --" : "");
         add_word(text, addition->name);
-        add_word(text_add(text, TEXT_BYTES, " --"), addition->program);
-        for (char **word = addition->command + 1; *word; word++)
+        add_word(text_add(text, TEXT_BYTES, " --"), addition->command.program);
+        for (const char *const *word = addition->command.arguments; *word; word++)
                 add_word(text, *word);
         text_add(text, TEXT_BYTES, "\n");
 }
@@ -162,43 +133,68 @@ static int compose_units(const struct tool *tool, struct addition *addition)
         return EXIT_YES;
 }
 
-static int write_unit(const char *unit, const char *text)
+static bool has_text(const char *unit, const char *text)
 {
-        int r = file_replace(SERVICES_UNITS, unit, text, strlen(text), 0644);
+        char path[PATH_MAX], found[TEXT_BYTES];
+        _cleanup_fclose_ FILE *file = fopen(job_unit_path(unit, path), "re");
 
+        return file && fread(found, 1, sizeof(found), file) == strlen(text) && memcmp(found, text, strlen(text)) == 0;
+}
+
+/* file_replace keeps the mode of the old file, so that file becomes private first. */
+static int write_unit(const char *unit, const char *text, bool is_private)
+{
+        char path[PATH_MAX];
+        int r = 0;
+
+        if (is_private && chmod(job_unit_path(unit, path), 0600) < 0 && errno != ENOENT)
+                r = -errno;
+        if (r == 0 && !has_text(unit, text))
+                r = file_replace(SERVICES_UNITS, unit, text, strlen(text), is_private ? 0600 : 0644);
         return r < 0 ? tool_fail(EXIT_USAGE, "cannot write " SERVICES_UNITS "/%s: %s", unit, strerror(-r)) : EXIT_YES;
 }
 
-static int install_units(const struct addition *addition)
+static int install_units(struct addition *addition)
 {
-        int code = write_unit(addition->units->service, addition->service);
+        const struct job_units *units = addition->units;
+        int code = write_unit(units->service, addition->service, job_command_sets_variable(&addition->command));
 
+        if (!addition->has_timer || !addition->has_service || !systemctl_is(units->timer, "active"))
+                addition->has_changed = true;
         if (code == EXIT_YES)
-                code = write_unit(addition->units->timer, addition->timer);
+                code = write_unit(units->timer, addition->timer, false);
         /* This also reloads the units. */
         if (code == EXIT_YES)
-                code = SYSTEMCTL("enable", "--now", addition->units->timer);
+                code = SYSTEMCTL("enable", "--now", units->timer);
         setup_sync();
         return code;
 }
 
-/* --- the cluster, and people --- */
+/* --- the cluster --- */
 
-/* The nodes compare texts. So "0 0 * * *" is sent as "@daily" if the job has that, and then moves nothing. */
-static void adopt_spelling(const struct job *job, void *context)
+/* True: this host keeps its schedule, and another host has given the job a different one. A declaration would count
+ * the due times up to now as done. So hosts that repeat theirs in turn would put off each run and each alarm. */
+static bool leaves_schedule(struct dlock *dlock, const struct addition *addition)
 {
-        struct calendar *own = context, other;
-        char problem[CALENDAR_PROBLEM_BYTES];
+        const struct job *job = &addition->job;
+        char name[LIMIT_HOST_BYTES + 1];
+        const struct job_host *own = job_hosts_find(job, hosts_own_name(dlock, job, name));
+        bool is_repeat = addition->has_timer ||
+                         (own && own->has_timer && calendar_same_schedule(own->schedule, addition->command.schedule));
 
-        if (calendar_parse(job->schedule, &other, problem) &&
-            memcmp(own->values, other.values, sizeof(own->values)) == 0 &&
-            memcmp(own->has_star, other.has_star, sizeof(own->has_star)) == 0)
-                memcpy(own->text, other.text, sizeof(own->text));
+        if (!is_repeat || !*job->schedule || job->removed ||
+            calendar_same_schedule(job->schedule, addition->command.schedule))
+                return false;
+        for (size_t i = 0; i < job->host_count; i++)
+                if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, job->schedule))
+                        return true;
+        /* The other host is gone, or is too old to record itself. */
+        return job->host_count == 0 || job->age_ms >= job->due.next_age_ms;
 }
 
-static int declare_job(struct tool *tool, const struct addition *addition)
+static int declare_job(struct tool *tool, struct addition *addition)
 {
-        struct calendar spelled = addition->schedule->calendar;
+        const struct job *job = &addition->job;
         struct dlock_answer answer;
         struct due_start start;
         struct dlock_due due;
@@ -206,13 +202,25 @@ static int declare_job(struct tool *tool, const struct addition *addition)
 
         if (code)
                 return code;
-        (void)jobs_ask(tool->dlock, addition->name, true, adopt_spelling, &spelled, &answer);
+        if (jobs_ask(tool->dlock, addition->name, true, jobs_copy, &addition->job, &answer) < 0)
+                return tool_call_failed(tool);
+        code = job_outcome(tool, addition->name, &answer);
+        if (code > EXIT_NO)
+                return code;
+        if (leaves_schedule(tool->dlock, addition))
+                return EXIT_YES;
         if (!schedule_find_start(addition->schedule, &start))
                 return tool_fail(EXIT_USAGE, "no due time is near this host's clock");
         due = schedule_describe(addition->schedule, DLOCK_DUE_ADD, &start);
-        due.schedule = spelled.text;
+        /* The nodes compare texts. So "0 0 * * *" is sent as "@daily" if the job has that, and then moves nothing. */
+        if (calendar_same_schedule(job->schedule, due.schedule))
+                due.schedule = job->schedule;
+        addition->has_changed = due.schedule != job->schedule || job->removed || job->grace_ms != due.grace_ms;
+        /* Another host has removed the job. It keeps its runs and its due times. */
+        if (job->removed && due.schedule == job->schedule && addition->has_service)
+                due.kind = DLOCK_DUE_REVIVE;
         due.due_wall_ms = start.now_wall_ms;
-        due.uid = addition->user->pw_uid;
+        due.uid = addition->command.user->pw_uid;
         if (dlock_ask(tool->dlock,
                       &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = addition->name, .due = &due },
                       &answer) < 0)
@@ -220,11 +228,29 @@ static int declare_job(struct tool *tool, const struct addition *addition)
         return job_outcome(tool, addition->name, &answer);
 }
 
+/* --- for people --- */
+
+/* On standard error, because the shell may have taken a pipe of the command for one of dlockctl. */
+static void print_summary(const struct addition *addition)
+{
+        const struct job_command *command = &addition->command;
+        char words[JOB_COMMAND_SHOWN_BYTES], hosts[JOB_HOSTS_TEXT_SIZE];
+        const char *verb = addition->had_units ? "was changed" : "was added";
+
+        (void)job_hosts_list(&addition->job, false, hosts);
+        (void)tool_fail(0, "%s %s. It runs as %s in %s, on %s%s: %s", addition->name,
+                        addition->has_changed ? verb : "is unchanged", command->user->pw_name, command->directory,
+                        addition->job.host_count > 1 ? "one of " : "", *hosts ? hosts : "one of its hosts",
+                        job_command_format(command, words));
+}
+
 static void print_addition(const struct tool *tool, const struct addition *addition)
 {
         const struct job_options *options = tool->options;
         struct json_object *object = job_new_json(addition->name, addition->units), *times = json_object_new_array();
         int64_t due_s = (int64_t)(clock_wall_ms() / 1000);
+        const char *done =
+                addition->has_changed ? "Wrote these files, and started the timer." : "These files are unchanged.";
         char next[256] = "", when[48];
 
         for (int i = 0; i < DUE_TIMES_SHOWN; i++) {
@@ -234,14 +260,20 @@ static void print_addition(const struct tool *tool, const struct addition *addit
         }
         json_object_object_add(object, "schedule", json_object_new_string(addition->schedule->calendar.text));
         json_object_object_add(object, "next_wall_ms", times);
+        json_object_object_add(object, "changed", json_object_new_boolean(addition->has_changed));
+        json_object_object_add(object, "paused", json_object_new_boolean(addition->job.due.is_paused));
         if (tool->json) {
                 tool_put_json(object);
                 return;
         }
         (void)json_object_put(object);
+        if (!options->print && isatty(STDOUT_FILENO)) {
+                (void)printf("The next due times are:\n%s", next);
+                return;
+        }
         (void)printf("# " SERVICES_UNITS "/%s\n%s\n# " SERVICES_UNITS "/%s\n%s\n%s The next due times are:\n%s",
                      addition->units->timer, addition->timer, addition->units->service, addition->service,
-                     options->print ? "Nothing was written." : "Wrote these files, and started the timer.", next);
+                     options->print ? "Nothing was written." : done, next);
 }
 
 static bool has_alarm(void)
@@ -254,35 +286,104 @@ static bool has_alarm(void)
         return r == 0 && systemctl_is("dlock-alarm.timer", "active");
 }
 
+/* systemd takes the name of this file for a pattern, and so drops its backslashes. */
+static void warn_of_variable(const struct job_units *units)
+{
+        char path[PATH_MAX] = "/etc/default/";
+
+        for (const char *letter = units->service; letter < strrchr(units->service, '.'); letter++)
+                if (*letter != '\\')
+                        text_add(path, sizeof(path), "%c", *letter);
+        (void)tool_fail(0,
+                        "every user can see this command with systemctl; put a secret variable into %s, with mode 600",
+                        path);
+}
+
+/* After ">>file 2>&1", only standard input still leads to the person. */
+static void warn_of_redirection(void)
+{
+        static const char text[] =
+                "warning: your shell has taken a | or > for this dlockctl, and may have overwritten a file. If that pipe or redirection belongs to the job, repeat job add with the whole line in quotes";
+        struct stat output;
+
+        if (isatty(STDOUT_FILENO))
+                return;
+        if (isatty(STDERR_FILENO))
+                (void)tool_fail(0, "%s", text);
+        else if (isatty(STDIN_FILENO) && fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode))
+                (void)dprintf(STDIN_FILENO, "dlockctl: %s\n", text);
+}
+
+static void print_warnings(const struct tool *tool, const struct addition *addition)
+{
+        char quoted[JOBS_QUOTED_SIZE], hosts[JOB_HOSTS_TEXT_SIZE];
+
+        if (!tool->json)
+                warn_of_redirection();
+        if (job_command_sets_variable(&addition->command))
+                warn_of_variable(addition->units);
+        if (addition->job.due.is_paused)
+                (void)tool_fail(0, "%s stays paused; to end the pause: dlockctl job resume %s", addition->name,
+                                jobs_quote(addition->name, quoted));
+        if (job_hosts_differ_since(&addition->job, &(bool){ false }) != 0)
+                (void)tool_fail(0, "its hosts differ now, so change the others too: %s",
+                                job_hosts_describe(&addition->job, hosts));
+        units_warn_of_disabled();
+        if (!has_alarm())
+                (void)tool_fail(
+                        0, "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");
+}
+
+static int set_up(struct tool *tool, struct addition *addition)
+{
+        int code;
+
+        addition->had_units = job_has_units(addition->name);
+        addition->has_timer = has_text(addition->units->timer, addition->timer);
+        addition->has_service = has_text(addition->units->service, addition->service);
+        code = declare_job(tool, addition);
+        if (code == EXIT_YES)
+                code = install_units(addition);
+        if (code)
+                return code;
+        if (jobs_look(tool->dlock, addition->name, &addition->job))
+                hosts_record(tool->dlock, &addition->job, &addition->schedule->calendar);
+        (void)jobs_look(tool->dlock, addition->name, &addition->job);
+        print_summary(addition);
+        return EXIT_YES;
+}
+
 int job_add(struct tool *tool, const char *name, const struct job_units *units, const struct schedule *schedule,
             char **command)
 {
         const struct job_options *options = tool->options;
-        struct addition addition = { .name = name, .units = units, .schedule = schedule, .command = command };
+        struct addition addition = { .name = name,
+                                     .units = units,
+                                     .schedule = schedule,
+                                     .command = {
+                                             .name = name, .schedule = schedule->calendar.text, .typed = command } };
         int code;
 
         if (!options->print && !systemd_runs())
                 return tool_fail(
                         EXIT_USAGE,
                         "cannot add a job: systemd does not run on this host; a crontab can use dlockctl run --at");
-        addition.user = options->user ? getpwnam(options->user) : getpwuid(0);
-        if (!addition.user)
+        addition.command.user = options->user ? getpwnam(options->user) : getpwuid(0);
+        if (!addition.command.user)
                 return tool_fail(EXIT_USAGE, "invalid --user %s: expected the name of a user of this host",
                                  options->user ? options->user : "root");
-        code = check_program(&addition);
+        code = job_command_prepare(&addition.command);
+        if (code == EXIT_YES && tool->timeout_ms >= TIMEOUT_OF_RUN_MS)
+                job_command_warn_of_timeout(&addition.command, tool->timeout_ms);
         if (code == EXIT_YES)
                 code = compose_units(tool, &addition);
         if (code == EXIT_YES && !options->print)
-                code = declare_job(tool, &addition);
-        if (code == EXIT_YES && !options->print)
-                code = install_units(&addition);
+                code = set_up(tool, &addition);
         if (code)
                 return code;
         print_addition(tool, &addition);
+        (void)fflush(stdout);
         if (!options->print)
-                units_warn_of_disabled();
-        if (!options->print && fflush(stdout) == 0 && !has_alarm())
-                (void)tool_fail(
-                        0, "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");
+                print_warnings(tool, &addition);
         return EXIT_YES;
 }

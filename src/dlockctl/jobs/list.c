@@ -1,6 +1,8 @@
 /* list.c - dlockctl jobs: the table of all jobs, and the runs of one job. */
 #include <inttypes.h>
+#include <string.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/alloc.h"
 #include "base/fields.h"
@@ -9,7 +11,11 @@
 #include "dlockctl/alarm/alarm.h"
 #include "dlockctl/user_text.h"
 #include "jobs.h"
+#include "report/job_hosts.h"
 #include "report/jobs_json.h"
+
+/* A longer list is shown as a number. */
+#define HOSTS_COLUMN_BYTES 20
 
 struct options {
         bool check, alarm;
@@ -19,6 +25,7 @@ struct row {
         bool has_failed;
         char name[LIMIT_LOCK_NAME_BYTES + 1], schedule[DLOCK_SCHEDULE_MAX + 1], host[LIMIT_HOST_BYTES + 1];
         char next[JOBS_WORDS_SIZE], since[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE], result[2 * JOBS_WORDS_SIZE];
+        char hosts[JOBS_WORDS_SIZE];
         bool late;
 };
 
@@ -27,7 +34,7 @@ struct listing {
         const char *name; /* NULL: all jobs */
         struct row *rows;
         size_t count, capacity, late;
-        bool has_schedules;
+        bool has_schedules, shows_hosts;
 };
 
 int jobs_read(const struct tool *tool, const char *name, bool consistent,
@@ -40,6 +47,12 @@ int jobs_read(const struct tool *tool, const char *name, bool consistent,
                 return tool_call_failed(tool);
         code = tool_outcome(&answer);
         return code == EXIT_NO ? EXIT_YES : code;
+}
+
+int jobs_read_one(const struct tool *tool, const char *name, bool consistent, struct job *ret_job)
+{
+        *ret_job = (struct job){ .run_count = 0 };
+        return jobs_read(tool, name, consistent, jobs_copy, ret_job);
 }
 
 static const char *host_of(const struct job_run *run)
@@ -70,6 +83,16 @@ static void add_missed(struct table *table, const uint64_t *times, size_t count,
                 table_add(table, (const char *const[]){ "-", tool_time(times[i], when), "-", "-", result });
                 table_mark_bad(table, 5);
         }
+}
+
+/* For a command that is typed on another host, which may be in another zone. */
+static const char *format_utc(uint64_t wall_ms, char text[JOBS_WORDS_SIZE])
+{
+        struct tm parts = { .tm_mday = 1 };
+
+        (void)gmtime_r(&(time_t){ (time_t)(wall_ms / 1000) }, &parts);
+        (void)strftime(text, JOBS_WORDS_SIZE, "%F %T UTC", &parts);
+        return text;
 }
 
 static void print_runs(const struct job *job)
@@ -105,7 +128,7 @@ static void print_output(const struct job *job)
                 text_add(line, sizeof(line), "in the mail from cron, unless the crontab redirects it");
         else if (job_find_output(job) == JOB_IN_JOURNAL)
                 text_add(line, sizeof(line), "journalctl -u %s --since '%s'", jobs_quote(job->unit, unit),
-                         tool_time(job->runs[0].since_wall_ms, since));
+                         format_utc(job->runs[0].since_wall_ms, since));
         else
                 text_add(line, sizeof(line), "in the terminal or script that started it");
         tool_print_line(line);
@@ -117,6 +140,10 @@ static void print_schedule(const struct job *job)
         uint64_t next_wall_ms = jobs_next_wall_ms(job);
 
         text_add(line, sizeof(line), "Schedule: %s", job->schedule);
+        if (job->due.is_paused)
+                text_add(line, sizeof(line), ", paused since %s", jobs_when(job->paused_wall_ms, words));
+        else if (job->due.may_repeat)
+                text_add(line, sizeof(line), ", once more at its next start on any host");
         if (next_wall_ms != 0)
                 text_add(line, sizeof(line), ", next %s", jobs_when(next_wall_ms, words));
         tool_print_line(line);
@@ -126,12 +153,40 @@ static void print_schedule(const struct job *job)
         tool_print_line(line);
 }
 
+static void print_hosts(const struct job *job)
+{
+        char line[3 * JOBS_QUOTED_SIZE] = "", hosts[JOB_HOSTS_TEXT_SIZE], name[JOBS_QUOTED_SIZE];
+        bool differ = job_hosts_differ_since(job, &(bool){ false }) != 0;
+        size_t failures = 0;
+        const struct job_run *broken = job_hosts_find_broken(job, &failures);
+
+        if (job->host_count > 0)
+                tool_print_line(text_add(line, sizeof(line), "Hosts: %s",
+                                         differ ? job_hosts_describe(job, hosts) : job_hosts_list(job, false, hosts)));
+        if (differ)
+                tool_print_line(
+                        "Trouble: its hosts differ. Give them one time zone, and repeat job add with one schedule");
+        if (broken) {
+                (void)snprintf(line, sizeof(line),
+                               "Trouble: it failed in its last %zu runs on %s. Correct that, and repeat it there",
+                               failures, broken->host);
+                tool_print_line(line);
+        }
+        if (job->host_count > 0 && (differ || broken)) {
+                (void)snprintf(line, sizeof(line), "If a host is gone: dlockctl job forget %s HOST",
+                               jobs_quote(job->name, name));
+                tool_print_line(line);
+        }
+}
+
 static void print_advice(const struct job *job)
 {
         char line[2 * JOBS_QUOTED_SIZE], name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE];
 
         (void)jobs_quote(job->name, name);
-        if (job->trouble == JOB_HANGS)
+        if (job->due.is_paused)
+                (void)snprintf(line, sizeof(line), "Resume: dlockctl job resume %s", name);
+        else if (job->trouble == JOB_HANGS)
                 (void)snprintf(line, sizeof(line), "Stop it: %s", jobs_break_command(name, command));
         else if (*job->schedule)
                 (void)snprintf(line, sizeof(line), "%s: dlockctl job run %s", job->run_count ? "Repeat" : "Run now",
@@ -156,6 +211,10 @@ static void print_job(const struct job *job)
         else if (job->late)
                 (void)printf("Late: no success for %s, expected every %s\n", jobs_span(job->unsuccessful_ms, span),
                              jobs_interval(job->expect_ms, interval));
+        print_hosts(job);
+        if (job_find_killing_run(job))
+                tool_print_line(
+                        "Trouble: processes that it left behind were killed: see BACKGROUND TASKS in dlock-jobs(7)");
         if (*job->note) {
                 (void)printf("%s: ", job->once_for ? "For" : "Note");
                 tool_print_line(job->note);
@@ -166,6 +225,19 @@ static void print_job(const struct job *job)
 }
 
 /* --- all jobs --- */
+
+static void fill_hosts(char text[JOBS_WORDS_SIZE], const struct job *job)
+{
+        for (size_t i = 0; i < job->host_count; i++)
+                text_add(text, JOBS_WORDS_SIZE, "%s%s", i > 0 ? "," : "", job->hosts[i].name);
+        if (job->host_count == 0)
+                text_add(text, JOBS_WORDS_SIZE, "-");
+        if (job->host_count > 1 && strlen(text) > HOSTS_COLUMN_BYTES)
+                (void)snprintf(text, JOBS_WORDS_SIZE, "%zu%s hosts", job->host_count,
+                               job->host_count == LIMIT_JOB_HOSTS ? "+" : "");
+        if (job_hosts_differ_since(job, &(bool){ false }) != 0)
+                text_add(text, JOBS_WORDS_SIZE, " differ");
+}
 
 static void fill_row(struct row *row, const struct job *job)
 {
@@ -180,7 +252,10 @@ static void fill_row(struct row *row, const struct job *job)
                 text_add(row->schedule, sizeof(row->schedule), "every %s", jobs_interval(job->expect_ms, words));
         else
                 text_add(row->schedule, sizeof(row->schedule), "%s", *job->schedule ? job->schedule : "-");
-        if (next_wall_ms != 0)
+        fill_hosts(row->hosts, job);
+        if (job->due.is_paused || (job->due.may_repeat && *job->schedule))
+                (void)snprintf(row->next, sizeof(row->next), "%s", job->due.is_paused ? "paused" : "next start");
+        else if (next_wall_ms != 0)
                 (void)jobs_when(next_wall_ms, row->next);
         if (job->run_count > 0) {
                 (void)snprintf(row->since, sizeof(row->since), "%s",
@@ -198,8 +273,8 @@ static void fill_row(struct row *row, const struct job *job)
 static void add_rows(struct table *table, const struct listing *listing, bool late)
 {
         for (const struct row *row = listing->rows; row < listing->rows + listing->count; row++) {
-                const char *const all[] = { row->name, row->schedule, row->next,  row->since,
-                                            row->host, row->took,     row->result };
+                const char *const all[] = { row->name, row->schedule, row->next,   row->since,
+                                            row->host, row->took,     row->result, row->hosts };
                 const char *const few[] = { row->name, row->since, row->host, row->took, row->result };
 
                 if (row->late != late)
@@ -213,9 +288,15 @@ static void add_rows(struct table *table, const struct listing *listing, bool la
 static void print_table(const struct listing *listing)
 {
         static const char *const all[] = { "JOB", "SCHEDULE", "NEXT", "LAST RUN", "ON", "TOOK", "RESULT", NULL };
+        static const char *const with_hosts[] = { "JOB",  "SCHEDULE", "NEXT",  "LAST RUN", "ON",
+                                                  "TOOK", "RESULT",   "HOSTS", NULL };
         static const char *const few[] = { "JOB", "LAST RUN", "ON", "TOOK", "RESULT", NULL };
         struct table table = { .titles = listing->has_schedules ? all : few, .whole = listing->has_schedules ? 7 : 5 };
 
+        if (listing->shows_hosts) {
+                table.titles = with_hosts;
+                table.spare[0] = 6;
+        }
         add_rows(&table, listing, true);
         add_rows(&table, listing, false);
         table_print(&table, table_terminal_columns());
@@ -225,7 +306,7 @@ static void on_job(const struct job *job, void *data)
 {
         struct listing *listing = data;
 
-        if (job->removed)
+        if (job->is_hidden)
                 return;
         if (listing->tool->json) {
                 tool_put_json(jobs_json(job));
@@ -238,6 +319,8 @@ static void on_job(const struct job *job, void *data)
         listing->count++;
         listing->late += job->late;
         listing->has_schedules = listing->has_schedules || *job->schedule;
+        /* Scripts keep the columns of version 1.2.0. */
+        listing->shows_hosts = listing->shows_hosts || (job->host_count > 0 && isatty(STDOUT_FILENO));
 }
 
 static void print_end(const struct listing *listing)
@@ -300,5 +383,5 @@ const struct command jobs_command = {
                  "A job with --every TIME is late after 9/8 of TIME without a success.\n",
         .notes = "--json: job, token, host, unit, since_wall_ms, took_ms, result, status, late,\n"
                  "expect_ms, succeeded_wall_ms, runs; with a schedule also schedule, trouble,\n"
-                 "next_wall_ms, grace_ms.\n",
+                 "paused, repeats, hosts, hosts_differ, next_wall_ms, grace_ms.\n",
 };

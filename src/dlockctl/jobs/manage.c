@@ -10,6 +10,8 @@
 #include "dlockctl/service/service.h"
 #include "dlockctl/suggest.h"
 #include "report/requests.h"
+#include "report/jobs_json.h"
+#include "hosts.h"
 #include "jobs.h"
 #include "schedule.h"
 
@@ -45,6 +47,13 @@ static bool is_written(const char *unit)
         return access(job_unit_path(unit, (char[PATH_MAX]){ 0 }), F_OK) == 0;
 }
 
+bool job_has_units(const char *name)
+{
+        struct job_units units;
+
+        return find_units(name, &units) && is_written(units.service);
+}
+
 struct json_object *job_new_json(const char *name, const struct job_units *units)
 {
         struct json_object *object = json_object_new_object(), *files = json_object_new_array();
@@ -71,18 +80,6 @@ int job_outcome(const struct tool *tool, const char *name, const struct dlock_an
 }
 
 /* --- run --- */
-
-static void keep_job(const struct job *job, void *copy)
-{
-        *(struct job *)copy = *job;
-}
-
-/* An unknown job is all zero. */
-static int read_job(const struct tool *tool, const char *name, bool consistent, struct job *ret_job)
-{
-        *ret_job = (struct job){ .run_count = 0 };
-        return jobs_read(tool, name, consistent, keep_job, ret_job);
-}
 
 static int allow_repeat(const struct tool *tool, const char *name, const struct job *job)
 {
@@ -121,7 +118,7 @@ static int start_and_wait(const struct tool *tool, const char *name, const char 
                 bool is_active = systemctl_is(unit, "active");
                 const struct job_run *run;
 
-                code = read_job(tool, name, !is_active, job);
+                code = jobs_read_one(tool, name, !is_active, job);
                 run = find_run(job, token);
                 if (run ? run->result != JOB_RUNS : !is_active)
                         break;
@@ -140,6 +137,7 @@ static int tell_result(const struct tool *tool, const struct job *job, const str
                 json_object_object_add(object, "result", json_object_new_string(job_result_name(run->result)));
                 json_object_object_add(object, "status", run->status < 0 ? NULL : json_object_new_int(run->status));
                 json_object_object_add(object, "host", tool_json_text(run->host));
+                jobs_json_add_details(object, run);
                 tool_put_json(object);
         } else {
                 (void)snprintf(line, sizeof(line), "%s: %s, on %s, took %s. Output there: %s", job->name,
@@ -150,25 +148,49 @@ static int tell_result(const struct tool *tool, const struct job *job, const str
         return run->result == JOB_OK ? EXIT_YES : EXIT_NO;
 }
 
+/* This host has no timer. A repeat would run within the hour on a host that has one, so only a crontab gets it. */
+static int allow_for_crontab(const struct tool *tool, const char *name, const struct job *job)
+{
+        char own[LIMIT_HOST_BYTES + 1], hosts[JOB_HOSTS_TEXT_SIZE];
+        const struct job_host *host = job_hosts_find(job, hosts_own_name(tool->dlock, job, own));
+        bool has_timers = *job_hosts_list(job, true, hosts);
+        int code;
+
+        if (!*job->schedule || job->removed)
+                return tool_fail(EXIT_NO, "%s is no job with a schedule, and was not added on this host", name);
+        if (job->host_count == 0)
+                has_timers = job->run_count == 0 || text_after(job->unit, "dlock-job-");
+        if (has_timers && (!host || host->has_timer))
+                return tool_fail(
+                        EXIT_NO, "%s was not added on this host, so nothing was changed; type this command on %s%s",
+                        name, strchr(hosts, ',') ? "one of " : "", *hosts ? hosts : "a host that has its timer");
+        code = allow_repeat(tool, name, job);
+        if (code)
+                return code;
+        return tool_fail(
+                EXIT_NO,
+                "%s may run once more now, but was not added on this host: type the command of its crontab line. Otherwise %s%s",
+                name, has_timers ? "a timer runs it within the hour, on one of: " : "it runs at its next due time",
+                hosts);
+}
+
 /* units NULL: this host has none. */
 static int run_now(struct tool *tool, const char *name, const struct job_units *units)
 {
         char quoted[JOBS_QUOTED_SIZE], look[JOBS_QUOTED_SIZE + 16] = "";
         struct job job;
         uint64_t token;
-        int code = read_job(tool, name, true, &job);
+        int code = jobs_read_one(tool, name, true, &job);
 
-        if (code == EXIT_YES && !units && (!*job.schedule || job.removed))
-                return tool_fail(EXIT_NO, "%s is no job with a schedule, and was not added on this host", name);
+        if (code == EXIT_YES && job.due.is_paused)
+                return tool_fail(EXIT_NO, "%s is paused, so nothing was run; to end the pause: dlockctl job resume %s",
+                                 name, jobs_quote(name, quoted));
+        if (code == EXIT_YES && !units)
+                return allow_for_crontab(tool, name, &job);
         if (code == EXIT_YES)
                 code = allow_repeat(tool, name, &job);
         if (code)
                 return code;
-        if (!units)
-                return tool_fail(EXIT_NO,
-                                 "%s may run once more now, but was not added on this host: type the command of its "
-                                 "crontab line, or run this on a host that has its timer",
-                                 name);
         token = job.runs[0].token;
         text_add(look, sizeof(look), "journalctl -u %s", jobs_quote(units->service, quoted));
         /* The timer may just have started the unit, and that start may have decided to skip. */
@@ -198,6 +220,26 @@ static int delete_units(const struct job_units *units)
         return code ? code : SYSTEMCTL("daemon-reload");
 }
 
+static bool runs_here(const struct tool *tool, const char *name, const struct job_units *units)
+{
+        char own[LIMIT_HOST_BYTES + 1];
+        struct job job;
+
+        return units && systemctl_is(units->service, "active") && jobs_look(tool->dlock, name, &job) &&
+               job.due.is_running && strcmp(job.runs->host, hosts_own_name(tool->dlock, &job, own)) == 0;
+}
+
+static void print_remaining_hosts(const struct tool *tool, const char *name)
+{
+        char hosts[JOB_HOSTS_TEXT_SIZE];
+        struct job job;
+
+        if (!jobs_look(tool->dlock, name, &job) || job.host_count == 0)
+                return;
+        (void)printf("These hosts still have it: ");
+        tool_print_line(job_hosts_list(&job, false, hosts));
+}
+
 static int remove_job(const struct tool *tool, const char *name, const struct job_units *units)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_REMOVE_JOB,
@@ -205,8 +247,12 @@ static int remove_job(const struct tool *tool, const char *name, const struct jo
                                                .pid = (uint32_t)getpid() };
         struct dlock_answer answer;
         char path[PATH_MAX];
-        int code = units ? delete_units(units) : EXIT_YES;
+        bool stops_run = runs_here(tool, name, units);
+        int code;
 
+        if (stops_run)
+                (void)tool_fail(0, "stopping the run of %s on this host", name);
+        code = units ? delete_units(units) : EXIT_YES;
         if (code)
                 return code;
         if (units && !tool->json)
@@ -221,12 +267,14 @@ static int remove_job(const struct tool *tool, const char *name, const struct jo
                 struct json_object *object = job_new_json(name, units);
 
                 json_object_object_add(object, "removed", json_object_new_boolean(true));
+                json_object_object_add(object, "stopped", json_object_new_boolean(stops_run));
                 tool_put_json(object);
         } else {
                 tool_print(stdout, name);
                 (void)printf(
                         " is no longer watched. Remove its timer or crontab line on all hosts, or the next start "
                         "brings it back.\n");
+                print_remaining_hosts(tool, name);
         }
         return EXIT_YES;
 }
@@ -261,11 +309,15 @@ static int check_usage(const struct tool *tool, char **operands)
         const struct job_options *options = tool->options;
         const char *verb = operands[0] ? operands[0] : "";
         bool adds = strcmp(verb, "add") == 0, lists = strcmp(verb, "list") == 0, has_job = *verb && operands[1];
-        bool changes = adds || strcmp(verb, "run") == 0 || strcmp(verb, "remove") == 0;
+        bool forgets = strcmp(verb, "forget") == 0;
+        bool changes = adds || forgets || strcmp(verb, "run") == 0 || strcmp(verb, "remove") == 0 ||
+                       strcmp(verb, "pause") == 0 || strcmp(verb, "resume") == 0;
 
-        if (!(lists || (changes && has_job)) || (has_job && operands[2] && !adds))
+        if (forgets && (!has_job || !operands[2] || operands[3]))
+                return tool_fail(EXIT_USAGE, "expected dlockctl job forget JOB HOST");
+        if (!(lists || (changes && has_job)) || (has_job && operands[2] && !adds && !forgets))
                 return tool_fail(EXIT_USAGE,
-                                 "expected dlockctl job add JOB SCHEDULE -- COMMAND, job run JOB or job remove "
+                                 "expected dlockctl job add JOB SCHEDULE -- COMMAND, or job run|pause|resume|remove "
                                  "JOB; dlockctl jobs lists them");
         if (adds && find_missing(operands + 1))
                 return tool_fail(EXIT_USAGE, "%s missing: expected dlockctl job add JOB '%s' -- COMMAND",
@@ -284,7 +336,7 @@ static int command_job(struct tool *tool, char **operands)
         const struct job_options *options = tool->options;
         struct schedule schedule = { .late_after_ms = options->late_after_ms, .until_success = options->until_success };
         struct job_units units;
-        bool adds, fits, has_units;
+        bool adds, fits, uses_units, has_units;
         int code = check_usage(tool, operands);
 
         if (code)
@@ -294,7 +346,8 @@ static int command_job(struct tool *tool, char **operands)
                 return command_call(&jobs_command, tool, tool->servers, NULL, operands + 1);
         adds = strcmp(operands[0], "add") == 0;
         fits = find_units(operands[1], &units);
-        has_units = fits && is_written(units.service);
+        uses_units = strcmp(operands[0], "run") == 0 || strcmp(operands[0], "remove") == 0;
+        has_units = uses_units && job_has_units(operands[1]);
         if (adds && !fits)
                 return tool_fail(EXIT_USAGE, "the name is too long for a unit: expected up to %d letters",
                                  ESCAPED_BYTES_MAX);
@@ -307,6 +360,12 @@ static int command_job(struct tool *tool, char **operands)
         code = tool_open(tool);
         if (code)
                 return code;
+        if (strcmp(operands[0], "pause") == 0)
+                return job_pause(tool, operands[1]);
+        if (strcmp(operands[0], "resume") == 0)
+                return job_resume(tool, operands[1]);
+        if (strcmp(operands[0], "forget") == 0)
+                return job_forget(tool, operands[1], operands[2]);
         if (strcmp(operands[0], "run") == 0)
                 return run_now(tool, operands[1], has_units ? &units : NULL);
         return remove_job(tool, operands[1], has_units ? &units : NULL);
@@ -316,6 +375,9 @@ static void offer_verbs(struct completion *line)
 {
         complete_offer(line, "add", "run a command on one host at each due time");
         complete_offer(line, "run", "run it now");
+        complete_offer(line, "pause", "let no host run it");
+        complete_offer(line, "resume", "end its pause");
+        complete_offer(line, "forget", "drop a host that is gone");
         complete_offer(line, "remove", "delete its timer here, and end its alarm");
         complete_offer(line, "list", "show when and where jobs ran");
 }
@@ -340,10 +402,12 @@ const struct command job_command = {
         COMMAND_OPTIONS(option_table, struct job_options, 0),
         .about = "job add JOB SCHEDULE -- COMMAND, typed as root on each host, writes a timer.\n"
                  "At each due time, one host runs COMMAND. SCHEDULE is as in a crontab, such as\n"
-                 "'30 2 * * *' or @daily. See dlock-jobs(7).\n"
+                 "'30 2 * * *' or @daily. Quote a line for the shell whole. See dlock-jobs(7).\n"
                  "job run JOB runs it now, and reports the result. The next due time stays.\n"
+                 "job pause JOB stops its runs and its alarm on all hosts, until job resume JOB.\n"
+                 "job forget JOB HOST drops a host that is gone.\n"
                  "job remove JOB deletes the timer of this host, and ends the job's alarm.\n"
                  "job list [JOB] is the same as dlockctl jobs.\n",
         .notes = "--json: job, files. add: also schedule, next_wall_ms. run: also result, status,\n"
-                 "host. remove: also removed.\n",
+                 "host. remove: also removed, stopped. add, pause, resume: also changed, paused.\n",
 };

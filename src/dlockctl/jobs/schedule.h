@@ -2,7 +2,10 @@
  *
  *   schedule.c   what "run --at" (run/at.c) and "job add" tell the cluster
  *   manage.c     dlockctl job: picks the verb, runs a job now, removes it
- *   add.c        job add: checks the command, and writes the timer and the service
+ *   add.c        job add: declares the job, and writes the timer and the service
+ *   command.c    checks its command
+ *   amend.c      job pause, resume and forget
+ *   hosts.c      the record of this host
  *
  * A timer has only the minutes of its schedule. So it starts "run --at" every hour, and that decides. */
 #pragma once
@@ -41,11 +44,16 @@ struct dlock_due schedule_describe(const struct schedule *schedule, enum dlock_d
 /* True: members are too old for schedules, and text names them. */
 bool schedule_find_old_members(struct dlock *dlock, char *text, size_t size);
 
-/* command: the words after the schedule. These two return 0, or the exit status after a message. */
+/* command: the words after the schedule. These return 0, or the exit status after a message. */
 int job_add(struct tool *tool, const char *name, const struct job_units *units, const struct schedule *schedule,
             char **command);
+int job_pause(const struct tool *tool, const char *name);
+int job_resume(const struct tool *tool, const char *name);
+int job_forget(const struct tool *tool, const char *name, const char *host_name);
 /* The answer to a declaration or a removal. */
 int job_outcome(const struct tool *tool, const char *name, const struct dlock_answer *answer);
+/* "job add" has written the units of this job on this host. */
+bool job_has_units(const char *name);
 const char *job_unit_path(const char *unit, char path[PATH_MAX]);
 /* An object with "job" and "files". units NULL: no files. */
 struct json_object *job_new_json(const char *name, const struct job_units *units);

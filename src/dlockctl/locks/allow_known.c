@@ -110,7 +110,7 @@ static bool look_at_held(struct search *search, struct dlock *dlock, const char 
 
 static void look_at_job(const struct job *job, void *search)
 {
-        if (!job->removed)
+        if (!job->is_hidden)
                 compare_name(search, job->name);
 }
 

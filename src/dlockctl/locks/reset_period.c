@@ -14,19 +14,15 @@ static void put_json(const char *lock, const char *owner, uint64_t token)
                                   { "owner", tool_json_text(owner) }, { "token", tool_json_token(token) }));
 }
 
-static void note_schedule(const struct job *job, void *has_schedule)
-{
-        *(bool *)has_schedule = *job->schedule && !job->removed;
-}
-
 static const char *describe_reset(const struct tool *tool, const char *lock)
 {
-        struct dlock_answer answer;
-        bool has_schedule = false;
+        struct job job;
 
-        (void)jobs_ask(tool->dlock, lock, false, note_schedule, &has_schedule, &answer);
-        return has_schedule ? "its next start runs it once more; its due times and its alarm stay"
-                            : "--once-per allows it again now";
+        if (!jobs_look(tool->dlock, lock, &job) || !*job.schedule || job.removed)
+                return "--once-per allows it again now";
+        if (job.due.is_paused)
+                return "the job is paused, so this allows no run";
+        return "its next start runs it once more; its due times and its alarm stay";
 }
 
 static int print_result(const struct tool *tool, const char *lock, const char *owner, uint64_t token)

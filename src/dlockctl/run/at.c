@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "dlockctl/jobs/hosts.h"
 #include "job.h"
 
 /* The pause between two attempts doubles. */
@@ -44,6 +45,10 @@ static void skip(struct run_job *run, const struct job *job, const struct due_st
                 (void)lease_ask(lease,
                                 &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .due = &due },
                                 &answer);
+        if (job->due.is_paused) {
+                run_job_conclude(lease, EXIT_SUCCESS, "%s: skipped: the job is paused", lease->label);
+                return;
+        }
         (void)format_time(plan, start->next_wall_ms, here);
         if (*job->schedule && job->due.next_wall_ms != start->next_wall_ms)
                 (void)tool_fail(0,
@@ -55,6 +60,15 @@ static void skip(struct run_job *run, const struct job *job, const struct due_st
             2 * job->expect_ms <= start->due_wall_ms - start->before_wall_ms)
                 run_job_warn_of_interval(lease, "--every", tool_duration(job->expect_ms, there));
         run_job_conclude(lease, EXIT_SUCCESS, "%s: skipped: the next due time is %s", lease->label, here);
+}
+
+/* A start does this once. So one that waits cannot bring back the schedule that "job add" has replaced meanwhile. */
+static void record_host(struct run_job *run, const struct job *job)
+{
+        if (run->has_recorded || run->lacks_leader || !*job->schedule)
+                return;
+        run->has_recorded = true;
+        hosts_record(run->lease->dlock, job, &run->plan->schedule.calendar);
 }
 
 /* STEP_GO: a run is needed, or may be needed soon. Otherwise the lease has the code and the text. */
@@ -71,6 +85,7 @@ static enum step judge_start(struct run_job *run, struct job *ret_job, struct du
         }
         if (outcome != DLOCK_YES)
                 return judge_failure(lease);
+        record_host(run, ret_job);
         if (!schedule_find_start(&run->plan->schedule, ret_start)) {
                 run_job_conclude(lease, LEASE_EXIT_FAILED, "%s: no due time is near this host's clock", lease->label);
                 return STEP_END;
@@ -79,7 +94,7 @@ static enum step judge_start(struct run_job *run, struct job *ret_job, struct du
         if (*ret_verdict != DUE_SKIP)
                 return STEP_GO;
         /* After an outage, only the next leader tells how much time has passed. */
-        if (run->lacks_leader && ret_start->due_wall_ms > ret_job->due.next_wall_ms) {
+        if (run->lacks_leader && !ret_job->due.is_paused && ret_start->due_wall_ms > ret_job->due.next_wall_ms) {
                 run_job_conclude(lease, LEASE_EXIT_UNKNOWN, "%s: nothing was run: the cluster has no leader",
                                  lease->label);
                 return STEP_AGAIN;
@@ -132,6 +147,18 @@ static bool pause_attempts(struct run_job *run)
         return false;
 }
 
+/* True: it has waited, so that better hosts ask first. A repeat does not wait, because a person has chosen its host. */
+static bool let_others_ask(struct run_job *run, const struct job *job)
+{
+        uint64_t delay_ms;
+
+        if (run->pause_ms != 0 || job->due.may_repeat)
+                return false;
+        delay_ms = MIN(hosts_delay_ms(run->lease->dlock, job), find_time_left_ms(run) / 2);
+        lease_pause(run->lease, clock_boottime_ms() + delay_ms);
+        return delay_ms > 0;
+}
+
 static enum step try_once(struct run_job *run, struct dlock_answer *ret_answer)
 {
         enum due_verdict verdict = DUE_SKIP;
@@ -140,6 +167,8 @@ static enum step try_once(struct run_job *run, struct dlock_answer *ret_answer)
         enum step step = judge_start(run, &job, &start, &verdict);
         int r;
 
+        if (step == STEP_GO && let_others_ask(run, &job))
+                step = run->lease->unwanted ? STEP_END : judge_start(run, &job, &start, &verdict);
         if (step != STEP_GO)
                 return step;
         r = lease_get(run->lease, verdict == DUE_STAND_BY ? find_time_left_ms(run) : 0, ret_answer);
@@ -198,8 +227,12 @@ bool run_at_begin(struct run_job *run, uint64_t token)
                 lease,
                 &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .token = token, .due = &due },
                 &answer);
-        if (r == 0 && answer.outcome == DLOCK_YES)
+        if (r == 0 && answer.outcome == DLOCK_YES) {
+                /* The first run has made the job. */
+                if (!run->has_recorded && jobs_look(lease->dlock, lease->lock, &job))
+                        record_host(run, &job);
                 return true;
+        }
         run->tries_again = r == 0 && answer.outcome != DLOCK_REJECTED;
         run_job_conclude(lease, run->tries_again ? LEASE_EXIT_UNKNOWN : LEASE_EXIT_FAILED, "%s: nothing was run: %s",
                          lease->label, r < 0 ? dlock_get_error(lease->dlock) : answer.reason);

@@ -24,6 +24,7 @@ struct run_job {
         uint64_t since_ms;      /* of the first attempt */
         uint64_t until_wall_ms; /* the following due time, which ends the attempts */
         uint64_t pause_ms;      /* before the last attempt */
+        bool has_recorded;      /* this host, as far as the job needs that */
         bool has_told;          /* it has logged why it waits */
         bool tries_again;       /* run_job_begin has failed: release the lock, and call run_job_acquire again */
 };

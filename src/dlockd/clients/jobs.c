@@ -12,7 +12,7 @@ struct job_page {
         struct bytes text;
         const struct lock_table *table;
         uint64_t age_ms;
-        bool with_schedules;
+        bool with_schedules, with_hosts;
 };
 
 /* All runs together have three million fields, and printf would take most of a second for them. */
@@ -56,6 +56,8 @@ static void put_run(struct job_page *page, const struct lock_name *name, const s
         put_text(page, '\t', run->user);
         if (page->with_schedules)
                 PUT_NUMBERS(page, run->due_wall_ms, run->missed, run->missed_wall_ms);
+        if (page->with_hosts)
+                PUT_NUMBERS(page, run->was_signaled, run->has_killed_processes, run->is_for_other_user);
         bytes_put_u8(&page->text, '\n');
 }
 
@@ -69,6 +71,27 @@ static void fit_to_alarm(struct lock_job_state *state)
         state->expected_since_ms = alarm_ms - run_late_ms(state->expect_ms);
 }
 
+/* Version 1.2.0 knows no pause. With these numbers it skips each start, and never finds the job late. */
+static void fit_to_pause(struct lock_job_state *state, uint64_t age_ms)
+{
+        state->schedule.next_wall_ms = state->schedule.done_wall_ms + 1;
+        state->schedule.next_age_ms = age_ms + LIMIT_JOB_PAUSED_KEPT_MS;
+        state->schedule.alarm_age_ms = state->schedule.tries = 0;
+        state->may_repeat = false;
+}
+
+/* They are fields and not lines, because older clients stop reading at a line of another kind. */
+static void put_pause_and_hosts(struct job_page *page, const struct lock_job *job)
+{
+        PUT_NUMBERS(page, job->pause_id, job->paused_wall_ms, job->hosts.count);
+        for (const struct lock_job_host *host = job->hosts.all; host < job->hosts.all + job->hosts.count; host++) {
+                put_text(page, '\t', host->name);
+                put_text(page, '\t', host->schedule);
+                PUT_NUMBERS(page, host->id, host->since_ms, (uint16_t)host->zone.january_min,
+                            (uint16_t)host->zone.july_min, host->has_timer);
+        }
+}
+
 static void put_job(struct job_page *page, struct lock_job_view *view)
 {
         struct lock_job_state *state = &view->job.state;
@@ -79,7 +102,9 @@ static void put_job(struct job_page *page, struct lock_job_view *view)
         /* Version 1.1.0 stops reading at a job without runs. */
         if (view->is_forgotten || (!page->with_schedules && (state->is_removed || view->job.run_count == 0)))
                 return;
-        if (!page->with_schedules && *schedule->text)
+        if (view->job.pause_id != 0)
+                fit_to_pause(state, page->age_ms);
+        else if (!page->with_schedules && *schedule->text)
                 fit_to_alarm(state);
         (void)holder_get(state->holder, &holder);
         line_printf(&page->text, "job\t%s\t%s\t%s\t%s", view->name.text, holder.unit, holder.note,
@@ -94,6 +119,8 @@ static void put_job(struct job_page *page, struct lock_job_view *view)
                             state->is_removed, state->unwatched_ms);
                 line_printf(&page->text, "\t%s", schedule->user);
         }
+        if (page->with_hosts)
+                put_pause_and_hosts(page, &view->job);
         line_printf(&page->text, "\n");
         for (size_t i = 0; i < view->job.run_count; i++)
                 put_run(page, &view->name, &view->job.runs[i]);
@@ -130,6 +157,7 @@ void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struc
                 wire_write_piece(out, &refusal);
                 return;
         }
+        page.with_hosts = page.with_schedules && replica_members(daemon->replica)->level >= LEVEL_JOB_HOSTS;
         if (request->name.size == 0)
                 put_page(&page, request->after);
         else if (lock_table_find_job(page.table, &request->name, page.age_ms, &view))

@@ -52,7 +52,7 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
 
         line_put(out, "{\"jobs\":[");
         while (jobs_next(&text, &job)) {
-                if (job.removed)
+                if (job.is_hidden)
                         continue;
                 all++;
                 late += job.late;
@@ -103,7 +103,7 @@ static void on_job(const struct dlock_answer *answer, void *context)
 
         if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
                 outcome_answer(context, answer);
-        else if (jobs_next(&text, &job) && !job.removed)
+        else if (jobs_next(&text, &job) && !job.is_hidden)
                 server_json(context, 200, jobs_json(&job));
         else
                 server_problem(context, 404, "not-found", "No run of such a job is known.");
@@ -155,7 +155,7 @@ void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
 
         for (int rank = 0; rank <= 2; rank++)
                 for (const char *rest = text; samples.count <= JOBS_MAX && jobs_next(&rest, &job);)
-                        if (rank_of(&job) == rank && !job.removed)
+                        if (rank_of(&job) == rank && !job.is_hidden)
                                 add_samples(&samples, &job);
         merge_put_metric(
                 out, "dlock_job_late",

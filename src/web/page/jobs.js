@@ -24,6 +24,11 @@ function missedText({ missed_times: [first, ...others] }) {
     return dayAndTime(first) + (more ? ` and ${more} more` : '');
 }
 
+/** "status 3", "status 137 (SIGKILL)" */
+function runStatus(run) {
+    return `status ${run.status}${run.signal ? ` (${run.signal})` : ''}`;
+}
+
 /** Why a job is late, after its name. */
 function jobTrouble(job) {
     const run = job.runs.find((each) => (each.result === 'runs') === (job.trouble === 'hangs'));
@@ -33,7 +38,7 @@ function jobTrouble(job) {
     if (job.trouble === 'hangs')
         return `still runs${where}`;
     if (job.trouble === 'failed')
-        return run.result === 'failed' ? `failed${where}: status ${run.status}` : `was ${run.result}${where}`;
+        return run.result === 'failed' ? `failed${where}: ${runStatus(run)}` : `was ${run.result}${where}`;
     if (!job.succeeded_wall_ms)
         return 'has never succeeded';
     return `has had no success for ${duration(Math.max(SECOND, Date.now() - job.succeeded_wall_ms))}`;
@@ -58,7 +63,10 @@ function runResult(run, job) {
     const who = run.by ? `, by ${userName(run.by)}` : '';
     if (run.result === 'runs' && job.usual_ms)
         return `runs, usually for ${duration(job.usual_ms)}${who}`;
-    return `${run.result === 'failed' ? `failed, status ${run.status}` : run.result}${who}`;
+    const result = run.result === 'failed' ? `failed, ${runStatus(run)}` : run.result;
+    if (run.killed_processes)
+        return `${result}, ${run.result === 'ok' ? 'but' : 'and'} processes were killed${who}`;
+    return result + who;
 }
 
 /** The runs, newest first, and between them the missed due times. The server may not know the time of each. */
@@ -92,17 +100,25 @@ function jobResult(job) {
     const result = job.runs.length ? runResult(job.runs[0], job) : 'no run yet';
     if (job.failing)
         return job.result === 'runs' ? `${result}; the last run failed` : result;
+    if (job.hosts_differ && !job.late)
+        return `${result}; hosts differ`;
     return job.late ? `${result}; late` : result;
 }
 
 function jobLevel(job) {
-    if (job.late || job.failing)
+    if (job.paused)
+        return 'unknown';
+    if (job.late || job.failing || job.killed_processes || job.hosts_differ)
         return 'bad';
     return ['ok', 'runs'].includes(job.result) ? 'good' : 'unknown';
 }
 
 /** A due time stays the next one until its run begins. */
 function jobNext(job) {
+    if (job.paused)
+        return 'paused';
+    if (job.repeats)
+        return 'next start';
     if (!job.next_wall_ms)
         return '\u2013';
     return job.next_wall_ms > Date.now() ? dayAndTime(job.next_wall_ms) : 'due now';
@@ -120,10 +136,17 @@ function jobsCount() {
     return parts.filter(Boolean).join(', ');
 }
 
+/** "web1, web2", or with their schedules and zones if those differ. */
+function jobHosts({ hosts = [], hosts_differ: differ }) {
+    return hosts.map((each) => differ ? `${each.host} (${each.schedule}, ${each.zone})` : each.host).join(', ');
+}
+
 function jobRow(job) {
     const name = element('th', linkTo(job.job), job.schedule ? element('div.small', foreign(job.schedule)) : '');
     const since = job.runs.length ? dayAndTime(job.since_wall_ms) : '\u2013';
     name.scope = 'row';
+    if (job.hosts?.length)
+        name.append(element('div.small', foreign(job.hosts.length > 3 ? plural(job.hosts.length, 'host') : jobHosts({ hosts: job.hosts }))));
     return keyed(job.job, element('tr', name,
         element('td.next', jobNext(job)),
         element('td.when', job.result === 'runs' ? 'now' : since),
@@ -162,13 +185,16 @@ function jobDetails(job, at) {
     });
     return [keyed('job', facts([
         ['Trouble', job.late && `It ${jobTrouble(job)}`], ['Schedule', schedule],
-        ['Next', job.next_wall_ms > Date.now() && dayAndTime(job.next_wall_ms)],
+        ['Hosts', jobHosts(job)],
+        ['Next', (job.paused || job.next_wall_ms > Date.now()) && jobNext(job)],
         ['Output', job.runs.length && jobOutput(job)],
     ])), element('h3', 'Runs'), runs.length ? element('ul', ...runs) : element('p', 'No run yet.')];
 }
 
 /** [text, command] that runs it now. word is its quoted name. */
 function jobRepeat(job, word) {
+    if (job.paused)
+        return ['End its pause; no due time is caught up:', `dlockctl job resume ${word}`];
     if (job.schedule)
         return ['Run it now; its next due time stays:', `dlockctl job run ${word}`];
     if (job.expect_ms && job.late)

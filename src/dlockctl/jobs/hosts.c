@@ -1,0 +1,138 @@
+#include "hosts.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "dlockctl/alarm/alarm.h"
+#include "dlockctl/service/marks.h"
+#include "schedule.h"
+
+#define RECORD_MS 2000
+/* The timers of two hosts fire within a second. A drained host works, so it goes before one that failed. */
+#define DRAINED_DELAY_MS 3000
+#define FAILED_DELAY_MS 5000
+
+int hosts_amend(struct dlock *dlock, const char *job, struct dlock_due due, uint32_t timeout_ms,
+                struct dlock_answer *ret_answer)
+{
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_DUE, .lock = job, .due = &due, .timeout_ms = timeout_ms
+        };
+
+        due.due_wall_ms = due.now_wall_ms = due.next_wall_ms = clock_wall_ms();
+        due.grace_ms = DLOCK_PERIOD_MIN;
+        return dlock_ask(dlock, &request, ret_answer);
+}
+
+const char *hosts_own_name(struct dlock *dlock, const struct job *job, char name[LIMIT_HOST_BYTES + 1])
+{
+        struct dlock_answer answer;
+
+        *name = name[LIMIT_HOST_BYTES] = 0;
+        (void)gethostname(name, LIMIT_HOST_BYTES);
+        if (job->host_count > 0 && !job_hosts_find(job, name) && alarm_find_role(dlock) == ALARM_GUEST &&
+            dlock_status(dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
+                (void)snprintf(name, LIMIT_HOST_BYTES + 1, "%s", answer.status->node);
+        return name;
+}
+
+/* A full list takes only a host that differs from all others. Otherwise the hosts would push each other out. */
+static bool needs_record(const struct job *job, const struct job_host *own)
+{
+        const struct job_host *recorded = job_hosts_find(job, own->name);
+
+        if (recorded)
+                return strcmp(recorded->schedule, own->schedule) != 0 || !due_zone_equal(recorded->zone, own->zone) ||
+                       recorded->has_timer != own->has_timer;
+        for (size_t i = 0; job->host_count == LIMIT_JOB_HOSTS && i < job->host_count; i++)
+                if (job_hosts_agree(&job->hosts[i], own))
+                        return false;
+        return true;
+}
+
+void hosts_record(struct dlock *dlock, const struct job *job, const struct calendar *schedule)
+{
+        struct job_host own = { .zone = calendar_zone(schedule, (int64_t)(clock_wall_ms() / 1000)),
+                                .has_timer = job_has_units(job->name) };
+        const struct dlock_due due = { .kind = DLOCK_DUE_SET_HOST,
+                                       .schedule = schedule->text,
+                                       .january_min = own.zone.january_min,
+                                       .july_min = own.zone.july_min,
+                                       .has_timer = own.has_timer };
+        struct dlock_answer answer;
+
+        if (!job->knows_hosts || !*job->schedule)
+                return;
+        (void)hosts_own_name(dlock, job, own.name);
+        text_add(own.schedule, sizeof(own.schedule), "%s", schedule->text);
+        if (needs_record(job, &own))
+                (void)hosts_amend(dlock, job->name, due, RECORD_MS, &answer);
+}
+
+/* Before all members record the hosts, only the runs tell of them. */
+static bool has_other_host(const struct job *job, const char *own)
+{
+        for (size_t i = 0; i < job->host_count; i++)
+                if (strcmp(job->hosts[i].name, own) != 0)
+                        return true;
+        for (size_t i = 0; !job->knows_hosts && i < job->run_count; i++)
+                if (strcmp(job->runs[i].host, own) != 0)
+                        return true;
+        return false;
+}
+
+uint64_t hosts_delay_ms(struct dlock *dlock, const struct job *job)
+{
+        char own[LIMIT_HOST_BYTES + 1];
+        struct mark mark;
+
+        if (has_other_host(job, hosts_own_name(dlock, job, own)) && job_run_has_failed(job_hosts_last_run(job, own)))
+                return FAILED_DELAY_MS;
+        return mark_is_drained(&mark) ? DRAINED_DELAY_MS : 0;
+}
+
+/* --- a host that is gone --- */
+
+struct records {
+        const char *host;
+        bool keeps_timers;
+        struct record {
+                char job[LIMIT_LOCK_NAME_BYTES + 1];
+                struct job_host host;
+        } * all;
+        size_t count, capacity;
+};
+
+static void collect_record(const struct job *job, void *data)
+{
+        struct records *records = data;
+        const struct job_host *host = job_hosts_find(job, records->host);
+
+        if (!host || (records->keeps_timers && (!host->has_timer || job_has_units(job->name))))
+                return;
+        ARRAY_RESERVE(records->all, records->capacity, records->count + 1);
+        (void)memcpy(records->all[records->count].job, job->name, sizeof(job->name));
+        records->all[records->count++].host = *host;
+}
+
+void hosts_forget_everywhere(struct dlock *dlock, const char *host, bool keeps_timers)
+{
+        struct records records = { .host = host, .keeps_timers = keeps_timers };
+        struct dlock_answer answer;
+
+        (void)jobs_ask(dlock, NULL, false, collect_record, &records, &answer);
+        for (size_t i = 0; i < records.count; i++) {
+                const struct record *record = &records.all[i];
+                const struct dlock_due due = { .kind = DLOCK_DUE_FORGET_HOST,
+                                               .schedule = record->host.schedule,
+                                               .id = record->host.id };
+
+                if (hosts_amend(dlock, record->job, due, 0, &answer) < 0 || answer.outcome == DLOCK_UNKNOWN ||
+                    answer.outcome == DLOCK_UNREACHABLE)
+                        break;
+        }
+        free(records.all);
+}

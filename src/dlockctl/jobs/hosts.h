@@ -1,0 +1,20 @@
+/* hosts.h - this host among the hosts of a job: its record in the cluster, and its turn to ask.
+ *
+ * "job add" and each start compare the record with this host, and send a request only if they differ. */
+#pragma once
+
+#include "format/calendar.h"
+#include "report/job_hosts.h"
+
+/* The name that the cluster gives this host. A guest has the name of its node. Returns name. */
+const char *hosts_own_name(struct dlock *dlock, const struct job *job, char name[LIMIT_HOST_BYTES + 1]);
+/* Records this host, if the job does not show it like this yet. It reports no failure, because each start tries again.
+ */
+void hosts_record(struct dlock *dlock, const struct job *job, const struct calendar *schedule);
+/* For how long this host lets the others ask first, because its last run failed or it is drained. */
+uint64_t hosts_delay_ms(struct dlock *dlock, const struct job *job);
+/* Deletes the records of a host in all jobs. keeps_timers: it is this host, and only those of lost timers go. */
+void hosts_forget_everywhere(struct dlock *dlock, const char *host, bool keeps_timers);
+/* Sends a request that needs no due times. Returns as dlock_ask does. */
+int hosts_amend(struct dlock *dlock, const char *job, struct dlock_due due, uint32_t timeout_ms,
+                struct dlock_answer *ret_answer);

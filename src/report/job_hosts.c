@@ -1,0 +1,174 @@
+#include "report/job_hosts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "format/calendar.h"
+#include "report/job_state.h"
+
+#define HOUR_MS UINT64_C(3600000)
+/* People get an hour to change all hosts, and a few minutes on top. */
+#define CHANGE_MS (HOUR_MS + 300000)
+
+const struct job_host *job_hosts_find(const struct job *job, const char *name)
+{
+        for (size_t i = 0; i < job->host_count; i++)
+                if (strcmp(job->hosts[i].name, name) == 0)
+                        return &job->hosts[i];
+        return NULL;
+}
+
+/* --- hosts that differ --- */
+
+bool job_hosts_agree(const struct job_host *a, const struct job_host *b)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar calendar;
+
+        if (!calendar_same_schedule(a->schedule, b->schedule))
+                return false;
+        if (due_zone_equal(a->zone, b->zone))
+                return true;
+        return calendar_parse(a->schedule, &calendar, problem) &&
+               calendar_repeats_after(&calendar, a->zone.january_min - b->zone.january_min) &&
+               calendar_repeats_after(&calendar, a->zone.july_min - b->zone.july_min);
+}
+
+/* How long the older record may lag behind a change of its host. "job add" tells a schedule at once. A timer tells a
+ * zone within an hour. A line in a crontab tells nothing before its next start. */
+static uint64_t find_lag_ms(const struct job *job, const struct job_host *older, const struct job_host *newer)
+{
+        int64_t changed_s = ((int64_t)clock_wall_ms() - (int64_t)(job->age_ms - newer->since_ms)) / 1000;
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar calendar;
+
+        if (older->has_timer)
+                return due_zone_equal(older->zone, newer->zone) ? 0 : HOUR_MS;
+        if (changed_s <= 0 || !calendar_parse(newer->schedule, &calendar, problem))
+                return 0;
+        return 1000 * (uint64_t)MAX(calendar_next(&calendar, changed_s) - changed_s, INT64_C(0));
+}
+
+uint64_t job_hosts_differ_since(const struct job *job, bool *ret_may_heal)
+{
+        const struct job_host *end = job->hosts + job->host_count, *oldest = job->hosts, *first = NULL;
+
+        for (const struct job_host *host = job->hosts; host < end; host++)
+                if (host->id < oldest->id)
+                        oldest = host;
+        for (const struct job_host *host = job->hosts; host < end; host++)
+                if ((!first || host->id < first->id) && !job_hosts_agree(oldest, host))
+                        first = host;
+        *ret_may_heal = first && job->age_ms < first->since_ms + CHANGE_MS + find_lag_ms(job, oldest, first);
+        return first ? MAX(first->since_ms, UINT64_C(1)) : 0;
+}
+
+/* --- broken hosts --- */
+
+const struct job_run *job_hosts_last_run(const struct job *job, const char *name)
+{
+        for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++)
+                if (run->result != JOB_RUNS && strcmp(run->host, name) == 0)
+                        return run;
+        return NULL;
+}
+
+/* True: a host that is well now failed in the same series, so the cause was probably not a host. */
+static bool is_shared_failure(const struct job *job, const struct job_run *run)
+{
+        while (run > job->runs && job_run_has_failed(run - 1))
+                run--;
+        for (; run < job->runs + job->run_count && job_run_has_failed(run); run++)
+                if (!job_run_has_failed(job_hosts_last_run(job, run->host)))
+                        return true;
+        return false;
+}
+
+static const struct job_run *find_failures(const struct job *job, const char *name, size_t *ret_failures)
+{
+        const struct job_run *first = NULL;
+        bool has_success = false, is_proven = false;
+        size_t own = 0;
+
+        *ret_failures = 0;
+        for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
+                if (strcmp(run->host, name) != 0) {
+                        has_success = has_success || run->result == JOB_OK;
+                } else if (run->result == JOB_OK) {
+                        break;
+                } else if (job_run_has_failed(run)) {
+                        first = run;
+                        (*ret_failures)++;
+                        own += !is_shared_failure(job, run);
+                        is_proven = has_success;
+                }
+        }
+        return is_proven && own >= LIMIT_JOB_FAILURES ? first : NULL;
+}
+
+const struct job_run *job_hosts_find_broken(const struct job *job, size_t *ret_failures)
+{
+        bool lists_all = job->host_count > 0 && job->host_count < LIMIT_JOB_HOSTS;
+        const struct job_run *first = NULL;
+
+        for (const struct job_run *run = job->runs; !first && run < job->runs + job->run_count; run++)
+                if (job_run_has_failed(run) && *run->host && run == job_hosts_last_run(job, run->host) &&
+                    (!lists_all || job_hosts_find(job, run->host)))
+                        first = find_failures(job, run->host, ret_failures);
+        return first;
+}
+
+/* --- words --- */
+
+const char *job_hosts_list(const struct job *job, bool only_timers, char text[JOB_HOSTS_TEXT_SIZE])
+{
+        *text = 0;
+        for (size_t i = 0; i < job->host_count; i++)
+                if (job->hosts[i].has_timer || !only_timers)
+                        text_add(text, JOB_HOSTS_TEXT_SIZE, "%s%s", *text ? ", " : "", job->hosts[i].name);
+        if (*text && job->host_count == LIMIT_JOB_HOSTS)
+                text_add(text, JOB_HOSTS_TEXT_SIZE, ", and maybe more");
+        return text;
+}
+
+static void add_offset(char text[32], int minutes)
+{
+        text_add(text, 32, "%c%02d:%02d", minutes < 0 ? '-' : '+', abs(minutes) / 60, abs(minutes) % 60);
+}
+
+const char *job_zone_text(struct due_zone zone, char text[32])
+{
+        (void)snprintf(text, 32, "UTC");
+        if (zone.january_min != 0 || zone.july_min != 0)
+                add_offset(text, zone.january_min);
+        if (zone.july_min != zone.january_min)
+                add_offset(text_add(text, 32, "/"), zone.july_min);
+        return text;
+}
+
+const char *job_hosts_describe(const struct job *job, char text[JOB_HOSTS_TEXT_SIZE])
+{
+        bool is_named[LIMIT_JOB_HOSTS] = { false }, zones_differ = false;
+        char zone[32];
+
+        for (size_t i = 0; i < job->host_count; i++)
+                zones_differ = zones_differ || !due_zone_equal(job->hosts[i].zone, job->hosts->zone);
+        *text = 0;
+        for (size_t i = 0; i < job->host_count; i++) {
+                if (is_named[i])
+                        continue;
+                text_add(text, JOB_HOSTS_TEXT_SIZE, "%s'%s'", i > 0 ? "; " : "", job->hosts[i].schedule);
+                if (zones_differ)
+                        text_add(text, JOB_HOSTS_TEXT_SIZE, " in the zone %s", job_zone_text(job->hosts[i].zone, zone));
+                for (size_t j = i; j < job->host_count; j++)
+                        if (job_hosts_agree(&job->hosts[i], &job->hosts[j])) {
+                                is_named[j] = true;
+                                text_add(text, JOB_HOSTS_TEXT_SIZE, "%s %s", j > i ? "," : " on", job->hosts[j].name);
+                        }
+        }
+        return text;
+}
