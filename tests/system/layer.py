@@ -20,6 +20,7 @@ LAYERS = {
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
+    "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",

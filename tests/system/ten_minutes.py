@@ -114,6 +114,7 @@ def test(labs):
 
     ran_on = let_the_night_come(hosts)
     (table,) = [example.output for example in examples("dlock-jobs", HOSTS) if example.output]
+    table = table.replace("  HOSTS", "").replace("      web1,web2,web3", "")  # a pipe does not get this column
     morning, tunnel = section("dlock-jobs", "The next morning")
     wait_until(lambda: prints(table.replace("12 min", "...").replace("tomorrow", "..."), third.out("dlockctl jobs")), "the job to be listed")
     assert f" {ran_on.name} " in type_in(first, morning)
