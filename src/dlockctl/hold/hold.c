@@ -17,6 +17,8 @@
 #include "base/os/clock.h"
 #include "base/message.h"
 #include "dlockctl/lease/notify.h"
+#include "dlockctl/lease/times.h"
+#include "watchdog.h"
 
 #define LOOK_MS 5000                         /* the bound units may change while the lock is held */
 #define LOOK_AT_END_MS 100
@@ -113,15 +115,12 @@ static void warn_of_units(struct hold *hold)
 
 /* --- holding --- */
 
-/* If this process hangs, the watchdog of systemd ends it while --finish can still stop all units in time. So the watchdog waits for half of the time
- * that is left. */
 static void ping(struct hold *hold)
 {
-        uint64_t now_ms = clock_boottime_ms(), last_ms = hold->record.deadline_ms - hold->record.margin_ms;
-        uint64_t half_ms = last_ms > now_ms + 2 ? (last_ms - now_ms) / 2 : 1;
+        uint64_t kill_ms = hold->record.deadline_ms - hold->record.margin_ms;
 
-        hold->pinged_ms = now_ms;
-        (void)notify(hold->systemd, "WATCHDOG=1\nWATCHDOG_USEC=%" PRIu64 "000", half_ms);
+        hold->pinged_ms = clock_boottime_ms();
+        (void)notify(hold->systemd, "WATCHDOG=1\nWATCHDOG_USEC=%" PRIu64 "000", watchdog_timeout_ms(hold->pinged_ms, kill_ms, hold->times.grace_ms));
 }
 
 static uint64_t next_ping_ms(const struct hold *hold)
@@ -248,6 +247,15 @@ static bool may_abandon(struct hold *hold, bool has_expired)
         return has_expired || hold->bound.shuts_down;
 }
 
+/* Only a systemd that answers can start --finish. Otherwise this process must live to kill the units (T13). */
+static void guard_stop(const struct hold *hold, bool systemd_answers, uint64_t now_ms, uint64_t kill_ms)
+{
+        uint64_t turn_ms = (uint64_t)hold->bound.patience_ms + 2 * LOOK_AT_END_MS;
+
+        if (hold->bound.unit && !hold->options->finish)
+                watchdog_kill_at(systemd_answers ? watchdog_stop_ms(now_ms, kill_ms, turn_ms) : 0);
+}
+
 /* While the lease can be renewed, systemd stops the units in its own time. True: all of them have stopped. It prints a message if that is after the
  * deadline. False: a stop command has failed or is late, so the lock must not be released. */
 static bool see_off(struct hold *hold)
@@ -260,6 +268,7 @@ static bool see_off(struct hold *hold)
                 bound_kill(&hold->bound, true);
         for (;;) {
                 bool looked = bound_look(&hold->bound), has_expired;
+                uint64_t now_ms = clock_boottime_ms();
                 const struct bound_unit *alive;
                 const char *who;
 
@@ -269,7 +278,8 @@ static bool see_off(struct hold *hold)
                 /* After "break --now", the lock-delay ends long before the deadline. */
                 if (hold->lost)
                         kill_ms = MIN(kill_ms, clock_boottime_ms() + hold->times.grace_ms);
-                bound_kill(&hold->bound, clock_boottime_ms() >= MIN(kill_ms, last_moment_ms(hold)));
+                bound_kill(&hold->bound, now_ms >= MIN(kill_ms, last_moment_ms(hold)));
+                guard_stop(hold, looked, now_ms, MIN(kill_ms, last_moment_ms(hold)));
                 alive = bound_first_alive(&hold->bound, looked);
                 if (is_over(hold, looked, alive))
                         return true;
@@ -316,7 +326,10 @@ static bool return_lock(struct hold *hold)
 /* False: the lock was not lost, but was not released either. */
 static bool stop_and_release(struct hold *hold)
 {
-        if (see_off(hold))
+        bool has_stopped = see_off(hold);
+
+        watchdog_kill_at(0);
+        if (has_stopped)
                 return return_lock(hold);
         hold_remove_record(hold);
         return hold->lost;
@@ -337,6 +350,7 @@ static int acquire_lock(struct hold *hold)
 static int hold_it(struct hold *hold)
 {
         int code = hold->options->inherit ? hold_inherit(hold) : acquire_lock(hold);
+        uint64_t kill_ms;
 
         if (code >= 0)
                 return code;
@@ -346,6 +360,9 @@ static int hold_it(struct hold *hold)
         ping(hold);
         keep(hold);
         hold_close_gate(hold);
+        /* systemd may hang, so the first timer waits until the units should be dead. */
+        kill_ms = MAX(clock_boottime_ms(), last_moment_ms(hold));
+        guard_stop(hold, true, kill_ms - 1, kill_ms);
         (void)notify(hold->systemd, "STOPPING=1");
         if (hold->lost)
                 (void)tool_fail_explained(0, MESSAGE_LOCK_LOST, "%s was lost: %s", hold->label, *hold->reason ? hold->reason : "its lease was not renewed in time");
@@ -390,13 +407,11 @@ static int catch_signals(struct hold *hold)
 static int begin(struct hold *hold, const char *lock)
 {
         const char *added = getenv("SERVICE");
-        int code = lease_plan_times(&hold->options->terms, false, &hold->times);
+        const struct terms *terms = &hold->options->terms;
+        int code = added && times_read_service(added) ? times_plan_service(terms, added, &hold->times) : lease_plan_times(terms, false, &hold->times);
 
         if (code)
                 return code;
-        /* See SERVICE_TIMES. A --lock-delay there would not grow with the times in the administrator's OPTIONS. */
-        if (hold->options->unit && added && *added && hold->options->terms.lock_delay_ms < 0)
-                hold->times.lock_delay_ms = MIN(hold->times.lock_delay_ms, hold->times.grace_ms + hold->times.margin_ms);
         if (strlen(lock) > DLOCK_NAME_MAX)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid lock name: expected up to %d bytes", DLOCK_NAME_MAX);
         (void)snprintf(hold->record.lock, sizeof(hold->record.lock), "%s", lock);

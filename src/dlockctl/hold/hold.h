@@ -57,6 +57,7 @@ struct hold {
         bool requeues;                     /* the standing or the first state has changed while it waited */
         bool leaves;                       /* it gives the lock up, because another host can take it */
         uint64_t stay_ms;                  /* until then it keeps the lock although it is unhealthy */
+        uint64_t had_space_ms;             /* when /run last had free space */
         uint64_t granted_ms;               /* 0: it waits */
         char chosen[DLOCK_CLIENT_MAX + 1]; /* the waiter that a move wants in its place; "": none */
         bool was_chosen;                   /* by a move, so an older mark does not count */
@@ -142,6 +143,8 @@ void hold_former_release(struct hold *hold);
 
 /* Writes nothing without $RUNTIME_DIRECTORY. False: failed, after a message. */
 bool hold_write_record(const struct hold *hold);
+/* The file system of the record is full. */
+bool hold_lacks_space(const struct hold *hold);
 /* Fills record and bound. False: there is no record. */
 bool hold_read_record(struct hold *hold);
 void hold_remove_record(const struct hold *hold);

@@ -75,8 +75,10 @@ static void report_failure(struct hold *hold)
 
 int hold_begin_renewals(struct hold *hold, const struct dlock_answer *answer)
 {
-        return dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms,
-                              NULL, NULL);
+        int r = dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms,
+                               NULL, NULL);
+
+        return r < 0 ? r : dlock_hold_renew_often(hold->hold);
 }
 
 /* -1: from now on the lease is renewed. Else the exit status. */

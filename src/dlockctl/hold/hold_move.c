@@ -24,6 +24,9 @@
 #define DOWN_MS 6000
 /* A restart of the supervisor takes less. */
 #define UNWATCHED_MS 3000
+/* A holder waits so long for space in /run. With the shortest lease, its addresses last a little longer. */
+#define FULL_MS 1500
+#define FULL_REASON "/run is full"
 
 /* --- this host --- */
 
@@ -57,17 +60,33 @@ static bool has_failing_part(const struct hold *hold)
         return hold->standing == HOLD_UNHEALTHY && hold->mark.is_of_part && is_mark_new(hold);
 }
 
+/* Then the record keeps an old deadline, and the addresses end with that. The supervisor cannot write its mark. */
+static bool is_run_full(struct hold *hold)
+{
+        if (!hold_lacks_space(hold))
+                hold->had_space_ms = clock_boottime_ms();
+        return clock_boottime_ms() - hold->had_space_ms >= FULL_MS;
+}
+
 bool hold_read_marks(struct hold *hold)
 {
         enum hold_standing before = hold->standing;
         char first[SERVICE_STATE_BYTES];
-        bool can_start;
+        bool can_start, is_full;
 
         if (!hold->options->unit)
                 return false;
         can_start = read_state(hold);
+        is_full = hold->is_supervised && is_run_full(hold);
+        if (is_full) {
+                hold->service.phase = SERVICE_FAILING;
+                (void)strcpy(hold->service.reason, FULL_REASON);
+        }
         if (mark_is_drained(&hold->mark)) {
                 hold->standing = HOLD_DRAINED;
+        } else if (is_full) {
+                hold->standing = HOLD_UNHEALTHY;
+                hold->mark = (struct mark){ .reason = FULL_REASON };
         } else if (!can_start) {
                 hold->standing = HOLD_UNHEALTHY;
                 hold->mark = (struct mark){ .reason = "its supervisor does not run" };

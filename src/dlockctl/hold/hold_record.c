@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -10,6 +11,8 @@
 #include "hold.h"
 
 #define RECORD_PATH_BYTES 4096
+/* More than the files of all holds, so that a hold which deletes its own does not make the host look healthy. */
+#define FREE_BLOCKS_MIN 64
 /* Flags in the line of a unit. */
 #define BY_COMMAND " +by-command"
 #define NO_DAEMON " +no-daemon"
@@ -83,6 +86,20 @@ bool hold_write_record(const struct hold *hold)
         if (!done)
                 (void)tool_fail(0, "%s: %s", path, strerror(errno));
         return done;
+}
+
+bool hold_lacks_space(const struct hold *hold)
+{
+        char path[RECORD_PATH_BYTES];
+        struct statvfs disk;
+
+        if (!make_path(hold, PLACE_OF_UNIT, "hold", path))
+                return false;
+        *strrchr(path, '/') = 0;
+        if (statvfs(path, &disk) < 0)
+                return false;
+        return (disk.f_blocks > 0 && disk.f_bavail < FREE_BLOCKS_MIN) ||
+               (disk.f_files > 0 && disk.f_favail < FREE_BLOCKS_MIN);
 }
 
 /* Records of 1.0.0 may lack the session. */

@@ -108,6 +108,8 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
         add_word(text, addition->schedule->calendar.text);
         if (servers && *servers)
                 add_word(text_add(text, TEXT_BYTES, " --server"), servers);
+        if (options->ttl_ms != 0)
+                text_add(text, TEXT_BYTES, " --ttl %s", times_write_ttl(options->ttl_ms, (char[TIMES_TTL_BYTES]){ 0 }));
         if (options->late_after_ms != 0)
                 text_add(text, TEXT_BYTES, " --late-after %" PRIu64 "s", options->late_after_ms / 1000);
         text_add(text, TEXT_BYTES, "%s%s%s", options->until_success ? " --until-success" : "",
@@ -276,6 +278,20 @@ static void print_addition(const struct tool *tool, const struct addition *addit
                      options->print ? "Nothing was written." : done, next);
 }
 
+/* For the next run. */
+static void tell_times(const struct job_options *options, const struct calendar *calendar)
+{
+        const struct terms terms = { .ttl_ms = options->ttl_ms, .lock_delay_ms = -1, .kill_after_ms = -1 };
+        int64_t due_s = calendar_next(calendar, (int64_t)(clock_wall_ms() / 1000));
+        struct lease_times times;
+
+        (void)lease_plan_times(&terms, false, &times);
+        if (options->ttl_ms == 0 && !options->until_success)
+                times_lengthen_for_job(&times, 1000 * (uint64_t)(calendar_next(calendar, due_s) - due_s),
+                                       options->late_after_ms);
+        times_tell(&times, "a run");
+}
+
 static bool has_alarm(void)
 {
         char pattern[PATH_MAX] = "";
@@ -383,6 +399,8 @@ int job_add(struct tool *tool, const char *name, const struct job_units *units, 
                 return code;
         print_addition(tool, &addition);
         (void)fflush(stdout);
+        if (!tool->json && (!options->print || options->ttl_ms != 0))
+                tell_times(options, &schedule->calendar);
         if (!options->print)
                 print_warnings(tool, &addition);
         return EXIT_YES;

@@ -324,9 +324,10 @@ static int check_usage(const struct tool *tool, char **operands)
                                  find_missing(operands + 1), is_schedule(operands[1]) ? operands[1] : "30 2 * * *");
         if (adds && (!operands[2] || !operands[3]))
                 return tool_fail(EXIT_USAGE, "missing argument: expected dlockctl job add JOB '30 2 * * *' -- COMMAND");
-        if (!adds && (options->user || options->until_success || options->late_after_ms != 0 || options->print))
+        if (!adds && (options->user || options->until_success || options->late_after_ms != 0 || options->ttl_ms != 0 ||
+                      options->print))
                 return tool_fail(EXIT_USAGE,
-                                 "misplaced option: --user, --until-success, --late-after and --print belong to "
+                                 "misplaced option: --user, --until-success, --late-after, --ttl and --print belong to "
                                  "job add");
         return adds && !options->exact_name ? MAX(suggest_check_name(operands[1]), 0) : EXIT_YES;
 }
@@ -390,6 +391,8 @@ static const struct command_option option_table[] = {
                .help = "if a run fails, another host tries; three runs at most"),
         OPTION({ "late-after", VALUE_DURATION, IN(late_after_ms), PERIOD_RANGE("3h") }, "TIME",
                "the job is late TIME after a due time (default: 1h)"),
+        OPTION({ "ttl", VALUE_DURATION, IN(ttl_ms), TTL_RANGE }, "TIME",
+               "the lease of a run (default: a tenth of the time to the next run, from 30s to 5min)", .since = 3),
         OPTION({ "exact-name", VALUE_FLAG, IN(exact_name) },
                .help = "accept a JOB that is easily mistaken for another one"),
         OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),

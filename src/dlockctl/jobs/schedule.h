@@ -21,6 +21,7 @@
 
 struct job_options {
         const char *user;
+        uint32_t ttl_ms;
         uint64_t late_after_ms;
         bool until_success, exact_name, print;
 };

@@ -129,7 +129,8 @@ static bool begin_keeping(struct keeping *keeping, const char *client, const str
         for (size_t i = 0; (lock = terms_lock_of(keeper->terms, keeper->lock, i)); i++)
                 if (dlock_watch_new(&keeping->watches[i], keeping->dlock, lock, true, granted->token) < 0)
                         return false;
-        return dlock_hold_new(&keeping->hold, keeping->dlock, granted, keeping->stop_ms, NULL, NULL) >= 0;
+        return dlock_hold_new(&keeping->hold, keeping->dlock, granted, keeping->stop_ms, NULL, NULL) >= 0 &&
+               dlock_hold_renew_often(keeping->hold) >= 0;
 }
 
 /* A program that reads the output of the script must not wait for this process. */

@@ -20,14 +20,14 @@
 
 /* --- times --- */
 
-/* Two renewals must fit in before the stop: ttl * 0.99 - stop > ttl * 2 / 3. A ttl of 30 s has a margin of 1.5 s, which leaves up to 8.1 s for the grace:
- * 29.7 - 8.1 - 1.5 = 20.1 s. Renewals are sent after 10 s, and without an answer again after 13, 16 and 19 s. */
+/* The stop takes at most the last third of the lease: ttl * 0.99 - stop > ttl * 2 / 3. A ttl of 30 s has a margin of 1.5 s, which leaves up to 8.1 s for the grace:
+ * 29.7 - 8.1 - 1.5 = 20.1 s. */
 static uint64_t margin_of(uint64_t ttl_ms)
 {
         return ttl_ms / 20 < MARGIN_MS_MAX ? ttl_ms / 20 : MARGIN_MS_MAX;
 }
 
-static uint64_t most_grace(uint64_t ttl_ms)
+uint64_t lease_most_grace(uint64_t ttl_ms)
 {
         return (ttl_ms * 97 - 1) / 300 - margin_of(ttl_ms);
 }
@@ -37,7 +37,7 @@ static uint64_t least_ttl(uint64_t grace_ms)
 {
         uint64_t ttl_ms = (grace_ms * 300 / 97 / 1000 + 1) * 1000;
 
-        while (most_grace(ttl_ms) < grace_ms)
+        while (lease_most_grace(ttl_ms) < grace_ms)
                 ttl_ms += 1000;
         return ttl_ms;
 }
@@ -49,9 +49,9 @@ int lease_plan_times(const struct terms *terms, bool kills_at_once, struct lease
         char grace[48], ttl[48], most[48], least[48];
 
         *ret_times = (struct lease_times){ .ttl_ms = (uint32_t)ttl_ms, .lock_delay_ms = terms_lock_delay_ms(terms, ttl_ms, grace_ms + margin_of(ttl_ms)), .grace_ms = (uint32_t)grace_ms, .margin_ms = (uint32_t)margin_of(ttl_ms) };
-        if (grace_ms <= most_grace(ttl_ms) || kills_at_once)
+        if (grace_ms <= lease_most_grace(ttl_ms) || kills_at_once)
                 return 0;
-        return tool_fail(LEASE_EXIT_FAILED, "invalid --kill-after %s: expected up to %s with --ttl %s, or --ttl %s or more", tool_duration(grace_ms, grace), tool_duration(most_grace(ttl_ms), most),
+        return tool_fail(LEASE_EXIT_FAILED, "invalid --kill-after %s: expected up to %s with --ttl %s, or --ttl %s or more", tool_duration(grace_ms, grace), tool_duration(lease_most_grace(ttl_ms), most),
                          tool_duration(ttl_ms, ttl), tool_duration(least_ttl(grace_ms), least));
 }
 

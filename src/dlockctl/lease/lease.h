@@ -2,6 +2,7 @@
  *
  *   terms.c                the options that they share
  *   lease.c, lease_get.c   the times of a lease, and how it is acquired and released
+ *   times.c                the leases of services and jobs
  *   waiting.c, callers.c   why a request waits, and whether it would wait for its own caller
  *   keeper.c               the process that renews for lock --hold-for
  *   spawn.c, tree.c        start a program, and stop all of its descendants
@@ -32,6 +33,9 @@ struct lease_times {
 /* Computes the times from the options. kills_at_once: SIGKILL comes without SIGTERM. 0, or the exit status after a line
  * on standard error. */
 int lease_plan_times(const struct terms *terms, bool kills_at_once, struct lease_times *ret_times);
+
+/* The longest --kill-after that fits this ttl. */
+uint64_t lease_most_grace(uint64_t ttl_ms);
 
 /* Writes "NAME is held by ..., for 3 min". row: of a SHOW. */
 void lease_tell_holder(const char *lock, const struct dlock_row *row, uint32_t slots, char *text, size_t size);

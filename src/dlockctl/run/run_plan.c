@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/lease/spawn.h"
+#include "dlockctl/lease/times.h"
 #include "dlockctl/suggest.h"
 #include "job.h"
 #include "run.h"
@@ -88,6 +89,18 @@ static int refuse_command(char **operands, int problem)
         return run_refuse_command(command, problem);
 }
 
+/* A host that stands by for --until-success must take over soon, so that job keeps the usual lease. */
+static void lengthen_lease(struct run_plan *plan)
+{
+        uint64_t interval_ms = plan->options->every_ms;
+        struct due_start start;
+
+        if (plan->options->at && schedule_find_start(&plan->schedule, &start))
+                interval_ms = start.next_wall_ms - start.due_wall_ms;
+        if (plan->terms.ttl_ms == 0 && !plan->terms.until_success)
+                times_lengthen_for_job(&plan->times, interval_ms, plan->options->late_after_ms);
+}
+
 int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
 {
         const struct run_options *options = tool->options;
@@ -118,6 +131,7 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
                 code = lease_plan_times(&plan->terms, run_kills_at_once(plan), &plan->times);
         if (code)
                 return code;
+        lengthen_lease(plan);
         /* A new client id, so that two jobs of one user exclude each other. */
         lease_make_client(run_is_job(plan), plan->client);
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
@@ -204,7 +218,7 @@ static const struct command_option option_table[] = {
         OPTION(TERM_WAIT,
                .help = "wait in the queue of a held lock, for TIME or without a limit; first come, first served"),
         TERMS_OF_SHARING,
-        OPTION(TERM_TTL, .help = "duration of the lease, 1s to 24h (default: 30s)"),
+        OPTION(TERM_TTL, .help = "duration of the lease, 1s to 24h (default: 30s; with --at or --every, up to 5min)"),
         OPTION(TERM_LOCK_DELAY,
                .help = "nobody can acquire a lost lock for TIME, up to 10min (default: 1s more than it takes to stop "
                        "the command)"),

@@ -29,6 +29,8 @@ struct add {
         struct drop_ins parts;                 /* those of them that start after the address, besides the service */
         char texts[PARTS][SERVICE_TEXT_BYTES]; /* of the drop-ins; "": none. The group has that of the service */
         struct view view;
+        uint32_t ttl_ms;          /* for the drop-in */
+        struct lease_times times; /* after the OPTIONS of the administrator */
         bool is_drained, is_stopped, ran;
 };
 
@@ -139,7 +141,8 @@ static void compose_drop_ins(struct add *add)
                  SERVICE_HEAD "[Unit]\nConditionPathExists=" GROUP_GATE "\nStopPropagatedFrom=%s\n", setup->name,
                  setup->units[PART_HOLD]);
         /* This keeps the service loaded while it is stopped, so that the hold and the supervisor find the group. */
-        (void)strcpy(add->texts[PART_HOLD], SERVICE_HOLD_ALONE "[Unit]\nPropagatesStopTo=%i.service\n");
+        text_add(drop_in_of_hold(add->ttl_ms, add->texts[PART_HOLD]), SERVICE_TEXT_BYTES,
+                 "[Unit]\nPropagatesStopTo=%%i.service\n");
         if (options->again) {
                 (void)drop_in_read(setup->units[PART_CHECK], check);
                 (void)drop_in_read(setup->units[PART_ADDRESS], address);
@@ -283,19 +286,24 @@ static int wait_for_hold(struct add *add)
         }
 }
 
-/* A failure changes nothing. */
+/* If a new hold fails, nothing is changed. */
 static int start_hold(struct add *add)
 {
         const char *hold = add->setup->units[PART_HOLD];
         bool is_new = !drop_in_read(hold, (char[SERVICE_TEXT_BYTES]){ 0 });
         bool holds = systemctl_is(hold, "active"), waits = systemctl_is(hold, "activating");
-        int code = is_new ? drop_in_write(hold, SERVICE_HOLD_ALONE) : EXIT_YES;
+        bool has_new_times = is_new || drop_in_read_ttl(hold) != add->ttl_ms;
+        char alone[SERVICE_TEXT_BYTES];
+        int code = EXIT_YES;
+
+        if (has_new_times)
+                code = drop_in_write(hold, is_new ? drop_in_of_hold(add->ttl_ms, alone) : add->texts[PART_HOLD]);
 
         if (code == EXIT_YES)
                 code = SYSTEMCTL("daemon-reload");
-        /* A hold that was set up by hand gets the new times when it starts again. */
+        /* A hold gets new times only when it starts again. */
         if (code == EXIT_YES && !holds)
-                code = SYSTEMCTL(is_new && waits ? "restart" : "start", "--no-block", hold);
+                code = SYSTEMCTL(has_new_times && waits ? "restart" : "start", "--no-block", hold);
         if (code == EXIT_YES)
                 code = wait_for_hold(add);
         if (code == EXIT_YES || !is_new)
@@ -442,12 +450,27 @@ static int conclude_as_standby(struct add *add)
         return left ? EXIT_NO : EXIT_YES;
 }
 
+static void tell_times(const struct add *add, bool holds)
+{
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = add->setup->lock };
+        struct dlock_answer answer;
+        char old[48];
+
+        if (!add->tool->json)
+                times_tell(&add->times, add->setup->name);
+        if (holds && dlock_ask(add->tool->dlock, &show, &answer) == 0 && answer.count == 1 &&
+            answer.rows->ttl_ms != add->times.ttl_ms)
+                (void)tool_fail(0, "it keeps its lease of %s until it moves: dlockctl service move %s",
+                                tool_duration(answer.rows->ttl_ms, old), add->setup->name);
+}
+
 static int conclude_add(struct add *add)
 {
         struct service_state state;
         bool holds = wait_for_supervisor(add, &state);
 
         wait_for_cluster(add, holds, &state);
+        tell_times(add, holds);
         print_warnings(add);
         return holds ? conclude_as_holder(add, &state) : conclude_as_standby(add);
 }
@@ -505,10 +528,9 @@ static int check_request(struct add *add)
         if (options->again)
                 return EXIT_YES;
         code = service_check_arguments(add->tool, setup);
-        if (code || !systemd_runs())
-                return code;
-        code = service_check_unit(&add->systemd, setup);
-        return code ? code : service_check_options(add->tool, setup);
+        if (code == EXIT_YES && systemd_runs())
+                code = service_check_unit(&add->systemd, setup);
+        return code ? code : service_check_options(add->tool, setup, add->ttl_ms, &add->times);
 }
 
 int service_add(struct tool *tool, const struct setup *setup)
@@ -521,6 +543,9 @@ int service_add(struct tool *tool, const struct setup *setup)
         add->setup = setup;
         add->systemd.patience_ms = SERVICE_SYSTEMD_MS;
         add->is_drained = mark_is_drained(&(struct mark){ .age_ms = 0 });
+        add->ttl_ms = options->ttl_ms ? options->ttl_ms : TIMES_SERVICE_TTL_MS;
+        if (options->again)
+                add->ttl_ms = drop_in_read_ttl(setup->units[PART_HOLD]);
         (void)umask(022);
         compose_drop_ins(add);
         /* systemd must know the mounts and parts that the administrator has just written. */
@@ -533,6 +558,8 @@ int service_add(struct tool *tool, const struct setup *setup)
                 print_files(add);
         else if (code == EXIT_YES)
                 code = options->again ? add_again(add) : add_anew(add);
+        if (code == EXIT_YES && options->print && options->ttl_ms != 0)
+                times_tell(&add->times, setup->name);
         view_close(&add->view);
         systemd_done(&add->systemd);
         return code;

@@ -74,6 +74,22 @@ int drop_in_write(const char *unit, const char *text)
         return r < 0 ? tool_fail(EXIT_USAGE, "cannot write %s: %s", path, strerror(-r)) : EXIT_YES;
 }
 
+char *drop_in_of_hold(uint32_t ttl_ms, char text[SERVICE_TEXT_BYTES])
+{
+        char times[TIMES_TEXT_BYTES];
+
+        (void)snprintf(text, SERVICE_TEXT_BYTES, SERVICE_HEAD "[Service]\nEnvironment=\"SERVICE=%s\"\n",
+                       times_write_service(ttl_ms, times));
+        return text;
+}
+
+uint32_t drop_in_read_ttl(const char *hold)
+{
+        char text[SERVICE_TEXT_BYTES];
+
+        return drop_in_read(hold, text) && times_read_service(text) ? times_read_service(text) : TIMES_SERVICE_TTL_MS;
+}
+
 void drop_ins_add(struct drop_ins *drop_ins, const char *unit)
 {
         for (size_t i = 0; i < drop_ins->count; i++)

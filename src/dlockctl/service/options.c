@@ -38,27 +38,34 @@ static const char *find_options(char *environment)
         return "";
 }
 
-int service_check_options(const struct tool *tool, const struct setup *setup)
+int service_check_options(const struct tool *tool, const struct setup *setup, uint32_t ttl_ms,
+                          struct lease_times *ret_times)
 {
         const struct service_options *options = tool->options;
 
         _cleanup_(options_done) struct command_line hold = { .count = 0 };
         char environment[SERVICE_TEXT_BYTES], line[2 * SERVICE_TEXT_BYTES] = "", *rest = line;
         char *words[WORDS_MAX + 1] = { NULL };
-        struct lease_times times;
+        char times[TIMES_TEXT_BYTES];
         const char *extra;
         int count = 0;
 
-        (void)snprintf(environment, sizeof(environment), "%s", systemctl_get(setup->units[PART_HOLD], "Environment"));
+        (void)snprintf(environment, sizeof(environment), "%s",
+                       systemd_runs() ? systemctl_get(setup->units[PART_HOLD], "Environment") : "");
         extra = find_options(environment);
-        text_add(line, sizeof(line), "dlockctl hold " SERVICE_TIMES " %s -- lock", extra);
+        text_add(line, sizeof(line), "dlockctl hold %s %s -- lock", times_write_service(ttl_ms, times), extra);
         while (count < WORDS_MAX && (words[count] = take_word(&rest)))
                 count++;
-        if (options_read(&hold, count, words) >= 0 || lease_plan_times(hold.options, false, &times) != 0)
-                return tool_fail(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after " SERVICE_TIMES,
+        if (options_read(&hold, count, words) >= 0 || times_plan_service(hold.options, times, ret_times) != 0)
+                return tool_fail(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after %s",
+                                 setup->units[PART_HOLD], extra, times);
+        if (options->ttl_ms != 0 && ret_times->ttl_ms != ttl_ms)
+                return tool_fail(EXIT_USAGE, "--ttl would have no effect, because %s has OPTIONS=%s",
                                  setup->units[PART_HOLD], extra);
+        if (options->address_count > 0 && ttl_ms < ADDRESS_TTL_MS_MIN)
+                return tool_fail(EXIT_USAGE, "--address needs a --ttl of 4s or more");
         if (options->address_count > 0 &&
-            (((const struct terms *)hold.options)->slots > 1 || times.ttl_ms < ADDRESS_TTL_MS_MIN))
+            (((const struct terms *)hold.options)->slots > 1 || ret_times->ttl_ms < ADDRESS_TTL_MS_MIN))
                 return tool_fail(EXIT_USAGE,
                                  "--address does not fit OPTIONS=%s of %s: expected one holder, "
                                  "and a --ttl of 4s or more",

@@ -89,7 +89,10 @@ static int unbind(const struct setup *setup, const struct drop_ins *files)
         if (code == EXIT_YES)
                 code = SYSTEMCTL("disable", "--no-reload", setup->units[PART_CHECK]);
         for (size_t i = 0; code == EXIT_YES && i < files->count; i++)
-                code = drop_in_write(files->units[i], strcmp(files->units[i], hold) == 0 ? SERVICE_HOLD_ALONE : "");
+                code = drop_in_write(files->units[i],
+                                     strcmp(files->units[i], hold) == 0
+                                             ? drop_in_of_hold(drop_in_read_ttl(hold), (char[SERVICE_TEXT_BYTES]){ 0 })
+                                             : "");
         return code ? code : SYSTEMCTL("daemon-reload");
 }
 

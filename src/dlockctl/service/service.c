@@ -185,7 +185,7 @@ static int check_usage(const struct tool *tool, char **operands)
         const struct service_options *options = tool->options;
         const char *verb = *operands ? *operands : "";
         bool adds = strcmp(verb, "add") == 0, moves = strcmp(verb, "move") == 0;
-        bool has_settings = options->check || options->address_count > 0;
+        bool has_settings = options->check || options->address_count > 0 || options->ttl_ms != 0;
         bool stops = strcmp(verb, "stop") == 0, is_local = adds || strcmp(verb, "remove") == 0;
         bool has_unit = *operands && operands[1], changes = is_local || moves || stops || strcmp(verb, "start") == 0;
 
@@ -196,10 +196,11 @@ static int check_usage(const struct tool *tool, char **operands)
                         "service status UNIT, service stop UNIT, service start UNIT or service move UNIT [HOST]");
         if (!adds && (options->print || options->again || has_settings))
                 return tool_fail(EXIT_USAGE,
-                                 "misplaced option: --check, --address, --again and --print belong to "
+                                 "misplaced option: --check, --address, --ttl, --again and --print belong to "
                                  "service add");
         if (options->again && has_settings)
-                return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");
+                return tool_fail(EXIT_USAGE,
+                                 "contradictory options: --again keeps the check, the addresses and the ttl");
         if (options->reason && !stops)
                 return tool_fail(EXIT_USAGE, "misplaced option: --reason belongs to service stop");
         if (only_lists(operands) || options->print)
@@ -262,6 +263,8 @@ static const struct command_option option_table[] = {
                "move the service if this shell command keeps failing"),
         OPTION({ "address", .parse = parse_address, .expected = "up to " TEXT_OF(SERVICE_ADDRESSES_MAX) " addresses" },
                "IP", "move this IP address with the service; up to 8 times"),
+        OPTION({ "ttl", VALUE_DURATION, IN(ttl_ms), TTL_RANGE }, "TIME",
+               "a long lease survives longer outages, and a short one moves sooner (default: 10s)", .since = 3),
         OPTION({ "again", VALUE_FLAG, IN(again) }, .help = "find the group anew; keep the check and the addresses",
                .since = 2),
         OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),

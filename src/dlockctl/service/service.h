@@ -16,16 +16,12 @@
 
 #include <limits.h>
 
-#include "dlockctl/tool.h"
+#include "dlockctl/lease/times.h"
 #include "report/service_words.h"
 #include "service/group.h"
 
-/* The hold of an added service has a lock-delay of kill-after + ttl / 20, without the usual spare second. So another
- * host has the lock after 12 s. An election can add 1.5 s, which leaves 1.5 s of the promised 15 for the start. */
-#define SERVICE_TIMES "--ttl 10s --kill-after 1500ms"
 #define SERVICE_HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"
-/* The drop-in of the hold while nothing is bound to it. */
-#define SERVICE_HOLD_ALONE SERVICE_HEAD "[Service]\nEnvironment=\"SERVICE=" SERVICE_TIMES "\"\n"
+
 #define SERVICE_TEXT_BYTES 16384
 /* For an answer of systemd. */
 #define SERVICE_SYSTEMD_MS 25000
@@ -43,6 +39,7 @@ enum part { PART_SERVICE, PART_HOLD, PART_CHECK, PART_ADDRESS, PARTS };
 struct service_options {
         const char *check, *reason, *addresses[SERVICE_ADDRESSES_MAX];
         size_t address_count;
+        uint32_t ttl_ms;
         bool again, print;
 };
 
@@ -109,6 +106,10 @@ const char *drop_in_path(const char *unit, char path[PATH_MAX]);
 bool drop_in_read(const char *unit, char text[SERVICE_TEXT_BYTES]);
 /* Replaces the drop-in. "" deletes it. */
 int drop_in_write(const char *unit, const char *text);
+/* The drop-in of a hold while nothing is bound to it. Returns text. */
+char *drop_in_of_hold(uint32_t ttl_ms, char text[SERVICE_TEXT_BYTES]);
+/* The ttl in the drop-in of this hold, or the default. */
+uint32_t drop_in_read_ttl(const char *hold);
 /* Adds the unit, unless it is there. */
 void drop_ins_add(struct drop_ins *drop_ins, const char *unit);
 /* Adds the units that match the pattern of glob(7), and whose drop-in contains the text. */
@@ -132,7 +133,9 @@ int upgrade_replace_hold(const char *hold);
 int service_check_arguments(const struct tool *tool, const struct setup *setup);
 int service_check_unit(struct systemd *systemd, const struct setup *setup);
 int service_check_members(const struct tool *tool);
-int service_check_options(const struct tool *tool, const struct setup *setup);
+/* ret_times: what the hold will use. */
+int service_check_options(const struct tool *tool, const struct setup *setup, uint32_t ttl_ms,
+                          struct lease_times *ret_times);
 /* drop_in: the text that sets the check. */
 int service_try_check(const struct tool *tool, const struct setup *setup, const char *drop_in);
 

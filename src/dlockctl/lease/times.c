@@ -1,0 +1,103 @@
+#include "times.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SERVICE_GRACE_MS_MAX 10000u
+#define JOB_TTL_MS_MAX UINT64_C(300000)
+/* With the default election timeout. */
+#define ELECTION_MS 1500
+/* TCP repeats a SYN after a second. An election and a renewal follow. */
+#define RECONNECT_MS UINT64_C(1500)
+
+static uint32_t times_service_grace_ms(uint32_t ttl_ms)
+{
+        return MIN(ttl_ms / 20 * 3, SERVICE_GRACE_MS_MAX);
+}
+
+const char *times_write_ttl(uint32_t ttl_ms, char text[TIMES_TTL_BYTES])
+{
+        if (ttl_ms % 1000 == 0)
+                (void)snprintf(text, TIMES_TTL_BYTES, "%" PRIu32 "s", ttl_ms / 1000);
+        else
+                (void)snprintf(text, TIMES_TTL_BYTES, "%" PRIu32 "ms", ttl_ms);
+        return text;
+}
+
+const char *times_write_service(uint32_t ttl_ms, char text[TIMES_TEXT_BYTES])
+{
+        char ttl[TIMES_TTL_BYTES];
+
+        (void)snprintf(text, TIMES_TEXT_BYTES, "--ttl %s --kill-after %" PRIu32 "ms", times_write_ttl(ttl_ms, ttl),
+                       times_service_grace_ms(ttl_ms));
+        return text;
+}
+
+uint32_t times_read_service(const char *text)
+{
+        const char *option = strstr(text, "--ttl ");
+        uint64_t number;
+        char *unit;
+
+        if (!option)
+                return 0;
+        number = strtoull(option + strlen("--ttl "), &unit, 10);
+        if (*unit == 's' && number <= DLOCK_TTL_MAX)
+                number *= 1000;
+        return number >= DLOCK_TTL_MIN && number <= DLOCK_TTL_MAX ? (uint32_t)number : 0;
+}
+
+int times_plan_service(const struct terms *terms, const char *service, struct lease_times *ret_times)
+{
+        uint32_t written_ms = times_service_grace_ms(times_read_service(service));
+        struct terms fitted = *terms;
+        int code;
+
+        /* Nobody has typed this --kill-after, so it shrinks with a shorter --ttl. */
+        if (terms->ttl_ms != 0 && terms->kill_after_ms == written_ms && written_ms > lease_most_grace(terms->ttl_ms))
+                fitted.kill_after_ms = times_service_grace_ms(terms->ttl_ms);
+        code = lease_plan_times(&fitted, false, ret_times);
+        /* Without the usual spare second, a take-over fits into 15 s. */
+        if (terms->lock_delay_ms < 0)
+                ret_times->lock_delay_ms = MIN(ret_times->lock_delay_ms, ret_times->grace_ms + ret_times->margin_ms);
+        return code;
+}
+
+void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uint64_t late_after_ms)
+{
+        uint64_t ttl_ms = MIN(interval_ms / 10, JOB_TTL_MS_MAX);
+
+        if (late_after_ms != 0)
+                ttl_ms = MIN(ttl_ms, late_after_ms / 10);
+        times->ttl_ms = MAX(times->ttl_ms, (uint32_t)ttl_ms);
+}
+
+uint64_t times_silence_ms(const struct lease_times *times)
+{
+        uint64_t ttl_ms = times->ttl_ms;
+        /* A floating address goes a little more than an eighth before the deadline. */
+        uint64_t stop_ms = MAX((uint64_t)times->grace_ms + times->margin_ms, ttl_ms / 7);
+        uint64_t age_ms = limit_renewal_ms(ttl_ms) * 11 / 10;
+        uint64_t needed_ms = ttl_ms / 100 + stop_ms + age_ms + MAX(ttl_ms / 20, RECONNECT_MS);
+
+        return (ttl_ms - MIN(needed_ms, ttl_ms)) / 1000 * 1000;
+}
+
+uint64_t times_takeover_ms(const struct lease_times *times)
+{
+        return ((uint64_t)ELECTION_MS + times->ttl_ms + times->lock_delay_ms + 999) / 1000 * 1000;
+}
+
+void times_tell(const struct lease_times *times, const char *subject)
+{
+        uint64_t silence_ms = times_silence_ms(times);
+        char ttl[48], duration[48], survives[96] = "may stop at any silence of the cluster";
+
+        if (silence_ms > 0)
+                (void)snprintf(survives, sizeof(survives), "survives a silence of %s",
+                               tool_duration(silence_ms, duration));
+        (void)tool_fail(0, "with a lease of %s, %s %s; if its host fails, another can take over within %s",
+                        tool_duration(times->ttl_ms, ttl), subject, survives,
+                        tool_duration(times_takeover_ms(times), duration));
+}

@@ -1,0 +1,27 @@
+/* times.h - the leases of services and jobs, and what a lease means in an outage. SAFETY.md derives these times. */
+#pragma once
+
+#include "lease.h"
+
+#define TIMES_SERVICE_TTL_MS 10000
+#define TIMES_TTL_BYTES 16
+#define TIMES_TEXT_BYTES 64
+
+/* "10s" or "4500ms". Returns text. */
+const char *times_write_ttl(uint32_t ttl_ms, char text[TIMES_TTL_BYTES]);
+/* The options that "service add" gives to a hold in $SERVICE: "--ttl 10s --kill-after 1500ms". Returns text. */
+const char *times_write_service(uint32_t ttl_ms, char text[TIMES_TEXT_BYTES]);
+/* Finds the ttl of such options in a text. 0: it has none. */
+uint32_t times_read_service(const char *text);
+/* As lease_plan_times, for a hold with such options in service, which the administrator's options follow. */
+int times_plan_service(const struct terms *terms, const char *service, struct lease_times *ret_times);
+
+/* Gives a job the lease that fits the time to its next run. The times to stop it stay (T11). late_after_ms may be 0. */
+void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uint64_t late_after_ms);
+
+/* For so long the cluster may be silent, and the holder goes on. Whole seconds. */
+uint64_t times_silence_ms(const struct lease_times *times);
+/* From the loss of the holder's host until another host gets the lock. Whole seconds. */
+uint64_t times_takeover_ms(const struct lease_times *times);
+/* Says both on standard error. subject: such as "a run". */
+void times_tell(const struct lease_times *times, const char *subject);
