@@ -23,7 +23,7 @@ LINES = {
     "variable": ("root", "MODE=full /srv/report.sh >/out/variable"),
     "php": ("www-data", "php -r 'echo getcwd(), posix_getuid(), getenv(\"HOME\");' >/out/php"),
     "home": ("ann", "echo ~ $HOME $LOGNAME `pwd` >/out/home"),
-    "user": ("ann", "id >/out/user; umask >>/out/user"),
+    "user": ("ann", "id >/out/user"),
     "environment": ("ann", "env >/out/environment"),
     "proxy": ("root", 'echo "$https_proxy $LANG" >/out/proxy'),
     "signals": ("root", "grep -E '^Sig(Ign|Blk)' /proc/self/status >/out/signals"),
@@ -39,7 +39,7 @@ LINES = {
     "long": ("root", "nohup sh -c 'sleep 20; echo ended >/out/long' >/dev/null 2>&1 &"),
     "input": ("root", "cat >/out/input #%first%second"),
     "stderr": ("root", "echo warning >/dev/stderr; echo $? >/out/stderr"),
-    "limits": ("ann", "ulimit -n >/out/limits"),
+    "limits": ("ann", "{ ulimit -n; umask; } >/out/limits"),
 }
 # The row of the guide for each file or variable that differs.
 OTHER_FILES = {"long": "background tasks", "input": "`%`", "stderr": "output", "limits": "limits"}
@@ -69,7 +69,8 @@ def soon(seconds):
 
 
 def take_files(host):
-    found = {file.name: (file.read_bytes(), file.stat().st_uid, file.stat().st_gid, file.stat().st_mode)
+    """On Debian 13, cron lets a user's own group write."""
+    found = {file.name: (file.read_bytes(), file.stat().st_uid, file.stat().st_gid, file.stat().st_mode & ~0o020)
              for file in inside(host, "/out").iterdir()}
     wait_until(lambda: host.ok("grep -qx 'Subject: nightly' /var/mail/ann"), "the mail")
     host.run("rm /out/* /var/mail/ann")
@@ -115,6 +116,7 @@ def compare(host):
     assert others.keys() == OTHER_FILES.keys(), others
     assert {name for name in differing(*variables) if not OF_SYSTEMD_OR_DLOCK.match(name)} == set(OTHER_VARIABLES), variables
     assert variables[0]["PATH"] == "/usr/bin:/bin" and "/usr/local/sbin:" in variables[1]["PATH"], variables
+    assert of_dlock["limits"][0].endswith(b"\n0022\n") and "\n| umask |" in text_of("dlock-jobs")
     assert all(f"\n| {row} |" in text_of("dlock-jobs") for row in (OTHER_FILES | OTHER_VARIABLES).values())
     problems = json.loads(host.out("dlockctl --json status --problems", check=False))["problems"]
     assert [(each["kind"], each["subject"]) for each in problems] == [("job-processes-killed", "long")], problems
