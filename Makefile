@@ -160,7 +160,7 @@ help:
 	@echo 'Measurements:'
 	@echo 'make bench      operations per second, and what encrypted links cost'
 	@echo '                bench-peers compares with other services, bench-scale few locks with many'
-	@echo 'make failover   time to the next lock after a killed leader and after a lost host (root)'
+	@echo 'make failover   what services and jobs survive, and how long a take-over takes (root)'
 
 $(BUILD)/obj/%.o: src/%.c
 	@mkdir -p $(@D)

@@ -1,11 +1,14 @@
 """Clusters in which most nodes do not vote: their links, their heartbeats, and what they cost."""
+import contextlib
 import ctypes
 import os
+import subprocess
 import time
 
 import wire
 from asking import metrics, take
 from commands import tool
+from holds import Hold
 from hosts import Hosts
 from kinds import needs_idle_machine, needs_root
 from many import Many, proc
@@ -173,3 +176,43 @@ def test_128_nodes_have_a_leader_soon_and_cost_little_when_idle():
     finally:
         cluster.__exit__(True)
         network.close()
+
+
+def count_dials(node):
+    """The connections that all nodes in its network have tried to open."""
+    names, values = (line.split() for line in proc(node, "net/snmp").splitlines() if line.startswith("Tcp:"))
+    return int(values[names.index("ActiveOpens")])
+
+
+def cut_and_count_dials(network, cluster, seconds):
+    before, nft = count_dials(cluster.leader), [*network.prefix(1), "nft"]
+    subprocess.run([*nft, "add table ip cut; add chain ip cut packets { type filter hook input priority 0; policy drop; }"], check=True)
+    time.sleep(seconds)
+    subprocess.run([*nft, "delete table ip cut"], check=True)
+    time.sleep(8)  # by then, the kernel has ended or revived each old link
+    cluster.wait_for_needed_links(cluster.nodes)
+    dials = count_dials(cluster.leader) - before
+    print(f"      {NODES} nodes dial {dials} times for a cut of {seconds} s", flush=True)
+    return dials
+
+
+@needs_idle_machine
+def test_a_cut_of_128_nodes_causes_no_storm_of_new_links():
+    """D4. The second cut has a holder on each node, and is so long that the kernel ends some links."""
+    network, cluster = Network(NETWORK, [1]), Many(NODES, voters=5)
+    links = 10 + 5 * (NODES - 5)
+    with contextlib.closing(network), contextlib.ExitStack() as stack:
+        stack.push(cluster)
+        for node in cluster.nodes:
+            node.prefix = network.prefix(1)
+        start_at_once(cluster)
+        cluster.wait_for_voters(5)
+        cluster.wait_for_needed_links(cluster.nodes)
+        assert cut_and_count_dials(network, cluster, 3.5) < NODES
+        holds = []
+        for node in cluster.nodes:
+            holds.append(stack.enter_context(Hold(cluster, "--server", node.address, "--ttl=10s", "--kill-after=1500ms", node.name)))
+            assert "held" in holds[-1].line()
+        assert cut_and_count_dials(network, cluster, 5) < 2 * links
+        stopped = [hold.process.args[-1] for hold in holds if hold.process.poll() is not None]
+        assert not stopped, stopped
