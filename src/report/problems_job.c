@@ -121,10 +121,8 @@ void problems_find_job(struct problems *problems, const struct job *job)
                 find_failing_alarm(problems, job, text_after(job->name, RULE_ALARM));
                 return;
         }
-        if (job->removed)
-                return;
-        if (job->due.is_paused) {
-                problems_add_other(problems, TOPIC_JOB, job->name, VERDICT_PAUSED);
+        if (job->removed || job->due.is_paused) {
+                problems_add_other(problems, TOPIC_JOB, job->name, job->removed ? VERDICT_GONE : VERDICT_PAUSED);
                 return;
         }
         (void)snprintf(command, sizeof(command), "dlockctl jobs %s", jobs_quote(job->name, name));
