@@ -194,7 +194,11 @@ static void begin_run(struct sim *sim, struct due_host *host)
         from_ms = due_missed_from(&record, &due->start, replica_age_ms(host->node->replica));
         if (from_ms < due->start.due_wall_ms)
                 due->missed = (uint32_t)((due->start.due_wall_ms - from_ms) / sim->due->interval_ms);
-        send_copy(sim, host);
+        /* As run/at.c, it counts no missed times by the clock of a node without a leader. */
+        if (due->missed > 0 && raft_leader(replica_raft(host->node->replica)) == 0)
+                due_end_run(sim, host, 0);
+        else
+                send_copy(sim, host);
 }
 
 void due_end_run(struct sim *sim, struct due_host *host, uint16_t end)
