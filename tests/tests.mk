@@ -37,6 +37,7 @@ ROOMS_operator := libdlock config wire base
 ROOMS_identity := libdlock config wire base
 ROOMS_hostile := libdlock config wire base
 ROOMS_session := libdlock config wire base
+ROOMS_heap := libdlock
 ROOMS_hold := libdlock config wire base
 ROOMS_wait := libdlock config wire base
 ROOMS_further := libdlock config wire base
@@ -278,7 +279,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
 MUTATED_UNITS := redis service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm \
-	replica_sessions replica_evict lock_due lock_jobs replica reload store_refused client_cause cli_times hold
+	replica_sessions replica_evict lock_due lock_jobs replica reload store_refused client_cause cli_times heap hold
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@

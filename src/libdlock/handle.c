@@ -116,10 +116,10 @@ int dlock_new(struct dlock **ret_dlock, const char *servers, char *error, size_t
                 TAILQ_INIT(&dlock->listening);
                 TAILQ_INIT(&dlock->answered);
                 TAILQ_INIT(&dlock->renewals);
-                TAILQ_INIT(&dlock->holds);
+                TAILQ_INIT(&dlock->changed);
                 TAILQ_INIT(&dlock->watches);
                 TAILQ_INIT(&dlock->waits);
-                dlock->hold_wake = dlock->watch_wake = dlock->wait_wake = UINT64_MAX;
+                dlock->watch_wake = dlock->wait_wake = UINT64_MAX;
                 dlock->hold_tenth = UINT32_MAX;
                 r = start(dlock, servers, problem);
         }
@@ -226,7 +226,7 @@ static uint64_t next_wake(const struct dlock *dlock)
 
         wake = MIN(wake, dlock->watch_wake);
         wake = MIN(wake, dlock->wait_wake);
-        return MIN(wake, dlock->hold_wake);
+        return MIN(wake, heap_lowest_key(&dlock->holds));
 }
 
 static int time_until(uint64_t wake, uint64_t most)

@@ -30,9 +30,14 @@
 #define LISTEN_AGAIN_MS 60000
 /* Patience of a node that has nothing to tell. */
 #define NEWS_MS 300000
+/* From so many holds on, their renewals go out in batches. */
+#define BATCH_HOLDS 64
 
 struct dlock_hold {
-        TAILQ_ENTRY(dlock_hold) link;
+        struct heap_item wake;               /* first, for hold_at */
+        struct heap_item tenth;
+        TAILQ_ENTRY(dlock_hold) link;        /* if has_changed */
+        bool has_changed;
         struct dlock *dlock;                 /* NULL: freed */
         uint64_t session;
         uint32_t ttl_ms, stop_ms;
@@ -94,6 +99,16 @@ static uint64_t interval(const struct dlock_hold *hold)
         return ms - ms / 10 + random_u64() % (ms / 5 + 1);
 }
 
+/* A batch costs one wake-up and one round of the leader. Its renewals are early by up to 1 % of the time to live, or 0.3 s. */
+static uint64_t next_renewal(const struct dlock_hold *hold, uint64_t last_sent)
+{
+        uint64_t at = last_sent + interval(hold);
+
+        if (hold->dlock->holds.count >= BATCH_HOLDS)
+                at -= at % MIN(hold->ttl_ms / 100, 300U);
+        return at;
+}
+
 static uint64_t news_at(const struct dlock_hold *hold)
 {
         return !hold->of_waiter && !hold->news ? hold->next_news : UINT64_MAX;
@@ -118,9 +133,29 @@ static uint64_t wake_of(const struct dlock_hold *hold, uint64_t now)
         return MIN(wake, doubt > now ? doubt : now + renewal_patience(renewal));
 }
 
-static void plan(struct dlock_hold *hold, uint64_t now)
+static struct dlock_hold *hold_at(const struct dlock *dlock, size_t index)
 {
-        hold->dlock->hold_wake = MIN(hold->dlock->hold_wake, wake_of(hold, now));
+        return (struct dlock_hold *)dlock->holds.items[index];
+}
+
+static void update_tenth(struct dlock *dlock)
+{
+        dlock->hold_tenth = (uint32_t)MIN(heap_lowest_key(&dlock->hold_tenths), (uint64_t)UINT32_MAX);
+}
+
+void hold_plan(struct dlock_hold *hold, uint64_t now)
+{
+        heap_set_key(&hold->dlock->holds, &hold->wake, wake_of(hold, now));
+        heap_set_key(&hold->dlock->hold_tenths, &hold->tenth, hold->lost ? UINT64_MAX : tenth_of(hold));
+        update_tenth(hold->dlock);
+}
+
+static void mark_changed(struct dlock_hold *hold)
+{
+        if (hold->has_changed || hold->of_waiter)
+                return;
+        hold->has_changed = true;
+        TAILQ_INSERT_TAIL(&hold->dlock->changed, hold, link);
 }
 
 /* --- renewing --- */
@@ -221,7 +256,8 @@ void hold_take_answer(struct request *request)
                 if (now >= lost_at(hold))
                         break;
                 hold->deadline = MAX(hold->deadline, request->answer.deadline_ms);
-                hold->renew_at = hold->next_try = request->last_sent + interval(hold);
+                hold->renew_at = hold->next_try = next_renewal(hold, request->last_sent);
+                mark_changed(hold);
                 if (hold->told_at >= request->last_sent)
                         hold->next_try = now;        /* it is the answer to an earlier question */
                 else
@@ -244,7 +280,7 @@ void hold_take_answer(struct request *request)
                         explain(hold, "%s", request->reason);
                 break;
         }
-        plan(hold, now);
+        hold_plan(hold, now);
 }
 
 void hold_take_news(struct request *request)
@@ -258,7 +294,7 @@ void hold_take_news(struct request *request)
                 hold->told_at = now;
                 hold->next_try = MIN(hold->next_try, now);
         }
-        plan(hold, now);
+        hold_plan(hold, now);
 }
 
 /* --- the turn --- */
@@ -268,14 +304,13 @@ static void tell(struct dlock_hold *hold, enum dlock_hold_state state)
         if (state == hold->told)
                 return;
         hold->told = state;
+        mark_changed(hold);
         if (hold->handler)
                 hold->handler(hold, state, hold->userdata);
 }
 
 static void turn(struct dlock_hold *hold, uint64_t now)
 {
-        struct dlock *dlock = hold->dlock;
-
         /* Not where it came to be known: whoever has an answer taken may be going through the requests. */
         if (hold->lost || now >= lost_at(hold))
                 lose(hold);
@@ -286,22 +321,13 @@ static void turn(struct dlock_hold *hold, uint64_t now)
         if (!hold->lost && now >= news_at(hold))
                 hear_of_end(hold, now);
         tell(hold, state_at(hold, now));
-        if (!hold->lost)
-                dlock->hold_tenth = MIN(dlock->hold_tenth, (uint32_t)tenth_of(hold));
-        plan(hold, now);
+        hold_plan(hold, now);
 }
 
 void holds_turn(struct dlock *dlock, uint64_t now)
 {
-        struct dlock_hold *hold;
-
-        if (now < dlock->hold_wake)
-                return;
-        dlock->hold_wake = UINT64_MAX;
-        dlock->hold_tenth = UINT32_MAX;
-        /* A handler may make more of them. */
-        TAILQ_FOREACH(hold, &dlock->holds, link)
-                turn(hold, now);
+        while (heap_lowest_key(&dlock->holds) <= now)
+                turn(hold_at(dlock, 0), now);
 }
 
 /* --- life --- */
@@ -321,7 +347,7 @@ static int check(struct dlock *dlock, const struct dlock_answer *answer, uint32_
         if (300 * (uint64_t)stop_ms >= 97 * (uint64_t)answer->ttl_ms)
                 return set_error(dlock, -EINVAL, "invalid time to stop: expected at most %u ms for a time to live of %u ms, so that two renewals fit",
                                  (uint32_t)((97 * (uint64_t)answer->ttl_ms - 1) / 300), answer->ttl_ms);
-        if (dlock->hold_count == HOLDS_MAX)
+        if (dlock->holds.count == HOLDS_MAX)
                 return set_error(dlock, -EAGAIN, "too many holds: %d are already renewed", HOLDS_MAX);
         return 0;
 }
@@ -341,6 +367,8 @@ int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlo
                 r = identity_load_client(dlock);
         if (r < 0)
                 return r;
+        if (!heap_reserve(&dlock->holds) || !heap_reserve(&dlock->hold_tenths))
+                return set_error(dlock, -ENOMEM, "out of memory");
         hold = calloc(1, sizeof(*hold));
         if (!hold)
                 return set_error(dlock, -ENOMEM, "out of memory");
@@ -355,12 +383,11 @@ int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlo
                 .told = DLOCK_HELD,
                 .of_waiter = of_waiter,
         };
-        hold->renew_at = hold->next_try = hold->deadline - life_of(hold->ttl_ms) + interval(hold);
+        hold->renew_at = hold->next_try = next_renewal(hold, hold->deadline - life_of(hold->ttl_ms));
         hold->next_news = clock_boottime_ms() + MIN(tenth_of(hold), (uint64_t)LISTEN_MS);
-        TAILQ_INSERT_TAIL(&dlock->holds, hold, link);
-        dlock->hold_count++;
-        dlock->hold_tenth = MIN(dlock->hold_tenth, (uint32_t)tenth_of(hold));
-        plan(hold, clock_boottime_ms());
+        heap_add(&dlock->holds, &hold->wake);
+        heap_add(&dlock->hold_tenths, &hold->tenth);
+        hold_plan(hold, clock_boottime_ms());
         link_look_up_servers(dlock);
         *ret_hold = hold;
         return 0;
@@ -375,7 +402,7 @@ int dlock_hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const stru
 void hold_hurry(struct dlock_hold *hold)
 {
         hold->next_try = 0;
-        plan(hold, clock_boottime_ms());
+        hold_plan(hold, clock_boottime_ms());
 }
 
 bool hold_is_overdue(const struct dlock_hold *hold)
@@ -394,7 +421,7 @@ int dlock_hold_bind(struct dlock_hold *hold)
                 request_drop(hold->dlock, hold->news);
         hold->news = NULL;
         hold->next_news = 0;
-        plan(hold, clock_boottime_ms());
+        hold_plan(hold, clock_boottime_ms());
         return 0;
 }
 
@@ -404,7 +431,7 @@ int dlock_hold_renew_often(struct dlock_hold *hold)
                 return -ECHILD;
         hold->renews_often = true;
         hold->next_try = MIN(hold->next_try, hold->deadline - life_of(hold->ttl_ms) + interval(hold));
-        plan(hold, clock_boottime_ms());
+        hold_plan(hold, clock_boottime_ms());
         return 0;
 }
 
@@ -414,12 +441,11 @@ struct dlock_hold *dlock_hold_free(struct dlock_hold *hold)
                 return NULL;
         if (hold->dlock) {
                 lose(hold);
-                TAILQ_REMOVE(&hold->dlock->holds, hold, link);
-                hold->dlock->hold_count--;
-                /* The times of the others are found in the next turn. */
-                hold->dlock->hold_wake = hold->dlock->hold_count > 0 ? 0 : UINT64_MAX;
-                if (hold->dlock->hold_count == 0)
-                        hold->dlock->hold_tenth = UINT32_MAX;
+                if (hold->has_changed)
+                        TAILQ_REMOVE(&hold->dlock->changed, hold, link);
+                heap_remove(&hold->dlock->holds, &hold->wake);
+                heap_remove(&hold->dlock->hold_tenths, &hold->tenth);
+                update_tenth(hold->dlock);
         }
         free(hold);
         return NULL;
@@ -427,25 +453,31 @@ struct dlock_hold *dlock_hold_free(struct dlock_hold *hold)
 
 bool holds_any(const struct dlock *dlock)
 {
-        const struct dlock_hold *hold;
-
-        TAILQ_FOREACH(hold, &dlock->holds, link)
-                if (!hold->lost)
-                        return true;
-        return false;
+        return dlock->hold_tenth != UINT32_MAX;
 }
 
 void holds_forget(struct dlock *dlock)
 {
-        struct dlock_hold *hold;
-
-        TAILQ_FOREACH(hold, &dlock->holds, link) {
-                lose(hold);
-                hold->dlock = NULL;
+        for (size_t i = 0; i < dlock->holds.count; i++) {
+                lose(hold_at(dlock, i));
+                hold_at(dlock, i)->dlock = NULL;
         }
+        heap_done(&dlock->holds);
+        heap_done(&dlock->hold_tenths);
 }
 
 /* --- looking --- */
+
+struct dlock_hold *dlock_hold_next_changed(struct dlock *dlock)
+{
+        struct dlock_hold *hold = TAILQ_FIRST(&dlock->changed);
+
+        if (hold) {
+                TAILQ_REMOVE(&dlock->changed, hold, link);
+                hold->has_changed = false;
+        }
+        return hold;
+}
 
 enum dlock_hold_state dlock_hold_get_state(const struct dlock_hold *hold)
 {

@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/os/resolver.h"
 #include "dlock.h"
+#include "libdlock/heap.h"
 #include "libdlock/operation.h"
 #include "libdlock/servers.h"
 #include "libdlock/state.h"
@@ -183,9 +184,9 @@ struct dlock {
         struct request *spare;               /* the last one that was freed: memory for the next; NULL: none */
         uint64_t next_deadline;              /* no request's patience ends before */
 
-        TAILQ_HEAD(, dlock_hold) holds;
-        size_t hold_count;
-        uint64_t hold_wake;                  /* none of them has anything to do before */
+        struct heap holds;                   /* by the time at which each has something to do */
+        struct heap hold_tenths;             /* the same holds, for hold_tenth */
+        TAILQ_HEAD(, dlock_hold) changed;    /* for dlock_hold_next_changed */
         uint32_t hold_tenth;                 /* of the shortest time to live of those not lost; UINT32_MAX: none */
 
         TAILQ_HEAD(, waiting) waits;
@@ -292,6 +293,8 @@ int holder_describe(struct dlock *dlock, const struct dlock_request *asked, stru
 /* hold.c */
 /* Renews what is due, and tells whom a state has changed for. */
 void holds_turn(struct dlock *dlock, uint64_t now);
+/* Its times have changed, or its renewal was sent. */
+void hold_plan(struct dlock_hold *hold, uint64_t now);
 /* A renewal has its outcome. It is freed by who calls. */
 void hold_take_answer(struct request *request);
 /* What was asked for one that listens has its outcome. It is freed by who calls. */

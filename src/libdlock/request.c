@@ -285,7 +285,7 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         TAILQ_INSERT_TAIL(list_of(dlock, request), request, link);
         count_sent(dlock, request, 1);
         if (request->hold)
-                dlock->hold_wake = MIN(dlock->hold_wake, now + 2 * (uint64_t)renewal_patience(request));
+                hold_plan(request->hold, now);
 }
 
 static void requeue(struct dlock *dlock, struct request *request)

@@ -23,6 +23,20 @@ TEST(hold_is_renewed_after_a_third_and_lives)
         ck_assert_uint_gt(dlock_hold_get_deadline(hold), renewed_at + 8910 - SLACK_MS);
 }
 
+/* T15 */
+TEST(hold_is_listed_once_after_renewals_and_after_its_loss)
+{
+        struct dlock_hold *hold = held(1, 9000, 1000);
+
+        ck_assert_ptr_null(dlock_hold_next_changed(dlock));
+        run_ms(7000);
+        ck_assert_ptr_eq(dlock_hold_next_changed(dlock), hold);
+        ck_assert_ptr_null(dlock_hold_next_changed(dlock));
+        node_stop(0);
+        run_ms(9500);
+        ck_assert_ptr_eq(dlock_hold_next_changed(dlock), hold);
+}
+
 /* T10 */
 TEST_LOOP(hold_that_renews_often_does_so_after_a_tenth_and_keeps_its_deadline, 0, 4)
 {

@@ -1,0 +1,27 @@
+/* heap.h - a binary heap: the item with the lowest key is first. Items are members of their owners. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct heap_item {
+        uint64_t key;
+        size_t index;
+};
+
+/* All zero: empty. */
+struct heap {
+        struct heap_item **items;
+        size_t count, capacity;
+};
+
+/* Makes room for one heap_add. False: out of memory. */
+bool heap_reserve(struct heap *heap);
+/* The item gets the key UINT64_MAX. */
+void heap_add(struct heap *heap, struct heap_item *item);
+void heap_set_key(struct heap *heap, struct heap_item *item, uint64_t key);
+void heap_remove(struct heap *heap, const struct heap_item *item);
+/* UINT64_MAX if the heap is empty. */
+uint64_t heap_lowest_key(const struct heap *heap);
+void heap_done(struct heap *heap);
