@@ -18,19 +18,19 @@ The module works in uWSGI, and with eventlet and gevent. If the program closes a
 are lost, and it can acquire new ones.
 """
 from ._engine import Hold, use
-from ._errors import Error, Held, Lost, Refused, Unknown, Unreachable
+from ._errors import Cancelled, Error, Held, Lost, Refused, Unknown, Unreachable
 from ._locks import Lock, fence
 from ._reports import Change, Holder, Status, Watch, check, locks, status
 
 __all__ = [
-    "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Status", "Unknown", "Unreachable", "Watch", "check", "fence", "lock", "locks",
-    "status", "use", "watch",
+    "Cancelled", "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Status", "Unknown",
+    "Unreachable", "Watch", "check", "fence", "lock", "locks", "status", "use", "watch",
 ]
 
 lock = Lock
 watch = Watch
 
 # As users name them, in tracebacks and help().
-for _each in (Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Status, Unknown, Unreachable, Watch,
+for _each in (Cancelled, Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Status, Unknown, Unreachable, Watch,
               check, fence, locks, status, use):
     _each.__module__ = __name__

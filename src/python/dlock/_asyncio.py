@@ -7,6 +7,7 @@ from typing import TypeVar
 from ._engine import Hold, abandon
 
 T = TypeVar("T")
+CancelledError = asyncio.CancelledError
 
 
 async def result_of(future: Future[T]) -> T:

@@ -11,6 +11,7 @@ import os
 import re
 import secrets
 import select
+import sys
 import threading
 import time
 from collections.abc import Callable, Generator
@@ -18,11 +19,12 @@ from concurrent.futures import CancelledError, Future, InvalidStateError
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
-from types import CodeType, TracebackType
+from types import TracebackType
 from typing import Any, NoReturn, TypeVar
 
 from . import _library
 from ._arguments import encode, seconds
+from ._calls import Call, find_statement
 from ._errors import Error, Lost, add_cause, failure
 from ._library import Answer, Request, library, text
 
@@ -66,7 +68,8 @@ class Engine:
         self.asked: dict[int, Callable[[Answer], None]] = {}
         self.later: collections.deque[Callable[[], object]] = collections.deque()    # what the library does not take yet
         self.readers: set[Callable[[], bool]] = set()       # of watches; true: done
-        self.holds: set[Hold] = set()
+        self.holds: dict[int | None, Hold] = {}             # by their address in the library
+        self.holds_by_name: dict[str, set[Hold]] = {}
         self.ends = False
         self.left = threading.Event()                       # the end has nothing more to wait for
         self.closed = ""                                    # why the thread does nothing more
@@ -85,7 +88,7 @@ class Engine:
     def stop(self, reason: str) -> None:
         """Nobody waits for this thread any more. It leaves the library as it is, which could write into other files."""
         self.closed = reason
-        for hold in list(self.holds):
+        for hold in list(self.holds.values()):
             hold._disown(reason)
         for future in list(self.expected):
             with suppress(InvalidStateError):               # the other thread was first
@@ -153,12 +156,24 @@ class Engine:
         took_more = self.try_later()
         for reader in [reader for reader in self.readers if reader()]:
             self.readers.discard(reader)
-        for hold in self.holds:
-            hold._look()
+        while address := library.dlock_hold_next_changed(self.handle):
+            self.holds[address]._look()
         if self.ends:
             # Also what was granted since.
             self.leave()
         return 0 if self.inbox or took_more else int(library.dlock_get_timeout(self.handle))
+
+    def add_hold(self, hold: "Hold") -> None:
+        self.holds[hold._pointer.value] = hold
+        for name in hold._names:
+            self.holds_by_name.setdefault(name, set()).add(hold)
+
+    def remove_hold(self, hold: "Hold") -> None:
+        del self.holds[hold._pointer.value]
+        for name in hold._names:
+            self.holds_by_name[name].remove(hold)
+            if not self.holds_by_name[name]:
+                del self.holds_by_name[name]
 
     def try_later(self) -> bool:
         """In order, until the library takes no more. It may have room without an answer, because a node has a waiter in its queue. True: it took some."""
@@ -216,7 +231,7 @@ class Engine:
     def leave(self) -> None:
         """Releases what is held, and leaves all queues. But the with statement of a daemon thread runs until the process ends, and so does its lock."""
         self.ends = True
-        for hold in list(self.holds):
+        for hold in list(self.holds.values()):
             if not (hold._user and hold._user.daemon and hold._user.is_alive()):
                 hold._give_back()
         for number in self.asked:
@@ -297,8 +312,7 @@ class Hold:
         self._release: Future[None] = Future()
         self._user: threading.Thread | None = None          # runs the with statement
         self._block: object = None                          # its thread or task, or that of acquire, until the release
-        self._call: tuple[CodeType, int] | None = None      # the function and the instruction that called acquire
-        self._older_threads: list[threading.Thread] = []    # that were there at the end of acquire
+        self._call: Call | None = None                      # of the with statement
         self._names, self._slots = frozenset(names), slots
         if (error := library.dlock_hold_new(ctypes.byref(self._pointer), engine.handle, ctypes.byref(answer), self._stop_ms, None, None)) < 0:
             try:
@@ -309,7 +323,7 @@ class Hold:
             library.dlock_hold_bind(self._pointer)
             # The node learns this before the caller goes on and can be killed.
             library.dlock_process(engine.handle)
-        engine.holds.add(self)
+        engine.add_hold(self)
         if on_lost:
             # In a thread of its own, because it may take its time.
             self._when_lost(threading.Thread(target=on_lost, name="dlock-on-lost", daemon=True).start)
@@ -374,6 +388,7 @@ class Hold:
 
     def __enter__(self) -> "Hold":
         self._user = self._block = threading.current_thread()
+        self._call = find_statement(sys._getframe())
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
@@ -403,7 +418,7 @@ class Hold:
     # --- in the thread of the engine ---
 
     def _look(self) -> None:
-        """After every turn of the library."""
+        """Its state or deadline has changed."""
         self._lost_at = library.dlock_hold_get_deadline(self._pointer) - self._stop_ms
         if not self._why_lost and library.dlock_hold_get_state(self._pointer) == _library.LOST:
             self._why_lost = text(library.dlock_hold_get_reason(self._pointer))
@@ -411,9 +426,9 @@ class Hold:
             self._loss.set_result(None)
 
     def _give_back(self) -> None:
-        if self not in self._engine.holds:
+        if self._engine.holds.get(self._pointer.value) is not self:
             return
-        self._engine.holds.discard(self)
+        self._engine.remove_hold(self)
         why = self._why_lost if self.lost else ""
         # After its deadline it has expired in any case.
         self._request.timeout_ms = min(max(library.dlock_hold_get_deadline(self._pointer) - now_ms(), 1), RELEASE_MS)
@@ -477,7 +492,7 @@ def begin_child() -> None:
             library.dlock_free(engine.handle)
             os.close(engine.bell)
             os.close(engine.button)
-        for hold in engine.holds:
+        for hold in engine.holds.values():
             # Those of the parent may be locked by a thread that is not here.
             hold._loss, hold._release = Future(), Future()
             hold._disown("held by the parent process")

@@ -32,6 +32,10 @@ class Held(Error):
         self.user = self.host = self.note = ""
 
 
+class Cancelled(Error):
+    """The program has called `cancel()` of the lock."""
+
+
 class Refused(Error):
     """A rule does not let this user take the lock. The text names the rule, and whom it allows: see dlock-rules(7)."""
 

@@ -80,6 +80,7 @@ FUNCTIONS = {
     "dlock_hold_new": (c_int, POINTER(c_void_p), c_void_p, POINTER(Answer), c_uint32, c_void_p, c_void_p),
     "dlock_hold_bind": (c_int, c_void_p),
     "dlock_hold_free": (c_void_p, c_void_p),
+    "dlock_hold_next_changed": (c_void_p, c_void_p),
     "dlock_hold_get_state": (c_int, c_void_p),
     "dlock_hold_get_deadline": (c_uint64, c_void_p),
     "dlock_hold_get_reason": (c_char_p, c_void_p),

@@ -9,16 +9,17 @@ import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable, Generator, Iterator
-from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager
+from concurrent.futures import CancelledError, Future
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import timedelta
-from types import TracebackType
+from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _library
 from ._arguments import encode, flag, integer, invalid, milliseconds, seconds_to_wait
+from ._calls import Call
 from ._engine import Engine, Hold, Inquiry, abandon, get_engine, result_of
-from ._errors import Held, Lost, failure
+from ._errors import Cancelled, Error, Held, Lost, failure
 from ._holder import describe_holder
 from ._library import Answer, Request, slow_library
 from ._own import refuse_own, waiting_for
@@ -40,7 +41,8 @@ class Claim:
     hold: Hold
     guard: "Guard"
 
-    def __init__(self, block: object) -> None:
+    def __init__(self, block: object, frame: FrameType | None) -> None:
+        self.call = Call.of(frame)
         self.block = block                  # the thread or task of the statement
         self.future: Future[Hold] = Future()
         self.engine = get_engine()
@@ -49,6 +51,25 @@ class Claim:
         # The engine of a parent process is closed, and so are all when the program ends.
         if self.engine and not self.engine.closed:
             abandon(self.future)
+
+
+class Requests:
+    """The open requests of a Lock and its copies."""
+
+    def __init__(self) -> None:
+        self.engines: dict[Future[Hold], Engine] = {}
+        self.are_cancelled = False
+
+    def add(self, future: Future[Hold], engine: Engine) -> None:
+        self.engines[future] = engine
+        future.add_done_callback(self.engines.pop)
+
+    def cancel(self) -> None:
+        self.are_cancelled = True
+        for future, engine in self.engines.copy().items():
+            # A signal handler may have interrupted a method of the future. An engine that has ended has no waits.
+            with suppress(Error):
+                engine.post(future.cancel)
 
 
 class Lock:
@@ -64,8 +85,8 @@ class Lock:
 
     Threads and tasks can share an object, and use it repeatedly. A lock is never granted twice, not even to the same
     thread. So a wait raises `Held` at once if this thread, or a `dlockctl run` above this program, holds the lock.
-    Other threads wait, and so does `async with`. A thread also waits for what it got from `acquire()`, if it may have
-    handed that to another thread.
+    Other threads wait, and so does `async with`. A thread also waits if another one could release its lock: one that
+    `acquire()` returned, or one in a suspended generator, such as a dependency of FastAPI.
 
     `acquire()` returns a lock that is held until any thread calls its `release()`, or until the process ends. Ctrl-C
     can interrupt `release()` before it has begun; a `with` statement releases the lock in any case. In a daemon
@@ -109,6 +130,8 @@ class Lock:
             timeout_ms=milliseconds(timeout), note=encode(note, "note"),
         )
         self._claims: list[Claim] = []
+        self._requests = Requests()
+        self._acquired: dict[Hold, None] = {}               # by acquire(), oldest first
 
     def acquire(self) -> Hold:
         """Acquires the lock without a `with` statement. It is held until it is released, or until the process ends.
@@ -116,18 +139,57 @@ class Lock:
         >>> held = dlock.lock("backup").acquire()
         >>> held.release()
         """
-        self._expect_others()
         future: Future[Hold] = Future()
         try:
-            with waiting_for(self._names):
-                self._ask(future)
-                hold = future.result()
-            hold._block, hold._older_threads = threading.current_thread(), threading.enumerate()
-            caller = sys._getframe().f_back
-            hold._call = (caller.f_code, caller.f_lasti) if caller else None
+            hold = self._wait(future)
+            hold._block = threading.current_thread()
+            acquired = self._acquired
+            acquired[hold] = None
+            hold._release.add_done_callback(lambda _: acquired.pop(hold, None))
             return hold
         except BaseException:
             abandon(future)
+            raise
+
+    def release(self) -> None:
+        """Releases what `acquire()` of this object returned: the last hold of this thread, or else the oldest one.
+
+        >>> lock = dlock.lock("backup")
+        >>> held = lock.acquire()
+        >>> lock.release()
+
+        Raises `Lost` if the lock was lost, or if there is no such hold.
+        """
+        holds = [hold for hold in self._acquired.copy() if hold._block]
+        own = [hold for hold in reversed(holds) if hold._block is threading.current_thread()]
+        for hold in own + holds:
+            try:
+                del self._acquired[hold]
+            except KeyError:                                # another thread releases this one
+                continue
+            hold.release()
+            return
+        raise Lost(f"{', '.join(self._names)}: this object holds nothing from acquire()")
+
+    def cancel(self) -> None:
+        """Ends all waits of this object with `Cancelled`. Any thread or signal handler can call it.
+
+        Later attempts with this object raise `Cancelled`, too, so the call cannot come too early. Held locks stay held.
+        """
+        self._requests.cancel()
+
+    def _refuse_if_cancelled(self) -> None:
+        if self._requests.are_cancelled:
+            raise Cancelled(f"{', '.join(self._names)}: cancelled") from None
+
+    def _wait(self, future: Future[Hold]) -> Hold:
+        self._expect_others()
+        try:
+            with waiting_for(self._names):
+                self._ask(future)
+                return result_of(future)
+        except CancelledError:
+            self._refuse_if_cancelled()
             raise
 
     def _expect_others(self) -> None:
@@ -143,34 +205,39 @@ class Lock:
                 raise Inquiry(error, describe_holder(error, self._names, slots)) if isinstance(error, Held) else error
             return Hold(engine, self._names, slots, answer, self._binds, self._on_lost)
 
+        # In this order, no cancel() is missed.
+        self._requests.add(future, engine)
+        if self._requests.are_cancelled:
+            future.cancel()
+            return
         engine.ask(self._request, read, future)
 
-    def _end(self, block: object) -> Claim:
+    def _end(self, block: object, frame: FrameType | None) -> Claim:
         """Of the with statement that ends. A generator can begin its statement in one thread and end it in another."""
-        claim = next((claim for claim in reversed(self._claims) if claim.block is block), self._claims[-1])
+        granted = [claim for claim in self._claims[::-1] if hasattr(claim, "hold")]
+        of_frame = [claim for claim in granted if claim.call and claim.call.is_in(frame)]
+        claim = (of_frame or [claim for claim in granted if claim.block is block] or granted)[0]
         self._claims.remove(claim)
         return claim
 
     def __enter__(self) -> Hold:
-        claim = Claim(threading.current_thread())
+        claim = Claim(threading.current_thread(), sys._getframe().f_back)
         self._claims.append(claim)
         try:
-            self._expect_others()
-            with waiting_for(self._names):
-                self._ask(claim.future)
-                claim.hold = result_of(claim.future)
+            claim.hold = self._wait(claim.future)
             return claim.hold.__enter__()
         except BaseException:
             self._claims.remove(claim)
             raise
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        self._end(threading.current_thread()).hold.__exit__(kind, error, trace)
+        self._end(threading.current_thread(), sys._getframe().f_back).hold.__exit__(kind, error, trace)
 
     async def __aenter__(self) -> Hold:
         from . import _asyncio
 
-        claim = Claim(_asyncio.current_task())
+        task = _asyncio.current_task()
+        claim, cancelling = Claim(task, sys._getframe().f_back), task.cancelling()
         self._claims.append(claim)
         try:
             self._ask(claim.future)
@@ -178,14 +245,16 @@ class Lock:
             claim.hold._block = claim.block
             claim.hold._user, claim.guard = threading.current_thread(), _asyncio.Guard(claim.hold)
             return claim.hold
-        except BaseException:
+        except BaseException as error:
             self._claims.remove(claim)
+            if isinstance(error, _asyncio.CancelledError) and task.cancelling() == cancelling:
+                self._refuse_if_cancelled()
             raise
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         from . import _asyncio
 
-        guard = self._end(_asyncio.current_task()).guard
+        guard = self._end(_asyncio.current_task(), sys._getframe().f_back).guard
         was_cancelled = guard.end(error)
         try:
             await guard.release()

@@ -1,6 +1,6 @@
 """Finds waits that can never end, because the lock is released only after the wait."""
-import inspect
 import os
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -23,33 +23,27 @@ def waiting_for(names: tuple[str, ...]) -> Iterator[None]:
         WAITING.pop(thread, None)
 
 
-def is_in_caller(hold: Hold) -> bool:
-    """Whether the function that called acquire() goes on. At the same instruction, it may have begun anew."""
-    frame = inspect.currentframe()
-    while frame and hold._call and frame.f_code is not hold._call[0]:
-        frame = frame.f_back
-    return bool(frame and hold._call and frame.f_lasti != hold._call[1])
-
-
-def may_be_handed_on(hold: Hold) -> bool:
-    """Any thread can release what acquire() returned. Programs start a thread for that, have a pool, or return it."""
-    for other in threading.enumerate():
-        if other is hold._block or other.name == THREAD_NAME or hold._names & WAITING.get(other, frozenset()):
-            continue
-        is_worker = not other.daemon and other is not threading.main_thread()
-        if is_worker or other not in hold._older_threads or not is_in_caller(hold):
-            return True
-    return False
-
-
 def is_stuck(hold: Hold) -> bool:
-    """Whether the release needs this thread. A thread that waits also stops its tasks."""
+    """Whether the release needs this thread."""
     thread = threading.current_thread()
     if hold._block is None or hold.lost:
         return False
-    if hold._user:
-        return hold._user is thread
-    return thread is hold._block and not may_be_handed_on(hold)
+    if hold._block is not thread:
+        return hold._user is thread                         # a thread that waits also stops its tasks
+    if hold._user and hold._call and hold._call.goes_on():
+        return True
+    # Any thread can release what acquire() returned, or finish a generator that has a with statement.
+    return not any(can_release(other, hold) for other in threading.enumerate() if other is not thread)
+
+
+def can_release(thread: threading.Thread, hold: Hold) -> bool:
+    """For another thread. It cannot while it waits for the same lock, or for the end of this thread."""
+    if thread.name == THREAD_NAME or hold._names & WAITING.get(thread, frozenset()):
+        return False
+    frame = sys._current_frames().get(thread.ident or 0)
+    while frame and frame.f_code is not threading.Thread.join.__code__:
+        frame = frame.f_back
+    return not (frame and frame.f_locals["self"] is threading.current_thread() and frame.f_locals["timeout"] is None)
 
 
 def is_caller(holder: Holder) -> bool:
@@ -74,7 +68,8 @@ def is_of_caller(name: str) -> bool:
 def refuse_own(names: tuple[str, ...], slots: int) -> None:
     """Before this thread waits."""
     label = ", ".join(names)
-    own = [hold for hold in list(get_engine().holds) if not hold._names.isdisjoint(names) and is_stuck(hold)]
+    by_name = get_engine().holds_by_name
+    own = {hold for name in names for hold in list(by_name.get(name, ())) if is_stuck(hold)}
     for hold in own:
         if hold._slots != slots or len(own) >= slots:
             raise Held(f"{label}: this thread holds {hold.lock}, and would wait for itself")
