@@ -38,6 +38,24 @@ class Asking(threading.Thread):
         return self.answer
 
 
+def test_no_field_of_a_put_is_ignored_in_silence():
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        for query in ("release=12", "release", "ttl_ms=1", "ttl_ms=10s", "ttl_ms", "slots=0", "also=db"):
+            assert web.ask("PUT", f"/v1/locks/db?{query}").status == 400, query
+        assert web.get("/v1/locks/db")["held"] is False
+        nulls = dict.fromkeys(("holder", "ttl_ms", "wait_ms", "lock_delay_ms", "slots", "note", "also"))
+        held = web.ask("PUT", "/v1/locks/a?ttl_ms=600000&also=b&also=c&_=1", nulls).json()
+        assert (held["ttl_ms"], held["locks"]) == (600000, ["a", "b", "c"]), held
+        assert web.ask("POST", f"/v1/locks/a?token={held['token']}", {}).status == 200
+        assert web.ask("PUT", "/v1/locks/d?ttl_ms=600000&slots=shared", {"ttl_ms": 5000}).json()["ttl_ms"] == 5000
+        for path in ("e?holder=me", "db?holder=me&ttl_ms=600000&slots=2&note=x&lock_delay_ms=5"):
+            for status in (201, 200):
+                answer = web.ask("PUT", f"/v1/locks/{path}")
+                assert answer.status == status and "unchanged" not in answer.json(), answer
+        again = web.acquire("db", holder="me", ttl_ms=5000).json()
+        assert (again["ttl_ms"], again["unchanged"]) == (600000, ["ttl_ms", "lock_delay_ms", "slots", "note"]), again
+
+
 def test_a_lock_is_acquired_renewed_and_released():
     with Cluster() as cluster, Web(cluster) as web:
         answer = web.acquire("db", ttl_ms=ms(60), note="moves tables")
@@ -144,7 +162,7 @@ def test_clients_whose_answers_are_lost_at_its_end_hold_no_locks():
 def test_fields_are_read_strictly():
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         for fields in ({"ttl": 1000}, {"ttl_ms": "1000"}, {"ttl_ms": 999}, {"ttl_ms": 1e9}, {"ttl_ms": -1}, {"ttl_ms": 1000.5},
-                       {"wait_ms": 3_600_001}, {"note": "a\nb"}, {"note": "x" * 256}, {"note": None},
+                       {"wait_ms": 3_600_001}, {"note": "a\nb"}, {"note": "x" * 256}, {"nose": None},
                        {"holder": "a b"}, {"holder": "x" * 41}, {"slots": 0}, {"slots": "many"}, {"lock_delay_ms": True}):
             assert kind(web.acquire("a", **fields)) == (400, "bad-field"), fields
         assert web.acquire("a", **{"x" + 60 * "ä": 1}).json()["detail"] == "This request has no field with such a name."

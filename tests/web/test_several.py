@@ -66,7 +66,7 @@ def test_the_examples_of_the_manual_work():
 
 def test_wrong_lists_of_locks_are_refused():
     with Cluster(followers=0) as cluster, Web(cluster) as web:
-        for also in ("b", None, [1], [None], [""], ["a"], ["b", "b"], ["x" * 256], ["b\n"], list("bcdefghi")):
+        for also in ("b", [1], [None], [""], ["a"], ["b", "b"], ["x" * 256], ["b\n"], list("bcdefghi")):
             answer = web.acquire("a", also=also)
             assert kind(answer) == (400, "bad-field") and "also must be" in answer.json()["detail"], also
         assert web.acquire("a", also=["b"], slots="shared").status == 400

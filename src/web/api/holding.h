@@ -23,6 +23,8 @@ struct holding {
         char client[DLOCK_CLIENT_MAX + 1], holder[CLIENT_ID_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
         uint64_t ttl_ms, wait_ms, lock_delay_ms, token;
         uint32_t slots;
+        const char *unchanged[4]; /* the fields in which a repeated request differs from its hold */
+        size_t unchanged_count;
         int cause;                   /* of the no to its preempt */
         bool releases, releases_all; /* the lock; all locks of its grant */
         bool acquires;               /* it may get the lock, so it goes on after the client has left */

@@ -35,6 +35,13 @@ static void answer_held(struct holding *holding, unsigned status, const struct d
         json_object_object_add(object, "ttl_ms", json_object_new_uint64(answer->ttl_ms));
         json_object_object_add(object, "expires_ms",
                                json_object_new_uint64(answer->deadline_ms > now ? answer->deadline_ms - now : 0));
+        if (status == 200 && holding->unchanged_count > 0) {
+                struct json_object *names = json_object_new_array();
+
+                for (size_t i = 0; i < holding->unchanged_count; i++)
+                        (void)json_object_array_add(names, json_object_new_string(holding->unchanged[i]));
+                json_object_object_add(object, "unchanged", names);
+        }
         server_json(holding->request, status, object);
         holding_free(holding);
 }
@@ -89,6 +96,22 @@ static void on_released(const struct dlock_answer *answer, void *context)
         }
 }
 
+/* A repeated request renews its hold, and changes nothing else. */
+static void find_unchanged(struct holding *holding, const struct dlock_row *row)
+{
+        size_t count = 0;
+
+        if (holding->ttl_ms != row->ttl_ms)
+                holding->unchanged[count++] = "ttl_ms";
+        if (holding->lock_delay_ms != row->lock_delay_ms)
+                holding->unchanged[count++] = "lock_delay_ms";
+        if (MAX(holding->slots, 1U) != MAX(row->slots, 1U))
+                holding->unchanged[count++] = "slots";
+        if (strcmp(holding->note, row->note) != 0)
+                holding->unchanged[count++] = "note";
+        holding->unchanged_count = count;
+}
+
 static void use_hold(struct holding *holding, const struct dlock_row *row)
 {
         const struct dlock_request renewal = { .operation = DLOCK_OP_RENEW,
@@ -100,6 +123,8 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
         const struct dlock_request close = { .operation = DLOCK_OP_CLOSE, .session = row->session };
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
+        if (holding->ttl_ms > 0)
+                find_unchanged(holding, row);
         if (!client_id_is_of_user(cluster_machine(), holding->uid, row->owner))
                 holding_refuse(holding, 403, "not-yours", DLOCK_CAUSE_PERMISSION,
                                "This user does not hold the lock through dlock-web on this host.");
@@ -316,6 +341,12 @@ void holds_acquire(struct server_request *request)
         };
         struct holding *holding = holding_new(request, "");
 
+        /* Consul releases a lock in this way. */
+        if (server_query(request, "release")) {
+                holding_refuse(holding, 400, "bad-query", DLOCK_CAUSE_NONE,
+                               "PUT acquires a lock. To release it, send DELETE with ?token= and its token.");
+                return;
+        }
         holding->ttl_ms = WEB_TTL_MS;
         if (!body_read(request, fields, holding)) {
                 holding_free(holding);

@@ -7,6 +7,8 @@
 
 #include "base/cleanup.h"
 #include "base/name.h"
+#include "base/parse.h"
+#include "web/http/url.h"
 
 #define DEPTH_MAX 8
 /* Up to here, a double is exact. */
@@ -67,30 +69,73 @@ static bool read_field(const struct value *field, struct json_object *value, voi
         return is_good;
 }
 
+/* NULL: there is none. */
+static const struct value *find_field(const struct value *fields, const char *name)
+{
+        for (; fields->name; fields++)
+                if (strcmp(fields->name, name) == 0)
+                        return fields;
+        return NULL;
+}
+
+/* Both return false. */
+static bool refuse_value(struct server_request *request, const struct value *field)
+{
+        char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
+
+        (void)snprintf(detail, sizeof(detail), "%s must be %s%s.", field->name, value_describe(field, expected),
+                       field->kind == VALUE_TEXT ? " without control characters" : "");
+        server_problem(request, 400, "bad-field", detail);
+        return false;
+}
+
+static bool refuse_name(struct server_request *request, const char *name)
+{
+        bool is_plain = strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name));
+        char detail[128];
+
+        (void)snprintf(detail, sizeof(detail), "This request has no field %s.", is_plain ? name : "with such a name");
+        server_problem(request, 400, "bad-field", detail);
+        return false;
+}
+
 /* False: the request is answered. */
 static bool read_members(struct server_request *request, const struct value *fields, struct json_object *object,
                          void *target)
 {
-        char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
-
         json_object_object_foreach(object, name, value)
         {
-                const struct value *field = fields;
-                bool is_plain = strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name));
+                const struct value *field = find_field(fields, name);
 
-                while (field->name && strcmp(field->name, name) != 0)
-                        field++;
-                if (!field->name)
-                        (void)snprintf(detail, sizeof(detail), "This request has no field %s.",
-                                       is_plain ? name : "with such a name");
-                else if (!read_field(field, value, target))
-                        (void)snprintf(detail, sizeof(detail), "%s must be %s%s.", field->name,
-                                       value_describe(field, expected),
-                                       field->kind == VALUE_TEXT ? " without control characters" : "");
-                else
-                        continue;
-                server_problem(request, 400, "bad-field", detail);
-                return false;
+                if (!field)
+                        return refuse_name(request, name);
+                if (value && !read_field(field, value, target))
+                        return refuse_value(request, field);
+        }
+        return true;
+}
+
+static bool read_query_value(const struct value *field, const char *text, void *target)
+{
+        uint64_t number;
+
+        if (field->kind == VALUE_NUMBER && parse_u64(text, &number))
+                return value_set(field, number, target);
+        return value_parse(field, text, target);
+}
+
+/* Skips the fields that the body has. False: the request is answered. */
+static bool read_query(struct server_request *request, const struct value *fields, struct json_object *body,
+                       void *target)
+{
+        const struct url *url = server_url(request);
+
+        for (size_t i = 0; i < url->count; i++) {
+                const struct value *field = find_field(fields, url->values[i].key);
+
+                if (field && !json_object_object_get(body, field->name) &&
+                    !read_query_value(field, url->values[i].value, target))
+                        return refuse_value(request, field);
         }
         return true;
 }
@@ -104,7 +149,7 @@ bool body_read(struct server_request *request, const struct value *fields, void 
         _cleanup_(put_object) struct json_object *lenient = NULL;
 
         if (object)
-                return read_members(request, fields, object, target);
+                return read_query(request, fields, object, target) && read_members(request, fields, object, target);
         /* From json-c 0.18 on, a number above 2^64 is an error of the text. Read leniently, the text shows which field
          * has it. */
         if (error == json_tokener_error_parse_number)

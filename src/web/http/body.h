@@ -4,7 +4,8 @@
 #include "base/value.h"
 #include "web/http/server.h"
 
-/* Reads the object into target. A member keeps its value if the body lacks the field. An empty body is an empty object.
+/* Reads the fields of the query, and then those of the object, into target. Other keys of the query are ignored.
+ * A member keeps its value if its field is absent or null. An empty body is an empty object.
  * A VALUE_NUMBER takes a JSON number, and also a string if it has parse. A VALUE_LIST takes an array of strings.
  * No string may have control characters. False: the body is wrong, and the request is answered. */
 bool body_read(struct server_request *request, const struct value *fields, void *target);

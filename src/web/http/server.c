@@ -167,6 +167,11 @@ const char *server_query(const struct server_request *request, const char *key)
         return url_get(&exchange_of(request)->url, key);
 }
 
+const struct url *server_url(const struct server_request *request)
+{
+        return &exchange_of(request)->url;
+}
+
 void server_append_query(const struct server_request *request, char *text, size_t size)
 {
         url_append_query(&exchange_of(request)->url, text, size);

@@ -15,6 +15,7 @@ struct json_object;
 struct listen_sockets;
 struct loop;
 struct server;
+struct url;
 struct web_settings;
 struct server_stream;
 
@@ -45,6 +46,8 @@ struct server_route {
 
 /* A value of the query, decoded; NULL: there is none. Valid as long as the request. */
 const char *server_query(const struct server_request *request, const char *key);
+/* The whole address, for a key that may be repeated. */
+const struct url *server_url(const struct server_request *request);
 /* Appends the whole query to text, decoded, as "?key=value&key". Cuts it to size. */
 void server_append_query(const struct server_request *request, char *text, size_t size);
 /* A header of the request; NULL: there is none. */
