@@ -294,8 +294,8 @@ static int keep(const struct tool *tool, const struct dlock_answer *answer)
         return tool_fail(EXIT_USAGE, "%s: released, because the process that renews it cannot be started: %s", keeper.lock, strerror(-r));
 }
 
-/* "etcdctl lock NAME COMMAND" runs a command. A person who types that here must not get locks that are named after its words. Scripts are not
- * checked, because their host may get a program of any name. */
+/* "etcdctl lock NAME COMMAND" runs a command. A person who types that here must not get locks that are named after its words. Scripts get only
+ * a warning, because their host may get a program of any name. */
 static bool is_command(const struct tool *tool, const char *word)
 {
         return !plan.exact_name && waiting_is_watched(tool) && suggest_is_program(word);
@@ -352,20 +352,24 @@ static int command_preempt(struct tool *tool, char **operands)
         return code;
 }
 
-/* "lock db -- backup.sh" acquires two locks. At a terminal, command_preempt refuses it. */
+/* "lock db backup.sh" acquires two locks. At a terminal, command_preempt refuses it. */
 static void warn_of_program(const struct command_line *line)
 {
-        char **word = line->words, text[1024] = "dlockctl run";
+        char text[1024] = "dlockctl run";
+        int first = 1;
 
-        while (*word && strcmp(*word, "--") != 0)
-                word++;
-        if (!*word || word[1] == line->operands[0] || waiting_is_watched(&line->tool) || !suggest_is_program(word[1]))
+        for (char **word = line->words; *word; word++)
+                for (int i = 1; i < line->count; i++)
+                        if (strcmp(*word, "--") == 0 && word[1] == line->operands[i])
+                                first = i;
+        if (first >= line->count || waiting_is_watched(&line->tool) || !suggest_is_program(line->operands[first]))
                 return;
         suggest_add_word(text, sizeof(text), line->operands[0]);
-        for (char **rest = word; *rest; rest++)
-                suggest_add_word(text, sizeof(text), *rest);
-        (void)tool_fail(0, "warning: the program %s is taken as the name of a lock; to run it, write: %s", word[1],
-                        text);
+        suggest_add_word(text, sizeof(text), "--");
+        for (int i = first; i < line->count; i++)
+                suggest_add_word(text, sizeof(text), line->operands[i]);
+        (void)tool_fail(0, "warning: the program %s is taken as the name of a lock; to run it, write: %s",
+                        line->operands[first], text);
 }
 
 static int check_line(struct command_line *line)
