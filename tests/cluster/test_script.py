@@ -6,7 +6,7 @@ import subprocess
 
 from asking import give_back, shown, take, wait_for_queue
 from commands import tool
-from nodes import PATIENCE, Cluster, for_seconds, wait_until
+from nodes import PATIENCE, ROOT, Cluster, for_seconds, wait_until
 from runs import below, environment_of, keeps, now_ns, owner
 
 
@@ -83,6 +83,31 @@ def test_a_script_gives_its_locks_back_and_goes_on():
             # It ends when it has decided that the lock was not lost.
             wait_until(lambda: not script.keepers(), "nobody keeps the lock")
             assert script.finish("\n") == (0, "done\n", "")
+
+
+def test_a_release_from_outside_the_script_is_a_loss():
+    with Cluster(followers=0) as cluster:
+        for names in ("job", "a job"):
+            text = f"""trap '"$DLOCKCTL" unlock job' EXIT; "$DLOCKCTL" lock --hold-for $$ --ttl 1h {names} || exit"""
+            with Script(cluster, f"{text}; exec sleep 1000") as first:
+                assert "granted" in first.line()
+                with Script(cluster, text) as second:
+                    assert second.finish()[0] == 1
+                status, _, error = first.finish()
+                assert status == -signal.SIGTERM and "released from outside the script" in error, (status, error)
+        wait_until(lambda: owner(cluster, "a") is None, "the other lock is free")
+
+
+def test_a_refused_copy_of_the_script_in_the_guide_releases_nothing():
+    guide = (ROOT / "packaging/man/dlock-locks.7.md").read_text()
+    text = guide[guide.index("token=$(dlockctl lock -q --hold-for"):].partition("END")[0]
+    text = text.replace("dlockctl", '"$DLOCKCTL"') + "read line"
+    with Cluster(followers=0) as cluster, Script(cluster, text) as first:
+        assert first.line() == "migrating"
+        with Script(cluster, text) as second:
+            assert second.finish()[:2] == (1, "")
+        assert owner(cluster, "migrate")
+        assert first.finish("\n") == (0, "", "") and owner(cluster, "migrate") is None
 
 
 def test_a_script_that_loses_its_lock_gets_a_signal_and_so_does_its_command():

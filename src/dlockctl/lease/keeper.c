@@ -1,8 +1,10 @@
 /* keeper.c - the process that renews the lease of "dlockctl lock --hold-for PID".
  *
- * When process PID ends, the keeper releases the lock and ends. It also ends after "dlockctl unlock". If the lease is
- * lost, it sends SIGTERM to PID and its descendants: a shell runs its trap only when its command has ended. It never
- * sends SIGKILL, because PID may be somebody's shell. If the keeper is killed, its parent sends the SIGTERM. */
+ * When process PID ends, the keeper releases the lock and ends. It also ends after a "dlockctl unlock" of PID or a
+ * descendant. Any other release is a loss.
+ *
+ * On a loss, it sends SIGTERM to PID and its descendants: a shell runs its trap only when its command has ended. It
+ * never sends SIGKILL, because PID may be somebody's shell. If the keeper is killed, its parent sends the SIGTERM. */
 #include "keeper.h"
 
 #include <errno.h>
@@ -16,8 +18,12 @@
 #include "base/os/pidfd.h"
 #include "spawn.h"
 #include "tree.h"
+#include "unlock_notice.h"
 
 #define KEPT_FILE (STDERR_FILENO + 1)
+#define NOTICE_FILE (KEPT_FILE + 1)
+/* More than the kernel queues by default. A flood of notices must not stop the renewals. */
+#define NOTICES_MAX 1024
 /* How long a node may take to tell how a lease has ended. */
 #define NEWS_MS 1000
 
@@ -28,6 +34,9 @@ struct keeping {
         struct dlock *dlock;
         struct dlock_hold *hold;
         struct dlock_watch *watches[DLOCK_LOCKS_MAX]; /* of each lock that was not released */
+        bool is_unlocked[DLOCK_LOCKS_MAX];            /* the script has announced its release */
+        bool is_taken;                                /* somebody else has released a lock */
+        int notices;                                  /* -1: none, so each release is a loss */
         char reason[512];                             /* why the lease was lost */
 };
 
@@ -43,7 +52,28 @@ int keeper_begin(struct keeper *keeper)
         return lease_plan_times(keeper->terms, false, &keeper->times);
 }
 
-/* True: all locks were released, as "dlockctl unlock" does it. */
+static void read_notices(struct keeping *keeping)
+{
+        char name[DLOCK_NAME_MAX + 1];
+        const char *lock;
+
+        for (int count = 0; count < NOTICES_MAX && unlock_notice_receive(keeping->notices, name); count++)
+                for (size_t i = 0; (lock = terms_lock_of(keeping->keeper->terms, keeping->keeper->lock, i)); i++)
+                        if (strcmp(lock, name) == 0)
+                                keeping->is_unlocked[i] = true;
+}
+
+static void take_release(struct keeping *keeping, size_t index)
+{
+        keeping->watches[index] = dlock_watch_free(keeping->watches[index]);
+        read_notices(keeping);
+        if (keeping->is_unlocked[index])
+                return;
+        keeping->is_taken = true;
+        (void)strcpy(keeping->reason, "it was released from outside the script");
+}
+
+/* True: the script has released all locks. */
 static bool is_released(struct keeping *keeping, uint32_t patience_ms)
 {
         struct dlock_change change;
@@ -52,13 +82,13 @@ static bool is_released(struct keeping *keeping, uint32_t patience_ms)
         for (size_t i = 0; i < DLOCK_LOCKS_MAX; i++) {
                 while (keeping->watches[i] && dlock_watch_wait(keeping->watches[i], patience_ms, &change) > 0)
                         if (change.token == keeping->token && change.kind == DLOCK_CHANGE_RELEASED)
-                                keeping->watches[i] = dlock_watch_free(keeping->watches[i]);
+                                take_release(keeping, i);
                 if (keeping->watches[i]) {
                         all = false;
                         patience_ms = 0;
                 }
         }
-        return all;
+        return all && !keeping->is_taken;
 }
 
 /* Until the process has ended or has released all locks. False: the lease is lost first. */
@@ -67,11 +97,14 @@ static bool keep_lease(struct keeping *keeping)
         for (;;) {
                 struct pollfd ready[] = { { .fd = dlock_get_fd(keeping->dlock),
                                             .events = (short)dlock_get_events(keeping->dlock) },
-                                          { .fd = KEPT_FILE, .events = POLLIN } };
+                                          { .fd = KEPT_FILE, .events = POLLIN },
+                                          { .fd = keeping->notices, .events = POLLIN } };
 
                 (void)dlock_process(keeping->dlock);
                 if (is_released(keeping, 0))
                         return true;
+                if (keeping->is_taken)
+                        return false;
                 if (dlock_hold_get_state(keeping->hold) == DLOCK_LOST) {
                         uint64_t now_ms = clock_boottime_ms(),
                                  last_ms = dlock_hold_get_deadline(keeping->hold) - keeping->stop_ms;
@@ -82,7 +115,9 @@ static bool keep_lease(struct keeping *keeping)
                         /* Somebody has ended it early, maybe the script itself. */
                         return is_released(keeping, left_ms < NEWS_MS ? (uint32_t)left_ms : NEWS_MS);
                 }
-                (void)poll(ready, 2, dlock_get_timeout(keeping->dlock));
+                (void)poll(ready, 3, dlock_get_timeout(keeping->dlock));
+                if (ready[2].revents)
+                        read_notices(keeping);
                 if (ready[1].revents)
                         return true;
         }
@@ -134,15 +169,19 @@ static bool begin_keeping(struct keeping *keeping, const char *client, const str
 }
 
 /* A program that reads the output of the script must not wait for this process. */
-static void detach_process(const struct keeper *keeper)
+static void detach_process(struct keeping *keeping)
 {
         sigset_t all;
 
         (void)sigfillset(&all);
         (void)sigprocmask(SIG_SETMASK, &all, NULL);
         (void)setsid();
-        (void)dup2(keeper->process, KEPT_FILE);
-        (void)close_range(KEPT_FILE + 1, ~0U, 0);
+        /* The copy is safe from the next line. */
+        keeping->notices = fcntl(keeping->notices, F_DUPFD, NOTICE_FILE + 1);
+        (void)dup2(keeping->keeper->process, KEPT_FILE);
+        (void)close(NOTICE_FILE);
+        keeping->notices = dup2(keeping->notices, NOTICE_FILE);
+        (void)close_range(NOTICE_FILE + 1, ~0U, 0);
         spawn_leave_files(KEPT_FILE);
         (void)!chdir("/");
 }
@@ -165,13 +204,19 @@ int keeper_start(const struct keeper *keeper, const char *client, const struct d
 {
         struct keeping keeping = { .keeper = keeper,
                                    .token = granted->token,
+                                   .notices = unlock_notice_listen(keeper->pid, granted->token),
                                    .stop_ms = keeper->times.grace_ms + keeper->times.margin_ms };
         pid_t pid = fork();
         int status;
 
-        if (pid != 0)
-                return pid < 0 ? -errno : 0;
-        detach_process(keeper);
+        if (pid != 0) {
+                int r = pid < 0 ? -errno : 0;
+
+                if (keeping.notices >= 0)
+                        (void)close(keeping.notices);
+                return r;
+        }
+        detach_process(&keeping);
         pid = fork();
         if (pid <= 0)
                 run_keeper(&keeping, client, granted);

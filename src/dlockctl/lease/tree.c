@@ -92,6 +92,13 @@ bool tree_is_busy(pid_t pid)
         return rest && (*rest == 'R' || *rest == 'D');
 }
 
+pid_t tree_get_parent(pid_t pid)
+{
+        struct tree_process process;
+
+        return look(pid, &process) ? process.parent : 0;
+}
+
 bool tree_is_below(pid_t pid, pid_t ancestor)
 {
         struct tree_process process;

@@ -34,6 +34,8 @@ struct tree {
 
 /* It runs, is ready to run, or waits for a disk. False also if there is no such process. */
 bool tree_is_busy(pid_t pid);
+/* 0: it has none, or it is gone. */
+pid_t tree_get_parent(pid_t pid);
 /* The first process is a descendant of the second. */
 bool tree_is_below(pid_t pid, pid_t ancestor);
 /* The nearest ancestor of this process whose program is dlockctl. 0: there is none. */

@@ -4,6 +4,7 @@
 
 #include "base/os/clock.h"
 #include "dlockctl/lease/lease.h"
+#include "dlockctl/lease/unlock_notice.h"
 #include "dlockctl/suggest.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
@@ -137,6 +138,7 @@ static int release(struct tool *tool, const char *lock)
 
         if (code >= 0)
                 return code;
+        unlock_notice_send(lock, request.token);
         code = tool_request(tool, &request, &answer);
         if (tool_wants_json(tool, code, &answer))
                 put_answer(&answer);

@@ -1,0 +1,69 @@
+#include "unlock_notice.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "tree.h"
+
+static struct sockaddr_un make_address(pid_t script, uint64_t token)
+{
+        struct sockaddr_un address = { .sun_family = AF_UNIX };
+
+        (void)snprintf(address.sun_path + 1, sizeof(address.sun_path) - 1, "dlock-keeper-%d-%" PRIu64, script, token);
+        return address;
+}
+
+int unlock_notice_listen(pid_t script, uint64_t token)
+{
+        struct sockaddr_un address = make_address(script, token);
+        int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0), on = 1;
+
+        if (fd < 0)
+                return -1;
+        if (setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)) == 0 &&
+            bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
+                return fd;
+        (void)close(fd);
+        return -1;
+}
+
+bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1])
+{
+        struct ucred sender = { .uid = (uid_t)-1 };
+        /* The credentials fill it, so the kernel passes no descriptors. */
+        _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(sender))];
+        struct iovec data = { lock, DLOCK_NAME_MAX };
+        struct msghdr message = {
+                .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)
+        };
+        ssize_t size = recvmsg(fd, &message, MSG_DONTWAIT);
+        struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+
+        if (size < 0)
+                return false;
+        if (header && header->cmsg_type == SCM_CREDENTIALS)
+                (void)memcpy(&sender, CMSG_DATA(header), sizeof(sender));
+        if (sender.uid != 0 && sender.uid != getuid())
+                size = 0;
+        lock[size] = 0;
+        return true;
+}
+
+void unlock_notice_send(const char *lock, uint64_t token)
+{
+        int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+        if (fd < 0)
+                return;
+        /* A shell may execute its last command without a fork. */
+        for (pid_t pid = getpid(); pid > 0; pid = tree_get_parent(pid)) {
+                struct sockaddr_un address = make_address(pid, token);
+
+                (void)sendto(fd, lock, strlen(lock), MSG_DONTWAIT, (struct sockaddr *)&address, sizeof(address));
+        }
+        (void)close(fd);
+}
