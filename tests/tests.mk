@@ -501,11 +501,12 @@ $(LOADS): $(BUILD)/tests/load_%: $(BUILD)/obj/tests/bench/load_%.o $(BUILD)/obj/
 $(BUILD)/tests/copies: $(BUILD)/obj/tests/bench/copies.o
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SQLITE_LIBS)
-bench-peers: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-redis
+bench-peers: $(BUILD)/libdlock.so.0 $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-redis
 	@python3 tests/bench/services.py $(PEERS)
 	@$(MAKE) --no-print-directory --silent $(BUILD)/tests/copies \
 		$(filter $(addprefix %_,dlock redis $(PEERS)),$(LOADS))
 	@BUILD=$(BUILD) python3 tests/bench/peers.py $(BENCH_SECONDS) $(BENCH_ROUNDS) $(BUILD)/bench-peers.svg $(PEERS)
+	@BUILD=$(BUILD) python3 tests/bench/clients.py $(BENCH_SECONDS) $(BENCH_ROUNDS) $(PEERS)
 
 .PHONY: bench-scale
 bench-scale: $(BUILD)/dlockd

@@ -1,7 +1,8 @@
-/* load.c - a closed loop of clients, all in one thread: load_SERVICE SERVER CLIENTS SECONDS own|contended
+/* load.c - a closed loop of clients, all in one thread: load_SERVICE SERVER CLIENTS SECONDS KIND
  *
  * own: each client acquires and releases a lock of its own, and each answer is an operation.
  * contended: all clients want the same lock, and each hand-off is an operation, from the release to the next grant.
+ * plain, consistent: each client acquires a lock of its own once, and each check of it is an operation.
  *
  * Says "ready" when all clients are connected, and begins when it reads a line. So its starter can count the processor
  * time of the servers. Then prints the result as JSON. */
@@ -30,13 +31,13 @@
 struct runner {
         struct client *client;
         uint64_t asked; /* ns */
-        bool holds;
+        bool holds, is_checking;
 };
 
 struct load {
         struct runner *runners;
         unsigned count, busy; /* busy: clients that wait for an answer */
-        bool is_contended;
+        bool is_contended, checks, is_consistent;
         uint64_t released; /* ns: contended: the last release was sent */
         uint64_t until;    /* ns: then nobody acquires any more */
         uint64_t *times;   /* ns: of each operation */
@@ -98,7 +99,10 @@ static void send_next_request(struct load *load, struct runner *runner, uint64_t
 {
         load->busy++;
         runner->asked = now;
-        if (runner->holds) {
+        runner->is_checking = load->checks && runner->holds && now < load->until;
+        if (runner->is_checking) {
+                client_check(runner->client, load->is_consistent);
+        } else if (runner->holds) {
                 load->released = now;
                 client_release(runner->client);
         } else {
@@ -114,7 +118,7 @@ static void receive(struct load *load, struct runner *runner)
                 return;
         now = now_ns();
         load->busy--;
-        runner->holds = !runner->holds;
+        runner->holds = runner->is_checking || !runner->holds;
         if (now < load->until && !load->is_contended)
                 add_time(load, now - runner->asked);
         else if (now < load->until && runner->holds && load->released)
@@ -191,8 +195,12 @@ int main(int argc, char **argv)
 
         load.count = argc == 5 ? (unsigned)strtoul(argv[2], NULL, 10) : 0;
         if (load.count == 0 || seconds == 0 || epoll < 0)
-                load_fail("usage: load_SERVICE SERVER CLIENTS SECONDS own|contended");
+                load_fail("usage: load_SERVICE SERVER CLIENTS SECONDS own|contended|plain|consistent");
         load.is_contended = strcmp(argv[4], "contended") == 0;
+        load.is_consistent = strcmp(argv[4], "consistent") == 0;
+        load.checks = load.is_consistent || strcmp(argv[4], "plain") == 0;
+        if (load.checks && !client_check)
+                load_fail("this service has no checks");
         load.runners = calloc(load.count, sizeof(load.runners[0]));
         if (!load.runners)
                 load_fail("out of memory");

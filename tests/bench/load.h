@@ -17,6 +17,8 @@ struct client *client_free(struct client *client);
 int client_get_fd(const struct client *client);
 void client_acquire(struct client *client);
 void client_release(struct client *client);
+/* Reads the lock, which the client holds. Only some services have it. */
+void client_check(struct client *client, bool is_consistent) __attribute__((weak));
 /* Never waits. True: the request is answered, and the lock acquired or released. Also called now and then when nothing
  * is readable. */
 bool client_receive(struct client *client);

@@ -71,6 +71,11 @@ void client_release(struct client *client)
         send_request(client, (struct dlock_request){ .operation = DLOCK_OP_RELEASE, .token = client->token });
 }
 
+void client_check(struct client *client, bool is_consistent)
+{
+        send_request(client, (struct dlock_request){ .operation = DLOCK_OP_CHECK, .consistent = is_consistent });
+}
+
 bool client_receive(struct client *client)
 {
         struct dlock_answer answer;

@@ -317,6 +317,14 @@ void client_release(struct client *client)
         call(client, "/v3lockpb.Lock/Unlock", 1);
 }
 
+void client_check(struct client *client, bool is_consistent)
+{
+        client->request.size = 0;
+        put_bytes(&client->request, 1, client->lock, strlen(client->lock));
+        put_number(&client->request, 7, !is_consistent); /* serializable */
+        call(client, "/etcdserverpb.KV/Range", 2);
+}
+
 bool client_receive(struct client *client)
 {
         size_t at;

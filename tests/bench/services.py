@@ -21,7 +21,8 @@ LOAD_PROGRAMS = BUILD / "tests"
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 PACKAGES = {
     "redis": {"redis-server": "/usr/bin/redis-server"},
-    "zookeeper": {"zookeeper": ZOOKEEPER_JAR, "libzookeeper-st-dev": "/usr/include/zookeeper/zookeeper.h"},
+    "zookeeper": {"zookeeper": ZOOKEEPER_JAR, "libzookeeper-st-dev": "/usr/include/zookeeper/zookeeper.h",
+                  "python3-kazoo": "/usr/lib/python3/dist-packages/kazoo"},
     "etcd": {"etcd-server": "/usr/bin/etcd", "libnghttp2-dev": "/usr/include/nghttp2/nghttp2.h"},
     "copies": {},
     "gateway": {},
@@ -44,6 +45,9 @@ class Dlock:
     def leader(self) -> str:
         """Where it takes clients."""
         return next(node.tcp for node in self.cluster.nodes if node.status()["role"] == "leader")
+
+    def follower(self) -> str:
+        return next(node.tcp for node in self.cluster.nodes if node.tcp != self.leader())
 
     def leader_pid(self) -> int:
         leader = self.leader()
@@ -122,6 +126,9 @@ class Service:
 
     def leader_pid(self) -> int:
         return self.processes[self.addresses.index(self.leader())].pid
+
+    def follower(self) -> str:
+        return next(address for address in self.addresses if not self.leads(address))
 
     def command(self, number: int, data: pathlib.Path) -> list[str]:
         raise NotImplementedError
