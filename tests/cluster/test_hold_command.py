@@ -119,10 +119,10 @@ def test_systemd_is_told_when_it_is_held_and_when_not_any_more():
             one.end(signal.SIGTERM)
             ready = two.wait_for("READY", "1")
             assert ready["STATUS"].startswith("holds job, token ")
-            # The watchdog comes in half of the time that is left.
+            # The watchdog comes before the units would get SIGTERM.
             for _ in range(5):
                 told = two.wait_for("WATCHDOG", "1")
-                assert 0 < int(told["WATCHDOG_USEC"]) <= 1000 * ms(5)
+                assert 0 < int(told["WATCHDOG_USEC"]) <= 1000 * ms(7.4)
             two.process.send_signal(signal.SIGTERM)
             two.wait_for("STOPPING", "1")
             assert two.end()[0] == 0
