@@ -262,7 +262,7 @@ class Story:
     # --- the steps ---
 
     def a_host_dies_during_a_job_and_stays_away(self):
-        self.c.run("touch /run/hang && systemd-run dlockctl run --every 1d import /usr/local/bin/work")
+        self.c.run("touch /run/hang && systemd-run dlockctl run --ttl 30s --every 1d import /usr/local/bin/work")
         wait_until(lambda: " runs" in self.a.run("dlockctl jobs import", check=False).stdout, "the run")
         self.c.run("sync", bound=300)
         self.c.power_cut()
