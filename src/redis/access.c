@@ -1,8 +1,10 @@
 #include "redis/access.h"
 
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/cleanup.h"
 #include "net/owner.h"
@@ -22,6 +24,22 @@ static bool is_member(const struct passwd *user)
         return user->pw_gid == group->gr_gid;
 }
 
+/* A dynamic user or a container has the group without a line in the database. Only a Unix socket shows that. */
+static bool has_group(int fd)
+{
+        static gid_t others[NGROUPS_MAX];
+        const struct group *group = getgrnam(GROUP);
+        struct ucred peer;
+        socklen_t size = sizeof(others), peer_size = sizeof(peer);
+
+        if (!group || getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, others, &size) < 0)
+                return false;
+        for (size_t i = 0; i < size / sizeof(*others); i++)
+                if (others[i] == group->gr_gid)
+                        return true;
+        return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_size) == 0 && peer.gid == group->gr_gid;
+}
+
 bool access_allows(int fd, char *refusal, size_t refusal_size)
 {
         const struct passwd *user;
@@ -34,7 +52,7 @@ bool access_allows(int fd, char *refusal, size_t refusal_size)
         if (uid == 0 || uid == geteuid())
                 return true;
         user = getpwuid(uid);
-        if (user && is_member(user))
+        if ((user && is_member(user)) || has_group(fd))
                 return true;
         if (user)
                 (void)snprintf(refusal, refusal_size,

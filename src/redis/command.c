@@ -25,6 +25,7 @@ static const struct command commands[] = {
         { "msetnx",   command_msetnx,   3, ANY, KEYS_WITH_VALUES, true,    0 },
         { "expire",   command_expire,   3, ANY, ONE_KEY,          true,    1000 },
         { "pexpire",  command_expire,   3, ANY, ONE_KEY,          true,    1 },
+        { "persist",  command_persist,  2, 2,   ONE_KEY,          true,    0 },
         { "unlink",   command_del,      2, ANY, ALL_KEYS,         true,    0 },
         { "script",   command_script,   2, ANY, NO_KEYS,          false,   0 },
         { "hello",    command_hello,    1, ANY, NO_KEYS,          false,   0 },
@@ -84,7 +85,7 @@ static bool prepare_script(struct call *call)
         } else {
                 call->script = script_find(words->at[1]);
                 if (!call->script)
-                        return reply_fail(call->reply, "NOSCRIPT No matching script. Please use EVAL.");
+                        reply_line(call->reply, '-', "NOSCRIPT No matching script. Please use EVAL.");
         }
         return call->script && add_keys(call, 3, 3 + (size_t)count, 1);
 }

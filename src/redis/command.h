@@ -62,6 +62,7 @@ void command_setex(struct call *call);
 void command_mset(struct call *call);
 void command_msetnx(struct call *call);
 void command_expire(struct call *call);
+void command_persist(struct call *call);
 void command_del(struct call *call);
 
 /* command_session.c */

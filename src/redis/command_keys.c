@@ -187,6 +187,16 @@ void command_expire(struct call *call)
         }
 }
 
+void command_persist(struct call *call)
+{
+        struct key *key = get_key(call, 1);
+        bool expires = key->exists && key->left_ms != KEY_NEVER;
+
+        reply_integer(call->reply, expires);
+        if (expires)
+                set_time(key, KEY_NEVER);
+}
+
 void command_del(struct call *call)
 {
         int64_t count = 0;

@@ -1,10 +1,17 @@
 /* limits.h - every limit of dlock-redis, each with its reason. */
 #pragma once
 
-/* Each connection has one request in flight, and a node takes 1,024 of one user. */
+/* Each connection can have one request in flight, and a node takes 1,024 of one user. */
 #define REDIS_CONNECTIONS_MAX 1024
 /* Connections of users who are not served. They wait for their error, and the oldest one is closed first. */
 #define REDIS_STRANGERS_MAX 16
+/* The commands that all pipelines have taken, which is what a node takes. A command counts once more for each 4 KiB of
+ * its text or its reply. */
+#define REDIS_PIPELINED_MAX 1024
+#define REDIS_PIPELINED_BYTES 4096
+/* A connection takes commands for so long, and runs scripts for so long, before the others get their turn. */
+#define REDIS_TURN_MS 2
+#define REDIS_SCRIPTS_TURN_MS 20
 /* A command with its framing. It has room for the longest script with its keys and arguments. */
 #define REDIS_WORDS_MAX 64
 #define REDIS_COMMAND_BYTES_MAX (32 * 1024)

@@ -33,7 +33,6 @@ static void on_signal(void *context, _unused_ uint32_t events)
         struct program *program = context;
 
         redis_server_stop(program->server);
-        cluster_settle(program->requests.cluster);
 }
 
 static int start_program(void *context)

@@ -8,6 +8,7 @@
 #include "base/os/clock.h"
 #include "gateway/cluster.h"
 #include "net/loop.h"
+#include "redis/journal.h"
 
 /* A request that finds the gateway busy looks again after this time. */
 #define PAUSE_MS 10
@@ -47,13 +48,14 @@ static void request_free(struct request *request)
 
 static void finish(struct request *request)
 {
+        journal_refusal(&request->reply);
         request->sender->take_reply(request->sender, &request->reply.bytes);
         request_free(request);
 }
 
 static void fail(struct request *request, const char *reason)
 {
-        reply_fail(&request->reply, "ERR %s", reason);
+        reply_fail(&request->reply, CODE_UNAVAILABLE "%s", reason);
         finish(request);
 }
 
@@ -62,7 +64,7 @@ static void fail_by_rule(struct request *request, const char *reason, bool has_r
 {
         const struct passwd *user = getpwuid(geteuid());
 
-        reply_fail(&request->reply, "ERR %s. Run as root%s: dlockctl allow " KEY_PREFIX " %s", reason,
+        reply_fail(&request->reply, CODE_FORBIDDEN "%s. Run as root%s: dlockctl allow " KEY_PREFIX " %s", reason,
                    has_rule ? ", and append those who must stay allowed" : "",
                    user && user->pw_uid != 0 ? user->pw_name : "dlock-redis");
         finish(request);
@@ -71,14 +73,18 @@ static void fail_by_rule(struct request *request, const char *reason, bool has_r
 /* Ends the request unless the answer is yes or no. */
 static bool is_decided(struct request *request, const struct dlock_answer *answer)
 {
-        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
+        request->sender->was_answered = answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
+        if (request->sender->was_answered)
                 return true;
         if (answer->cause == DLOCK_CAUSE_RULE_TCP) {
                 fail(request, "rules refuse clients over TCP: name the socket of a node in DLOCK_SERVER");
         } else if (answer->cause == DLOCK_CAUSE_RULE) {
                 fail_by_rule(request, answer->reason, true);
         } else {
-                reply_fail(&request->reply, "ERR %s: %s", dlock_outcome_name(answer->outcome), answer->reason);
+                reply_fail(&request->reply, CODE_UNAVAILABLE "%s: %s", dlock_outcome_name(answer->outcome),
+                           answer->reason);
+                request->reply.kind =
+                        answer->cause ? dlock_cause_name(answer->cause) : dlock_outcome_name(answer->outcome);
                 finish(request);
         }
         return false;
@@ -153,7 +159,11 @@ static void undo_preempt(struct request *request, const struct dlock_answer *ans
         struct sender *sender = TAKE_POINTER(request->sender);
         const char *locks[DLOCK_LOCKS_MAX + 1];
 
-        reply_fail(&request->reply, "ERR unknown: %s", is_granted ? "the client has left" : answer->reason);
+        reply_fail(&request->reply, CODE_UNAVAILABLE "unknown: %s",
+                   is_granted ? "the client has left" : answer->reason);
+        sender->was_answered = is_granted;
+        if (!is_granted)
+                journal_refusal(&request->reply);
         sender->take_reply(sender, &request->reply.bytes);
         list_locks(&request->keys, locks);
         cluster_undo(request->requests->cluster, NULL, locks, is_granted ? answer->token : 0, on_undone, request);
@@ -225,8 +235,17 @@ static void take_next_step(struct request *request)
 
 static void run_command(struct request *request)
 {
+        uint64_t *scripts_until_ms = request->sender->scripts_until_ms, begin_ms = clock_monotonic_ms();
+
+        /* Z8: the keys of hundreds of scripts can arrive in one round. */
+        if (request->call.script && *scripts_until_ms > begin_ms + REDIS_SCRIPTS_TURN_MS) {
+                pause_request(request, run_command, "the scripts of this connection take too much time");
+                return;
+        }
         request->steps_done = 0;
         command_run(&request->call);
+        if (request->call.script)
+                *scripts_until_ms = MAX(*scripts_until_ms, begin_ms) + 2 * (clock_monotonic_ms() - begin_ms);
         if (reply_has_failed(&request->reply) || !keys_plan(&request->keys, &request->plan, &request->reply))
                 finish(request);
         else
@@ -309,23 +328,36 @@ static void begin(struct request *request)
         read_next_key(request);
 }
 
-void request_start(struct requests *requests, struct sender *sender, const void *data, size_t size)
+struct request *request_prepare(struct requests *requests, struct sender *sender, const void *data, size_t size)
 {
         struct request *request = alloc_zeroed(1, sizeof(*request) + size);
 
         request->requests = requests;
         request->sender = sender;
-        request->deadline_ms = clock_monotonic_ms() + REDIS_TIMEOUT_MS;
         request->reply.is_resp3 = sender->session.is_resp3;
         request->call = (struct call){
                 .session = &sender->session, .words = &request->words, .keys = &request->keys, .reply = &request->reply
         };
         LIST_INSERT_HEAD(&requests->running, request, link);
         (void)resp_parse(memcpy(request->data, data, size), size, &request->words);
-        if (!command_prepare(&request->call)) {
-                finish(request);
-                return;
-        }
+        if (command_prepare(&request->call))
+                return request;
+        finish(request);
+        return NULL;
+}
+
+bool requests_share_key(const struct request *a, const struct request *b)
+{
+        for (size_t i = 0; i < a->keys.count; i++)
+                for (size_t j = 0; j < b->keys.count; j++)
+                        if (strcmp(a->keys.at[i].lock, b->keys.at[j].lock) == 0)
+                                return true;
+        return false;
+}
+
+void request_begin(struct request *request, uint64_t since_ms)
+{
+        request->deadline_ms = since_ms + REDIS_TIMEOUT_MS;
         request->is_blind = command_only_acquires(&request->call) && knows_rule(request);
         if (request->is_blind)
                 run_command(request);

@@ -13,20 +13,26 @@ struct loop;
 struct requests {
         struct loop *loop;
         struct cluster *cluster;
-        uint64_t rule_until_ms; /* the rule for KEY_PREFIX counts as present until then */
+        uint64_t rule_until_ms;   /* the rule for KEY_PREFIX counts as present until then */
+        size_t weight, pipelines; /* of pipeline.c: all commands, and the connections that have several */
         LIST_HEAD(, request) running;
 };
 
-/* The sender of commands. It must live until it has the reply. */
+/* The sender of one command. It must live until it has the reply. */
 struct sender {
         struct session session;
         /* Nobody will read the reply. */
         bool (*has_left)(struct sender *sender);
-        /* Called once for each command, perhaps before request_start returns. */
+        /* Called once, perhaps before request_prepare or request_begin returns. */
         void (*take_reply)(struct sender *sender, const struct bytes *reply);
+        uint64_t *scripts_until_ms; /* of its connection: grows by twice the time that a script takes */
+        bool was_answered;          /* the last answer of the cluster was a yes or a no */
 };
 
-/* data: one whole command, as resp_parse has found it. It is copied. */
-void request_start(struct requests *requests, struct sender *sender, const void *data, size_t size);
+/* data: one whole command, as resp_parse has found it. It is copied. NULL: the sender has its reply. */
+struct request *request_prepare(struct requests *requests, struct sender *sender, const void *data, size_t size);
+/* Its timeout counts from since_ms. A command that changes the session ends before this returns. */
+void request_begin(struct request *request, uint64_t since_ms);
+bool requests_share_key(const struct request *a, const struct request *b);
 /* Frees the requests without replies. Free the cluster before. */
 void requests_done(struct requests *requests);

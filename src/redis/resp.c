@@ -157,6 +157,7 @@ bool reply_fail(struct reply *reply, const char *format, ...)
         va_start(values, format);
         (void)vsnprintf(text, sizeof(text), format, values);
         va_end(values);
+        reply->kind = format;
         bytes_clear(&reply->bytes);
         reply_line(reply, '-', text);
         return false;

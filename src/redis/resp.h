@@ -25,9 +25,14 @@ bool word_to_integer(struct word word, int64_t *ret_value);
  * -EBADMSG: it is no array of bulk strings; -E2BIG: it exceeds a limit. */
 int resp_parse(const void *data, size_t size, struct words *words);
 
+/* phpredis turns the code ERR into false, which Laravel takes for a held lock. It throws for these two. */
+#define CODE_UNAVAILABLE "UNAVAILABLE "
+#define CODE_FORBIDDEN "NOPERM "
+
 struct reply {
         struct bytes bytes;
         bool is_resp3;
+        const char *kind; /* of a refusal, for the journal: the address of its format, or of another constant */
 };
 
 void reply_integer(struct reply *reply, int64_t value);

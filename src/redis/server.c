@@ -8,9 +8,13 @@
 #include <sys/resource.h>
 
 #include "base/alloc.h"
+#include "base/os/clock.h"
+#include "gateway/cluster.h"
 #include "net/loop.h"
 #include "net/owner.h"
 #include "redis/access.h"
+#include "redis/journal.h"
+#include "redis/pipeline.h"
 
 /* For the listening sockets, the nodes, and the files of the C library. */
 #define OWN_DESCRIPTORS 64
@@ -18,14 +22,13 @@
 #define KEPT_BYTES 1024
 
 struct connection {
-        struct sender sender; /* must be first */
+        struct pipeline pipeline; /* must be first */
         TAILQ_ENTRY(connection) link;
         struct redis_server *server;
         int fd;
         struct loop_source *io; /* NULL: the client has closed the connection */
         struct loop_source *turn;
         struct bytes in, out;
-        bool is_busy;      /* a command runs */
         bool has_ended;    /* the client sends no more */
         char refusal[160]; /* "": the user is served */
 };
@@ -40,6 +43,7 @@ struct redis_server {
         TAILQ_HEAD(, connection) connections; /* the oldest first */
         size_t count, strangers, served_max, unsent_bytes;
         uint64_t accepted;
+        struct loop_source *stop; /* the timer that ends a stop; NULL: it goes on */
 };
 
 static void connection_free(struct connection *connection)
@@ -51,6 +55,9 @@ static void connection_free(struct connection *connection)
         loop_source_free(connection->io);
         loop_source_free(connection->turn);
         (void)close(connection->fd);
+        pipeline_done(&connection->pipeline);
+        if (connection->server->stop && connection->server->count == 0)
+                loop_timer_set(connection->server->stop, clock_monotonic_ms());
         bytes_done(&connection->in);
         bytes_done(&connection->out);
         free(connection);
@@ -90,74 +97,88 @@ static void send_replies(struct connection *connection)
 }
 
 /* A client that has only shut down its sending half still reads. Over TCP, only the owner of its socket shows this. */
-static bool has_left(struct sender *sender)
+static bool has_left(struct pipeline *pipeline)
 {
-        const struct connection *connection = (struct connection *)sender;
+        const struct connection *connection = (struct connection *)pipeline;
         struct pollfd state = { .fd = connection->fd, .events = POLLRDHUP };
         uid_t uid;
 
         return poll(&state, 1, 0) > 0 && (state.revents != POLLRDHUP || owner_of_peer(state.fd, &uid) != OWNER_LOCAL);
 }
 
-static void take_reply(struct sender *sender, const struct bytes *reply)
+static void wake(struct pipeline *pipeline)
 {
-        struct connection *connection = (struct connection *)sender;
-
-        bytes_put(&connection->out, reply->data, reply->size);
-        connection->server->unsent_bytes += reply->size;
-        send_replies(connection);
-        connection->is_busy = false;
-        loop_want_turn(connection->turn);
+        loop_want_turn(((struct connection *)pipeline)->turn);
 }
 
-static void refuse(struct connection *connection, const char *reason)
+/* The last reply of a connection whose pipeline is empty. */
+static void refuse(struct connection *connection, const char *kind, const char *details)
 {
         struct reply reply = { 0 };
 
-        reply_fail(&reply, "ERR %s", reason);
-        take_reply(&connection->sender, &reply.bytes);
+        reply_fail(&reply, "%s%s", kind, details);
+        reply.kind = kind;
+        journal_refusal(&reply);
+        bytes_put(&connection->out, reply.bytes.data, reply.bytes.size);
+        connection->server->unsent_bytes += reply.bytes.size;
+        send_replies(connection);
         bytes_done(&reply.bytes);
-        connection->sender.session.has_quit = true;
+        connection->pipeline.session.has_quit = true;
 }
 
-static void start_command(struct connection *connection)
+static bool may_take_command(const struct connection *connection)
+{
+        return !connection->pipeline.session.has_quit && pipeline_has_space(&connection->pipeline) &&
+               (connection->out.size < REDIS_UNSENT_BYTES_MAX ||
+                connection->server->unsent_bytes < REDIS_UNSENT_BYTES_OF_ALL_MAX);
+}
+
+/* False: the input has no command now. */
+static bool take_command(struct connection *connection)
 {
         struct words words;
         int size = resp_parse(connection->in.data, connection->in.size, &words);
 
         if (*connection->refusal && connection->in.size > 0) {
-                refuse(connection, connection->refusal);
-        } else if (size == -E2BIG) {
-                refuse(connection,
-                       "Protocol error: a command has at most " TEXT_OF(REDIS_WORDS_MAX) " arguments and 32 KiB");
-        } else if (size < 0) {
-                refuse(connection, "Protocol error: expected an array of bulk strings");
+                refuse(connection, CODE_FORBIDDEN, connection->refusal);
         } else if (size > 0) {
-                connection->is_busy = true;
-                request_start(connection->server->requests, &connection->sender, connection->in.data, (size_t)size);
+                pipeline_add(&connection->pipeline, connection->in.data, (size_t)size);
                 drop_bytes(&connection->in, (size_t)size);
+                return true;
+        } else if (connection->pipeline.count > 0) {
+                return false; /* the earlier replies come first */
+        } else if (size == -E2BIG) {
+                refuse(connection, "ERR Protocol error: ",
+                       "a command has at most " TEXT_OF(REDIS_WORDS_MAX) " arguments and 32 KiB");
+        } else if (size < 0) {
+                refuse(connection, "ERR Protocol error: ", "expected an array of bulk strings");
         } else if (connection->has_ended) {
-                connection->sender.session.has_quit = true;
+                connection->pipeline.session.has_quit = true;
         } else if (!connection->io) {
                 receive(connection);
                 loop_want_turn(connection->turn);
         } else if (connection->in.size == 0) {
-                connection->sender.session.is_in_multi = false;
+                connection->pipeline.session.is_in_multi = false;
         }
+        return false;
 }
 
 static void on_turn(void *context, _unused_ uint32_t events)
 {
         struct connection *connection = context;
-        const struct session *session = &connection->sender.session;
+        const uint64_t end_ms = clock_monotonic_ms() + REDIS_TURN_MS;
+        const size_t unsent_bytes = connection->out.size;
         bool reads;
 
+        pipeline_advance(&connection->pipeline, &connection->out);
+        connection->server->unsent_bytes += connection->out.size - unsent_bytes;
         send_replies(connection);
-        if (!connection->is_busy && !session->has_quit &&
-            (connection->out.size < REDIS_UNSENT_BYTES_MAX ||
-             connection->server->unsent_bytes < REDIS_UNSENT_BYTES_OF_ALL_MAX))
-                start_command(connection);
-        if (!connection->is_busy && session->has_quit && connection->out.size == 0) {
+        while (may_take_command(connection) && take_command(connection))
+                if (clock_monotonic_ms() >= end_ms) {
+                        loop_want_turn(connection->turn);
+                        break;
+                }
+        if (connection->pipeline.count == 0 && connection->pipeline.session.has_quit && connection->out.size == 0) {
                 connection_free(connection);
                 return;
         }
@@ -190,7 +211,9 @@ static void on_connection(void *context, _unused_ uint32_t events)
                 return;
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
         connection = alloc_zeroed(1, sizeof(*connection));
-        connection->sender = (struct sender){ { .id = ++server->accepted }, has_left, take_reply };
+        connection->pipeline =
+                (struct pipeline){ server->requests, { .id = ++server->accepted }, has_left, .wake = wake };
+        pipeline_init(&connection->pipeline);
         connection->server = server;
         connection->fd = fd;
         server->strangers += !access_allows(fd, connection->refusal, sizeof(connection->refusal));
@@ -200,7 +223,7 @@ static void on_connection(void *context, _unused_ uint32_t events)
             loop_add_io(loop, fd, EPOLLIN, on_io, connection, &connection->io) < 0) {
                 connection_free(connection);
         } else if (server->count - server->strangers > server->served_max) {
-                refuse(connection, "max number of clients reached");
+                refuse(connection, "ERR max number of clients reached", "");
                 connection_free(connection);
         } else if (server->strangers > REDIS_STRANGERS_MAX) {
                 for (connection = TAILQ_FIRST(&server->connections); !*connection->refusal;)
@@ -244,23 +267,44 @@ int redis_server_new(struct redis_server **ret_server, struct requests *requests
         return 0;
 }
 
+static void stop_listening(struct redis_server *server)
+{
+        for (size_t i = 0; i < LISTEN_FDS_MAX; i++)
+                server->listeners[i].io = loop_source_free(server->listeners[i].io);
+}
+
+static void on_stopped(void *context, _unused_ uint32_t events)
+{
+        struct redis_server *server = context;
+        struct connection *connection;
+
+        TAILQ_FOREACH(connection, &server->connections, link)
+                connection->pipeline.session.has_quit = true;
+        cluster_settle(server->requests->cluster);
+}
+
 void redis_server_stop(struct redis_server *server)
 {
         struct connection *connection;
 
-        for (size_t i = 0; i < LISTEN_FDS_MAX; i++)
-                server->listeners[i].io = loop_source_free(server->listeners[i].io);
-        TAILQ_FOREACH(connection, &server->connections, link) {
-                connection->sender.session.has_quit = true;
-                loop_want_turn(connection->turn);
+        stop_listening(server);
+        if (server->stop || server->count == 0 ||
+            loop_add_timer(server->requests->loop, on_stopped, server, &server->stop) < 0) {
+                on_stopped(server, 0);
+                return;
         }
+        loop_timer_set(server->stop, clock_monotonic_ms() + REDIS_TIMEOUT_MS);
+        /* Each connection then reads what has arrived, and finds its end. */
+        TAILQ_FOREACH(connection, &server->connections, link)
+                (void)shutdown(connection->fd, SHUT_RD);
 }
 
 struct redis_server *redis_server_free(struct redis_server *server)
 {
         if (!server)
                 return NULL;
-        redis_server_stop(server);
+        stop_listening(server);
+        server->stop = loop_source_free(server->stop);
         while (!TAILQ_EMPTY(&server->connections))
                 connection_free(TAILQ_FIRST(&server->connections)); /* NOLINT(clang-analyzer-unix.Malloc): queue(3) */
         free(server);

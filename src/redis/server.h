@@ -1,7 +1,4 @@
-/* server.h - the connections of clients.
- *
- * A connection runs one command at a time, and the next one waits for its turn in the event loop. So a pipeline keeps
- * its order, and does not hold up other clients. */
+/* server.h - the connections of clients. Each has a pipeline, and they take turns in the event loop. */
 #pragma once
 
 #include "net/listen.h"
@@ -11,7 +8,7 @@ struct redis_server;
 
 /* The sockets stay the caller's. 0 or -errno. */
 int redis_server_new(struct redis_server **ret_server, struct requests *requests, const struct listen_sockets *sockets);
-/* Accepts no more connections, and starts no more commands. Commands that run still get their replies. */
+/* Accepts no more connections, answers the commands that have arrived, and then ends the event loop. */
 void redis_server_stop(struct redis_server *server);
 /* Call requests_done before. Accepts NULL; returns NULL. */
 struct redis_server *redis_server_free(struct redis_server *server);

@@ -93,6 +93,7 @@ class Gateway:
         self.port, self.home = self.claim.number, cluster.directory / f"gateway-{self.claim.number}"
         self.socket, self.log_path = self.home / "redis.sock", self.home / "log"
         self.environment = {**os.environ, "DLOCK_SERVER": ",".join(node.address for node in nodes), "XDG_STATE_HOME": str(self.home)}
+        self.prefix = []
         cluster.directory.chmod(0o755)
         self.home.mkdir()
         # The tree may be in a home that others may not look into.
@@ -101,7 +102,7 @@ class Gateway:
 
     def __enter__(self):
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([self.program, f"--listen={self.socket}, 127.0.0.1:{self.port}"], env=self.environment,
+            self.process = subprocess.Popen([*self.prefix, self.program, f"--listen={self.socket}, 127.0.0.1:{self.port}"], env=self.environment,
                                             user=self.user.pw_uid, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_until(lambda: self.process.poll() is not None or answers(self.port), "dlock-redis answers")
         assert self.process.poll() is None, self.log_path.read_text()
@@ -157,3 +158,12 @@ def redis_server():
                 yield port.number
             finally:
                 process.kill()
+
+
+def node_modules():
+    home = BUILD / "node"
+    if not (home / "node_modules").exists():
+        home.mkdir(exist_ok=True)
+        shutil.copy(CLIENTS / "package.json", home)
+        subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", home], check=True, stdin=subprocess.DEVNULL)
+    return home / "node_modules"

@@ -59,7 +59,7 @@ def command(dice):
         ["SETNX", key, value], ["SETEX", key, number(dice, 1000), value], ["PSETEX", key, number(dice), value],
         [dice.choice(["MSET", "MSETNX"]), key, value],
         [dice.choice(["MSET", "MSETNX"]), *(word for each in dice.choices(SHARED, k=dice.randint(2, 3)) for word in (each, dice.choice([b"v", value])))],
-        ["EXPIRE", key, number(dice, 1000)], ["PEXPIRE", key, number(dice)], ["TTL", key], ["PTTL", key],
+        ["EXPIRE", key, number(dice, 1000)], ["PEXPIRE", key, number(dice)], ["PERSIST", key], ["TTL", key], ["PTTL", key],
         ["DEL", *some], ["UNLINK", *some], ["GET", key], ["MGET", *some], ["EXISTS", *some],
         ["GETRANGE", key, *(dice.choice([dice.randint(-8, 8), number(dice)]) for _ in range(2))],
         ["EVAL", script, *arguments], ["EVAL", script, *arguments], ["EVALSHA", dice.choice([digest, digest.upper()]), *arguments],

@@ -4,10 +4,10 @@ import resource
 import subprocess
 import threading
 
-from gateways import USERS, Client, Error, encode, two_gateways
+from gateways import USERS, Client, Error, Gateway, encode, two_gateways
 from kinds import needs_root
 from memory import is_sanitized
-from nodes import BUILD, wait_until
+from nodes import BUILD, Cluster, wait_until
 from users import as_user
 
 
@@ -80,13 +80,26 @@ def test_other_users_are_refused_and_take_no_connections_away():
         for address in first.port, first.socket:
             assert as_user(first.user.pw_uid, lambda address=address: Client(address)("PING")) == "PONG"
             reply = as_user(second.user.pw_uid, lambda address=address: Client(address)("SET", "k", "v"))
-            assert reply == f"ERR {USERS[1]} is not in the group dlock-redis. Run as root: adduser {USERS[1]} dlock-redis"
+            assert reply == f"NOPERM {USERS[1]} is not in the group dlock-redis. Run as root: adduser {USERS[1]} dlock-redis"
 
         def crowd():
             strangers = [Client(first.socket) for _ in range(200)]
-            return strangers[0].is_closed() and strangers[-1]("PING").startswith("ERR")
+            return strangers[0].is_closed() and strangers[-1]("PING").startswith("NOPERM")
         assert as_user(second.user.pw_uid, crowd) == "True"
         assert len(os.listdir(f"/proc/{first.process.pid}/fd")) < 40 and first.client()("GET", "k") is None
+
+
+@needs_root
+def test_the_unix_socket_serves_a_process_that_has_the_group():
+    """The gateway gets its own /etc/group, which lists no member."""
+    with Cluster(0) as cluster:
+        gateway = Gateway(cluster, cluster.nodes, "root")
+        (gateway.home / "group").write_text("dlock-redis:x:60123:\n")
+        gateway.prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/group && exec "$@"', gateway.home / "group"]
+        with gateway:
+            for group, others, reply in (60123, [], b"PONG"), (61234, [60123], b"PONG"), (61234, [60124], b"NOPERM"):
+                said = subprocess.check_output(["redis-cli", "-s", gateway.socket, "ping"], user=61234, group=group, extra_groups=others)
+                assert said.startswith(reply), said
 
 
 def test_wrong_usage_gets_one_line():

@@ -144,7 +144,7 @@ def test_without_a_majority_commands_fail_and_no_lock_is_held_later():
             for client, words in zip(clients, commands):
                 client.send(*words)
             replies = [client.read() for client in clients]
-            assert all(isinstance(reply, Error) and reply.startswith("ERR unknown: ") for reply in replies), replies
+            assert all(isinstance(reply, Error) and reply.startswith("UNAVAILABLE unknown: ") for reply in replies), replies
             assert clients[0]("PING") == "PONG"
             go_on(cluster.followers)
             wait_until(lambda: (reply := clients[0]("GET", "new")) is None or not isinstance(reply, Error), "the cluster answers")

@@ -2,12 +2,13 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/os/clock.h"
 #include "base/text.h"
 #include "gateway/cluster.h"
 #include "net/loop.h"
 #include "net/owner.h"
 #include "redis/access.h"
-#include "redis/request.h"
+#include "redis/pipeline.h"
 #include "redis/sandbox.h"
 #include "redis/script.h"
 #include "unit/suite.h"
@@ -17,6 +18,7 @@
 
 static struct requests requests;
 static struct sender sender;
+static uint64_t scripts_until_ms;
 static bool is_gone;
 static char asked[1024], replied[1024], undone[256];
 static enum dlock_operation operation;
@@ -77,7 +79,9 @@ static void take_reply(_unused_ struct sender *each, const struct bytes *reply)
 static void set_up(void)
 {
         requests = (struct requests){ .rule_until_ms = UINT64_MAX };
-        sender = (struct sender){ .has_left = has_left, .take_reply = take_reply };
+        sender = (struct sender){ .has_left = has_left,
+                                  .take_reply = take_reply,
+                                  .scripts_until_ms = &scripts_until_ms };
         *asked = *undone = '\0';
         is_gone = false;
         ck_assert_int_eq(loop_new(&requests.loop), 0);
@@ -104,7 +108,10 @@ static void send_words(const char *const words[])
         for (size_t i = 0; i < count; i++)
                 reply_string(&command, words[i], strlen(words[i]));
         *replied = '\0';
-        request_start(&requests, &sender, command.bytes.data, command.bytes.size);
+        scripts_until_ms = 0;
+        struct request *request = request_prepare(&requests, &sender, command.bytes.data, command.bytes.size);
+        if (request)
+                request_begin(request, clock_monotonic_ms());
         bytes_done(&command.bytes);
 }
 
@@ -292,14 +299,14 @@ TEST(any_other_outcome_is_an_error_with_its_reason)
 {
         SEND("GET", "a");
         answer("show a", DLOCK_UNREACHABLE);
-        ck_assert_str_eq(replied, "-ERR unreachable: the reason");
+        ck_assert_str_eq(replied, "-UNAVAILABLE unreachable: the reason");
         SEND("DEL", "a");
         held("show a", "me", 7);
         answer("release a token=7", DLOCK_UNKNOWN);
-        ck_assert_str_eq(replied, "-ERR unknown: the reason");
+        ck_assert_str_eq(replied, "-UNAVAILABLE unknown: the reason");
         SEND("SETNX", "a", "me");
         answer("preempt a ms=-1", DLOCK_REJECTED);
-        ck_assert_str_eq(replied, "-ERR rejected: the reason");
+        ck_assert_str_eq(replied, "-UNAVAILABLE rejected: the reason");
         ck_assert_str_eq(undone, "");
 }
 
@@ -328,4 +335,37 @@ TEST(other_users_and_other_hosts_are_refused)
         ck_assert_ptr_nonnull(strstr(refusal, "is not in the group dlock-redis"));
         ck_assert(!access_allows(-1, refusal, sizeof(refusal)));
         ck_assert_str_eq(refusal, "dlock-redis serves only users of its own host");
+}
+
+static void wake(_unused_ struct pipeline *pipeline)
+{
+}
+
+static void add_get(struct pipeline *pipeline, char key)
+{
+        char command[32];
+
+        pipeline_add(pipeline, command,
+                     (size_t)snprintf(command, sizeof(command), "*2\r\n$3\r\nGET\r\n$1\r\n%c\r\n", key));
+}
+
+TEST(a_command_waits_only_for_its_own_key_and_a_pipeline_leaves_a_share)
+{
+        struct pipeline pipeline = { &requests, .wake = wake };
+        struct bytes out = { 0 };
+
+        pipeline_init(&pipeline);
+        add_get(&pipeline, 'a');
+        *asked = *replied = '\0';
+        add_get(&pipeline, 'a');
+        add_get(&pipeline, 'b');
+        answer("show b", DLOCK_NO);
+        pipeline_advance(&pipeline, &out);
+        ck_assert_uint_eq(out.size, 0);
+        while (pipeline_has_space(&pipeline))
+                add_get(&pipeline, 'a');
+        ck_assert_uint_eq(pipeline.count, REDIS_PIPELINED_MAX / 2);
+        requests_done(&requests);
+        pipeline_done(&pipeline);
+        ck_assert(requests.weight == 0 && requests.pipelines == 0);
 }
