@@ -507,6 +507,7 @@ bench-peers: $(BUILD)/libdlock.so.0 $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/d
 		$(filter $(addprefix %_,dlock redis $(PEERS)),$(LOADS))
 	@BUILD=$(BUILD) python3 tests/bench/peers.py $(BENCH_SECONDS) $(BENCH_ROUNDS) $(BUILD)/bench-peers.svg $(PEERS)
 	@BUILD=$(BUILD) python3 tests/bench/clients.py $(BENCH_SECONDS) $(BENCH_ROUNDS) $(PEERS)
+	@BUILD=$(BUILD) python3 tests/bench/pipeline.py
 
 .PHONY: bench-scale
 bench-scale: $(BUILD)/dlockd

@@ -1,5 +1,6 @@
 """Real gateways in front of a cluster, Debian's redis-server, and a client that shows replies as they are."""
 import contextlib
+import fcntl
 import os
 import pathlib
 import pwd
@@ -162,8 +163,10 @@ def redis_server():
 
 def node_modules():
     home = BUILD / "node"
-    if not (home / "node_modules").exists():
-        home.mkdir(exist_ok=True)
-        shutil.copy(CLIENTS / "package.json", home)
-        subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", home], check=True, stdin=subprocess.DEVNULL)
+    home.mkdir(exist_ok=True)
+    with open(home / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (home / "node_modules").exists():
+            shutil.copy(CLIENTS / "package.json", home)
+            subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", home], check=True, stdin=subprocess.DEVNULL)
     return home / "node_modules"

@@ -1,10 +1,12 @@
-"""redis-py's Lock while leaders and gateways are killed."""
+"""redis-py's Lock, Laravel and Redlock while leaders and gateways are killed."""
 import collections
+import contextlib
 import itertools
+import os
 import random
 import subprocess
 
-from gateways import CLIENTS, DEBIAN_PYTHON, two_gateways
+from gateways import CLIENTS, DEBIAN_PYTHON, node_modules, two_gateways
 from kinds import needs_more_packages, takes_long
 from nodes import PATIENCE, wait_until
 
@@ -50,3 +52,33 @@ def test_200_sections():
 @takes_long
 def test_10000_sections():
     run_sections(10000, 200)
+
+
+def run_application(command, between_kills, **environment):
+    with two_gateways(settings="") as (cluster, *gateways), contextlib.ExitStack() as stack:
+        path = cluster.directory / "sections"
+        file = stack.enter_context(open(path, "ab"))
+        workers = [stack.enter_context(subprocess.Popen([*command, str(gateway.port), str(number)], stdout=file, env=os.environ | environment))
+                   for number, gateway in enumerate(gateways * 2)]
+        for worker in workers:
+            stack.callback(worker.kill)
+        for kill in [lambda: kill_leader(cluster), gateways[0].kill_and_start, gateways[1].kill_and_start] * 3 + [lambda: None]:
+            count = path.read_bytes().count(b"section") + between_kills
+            wait_until(lambda count=count: path.read_bytes().count(b"section") >= count, "more sections", 2 * PATIENCE)
+            kill()
+        lines = [line.split() for line in path.read_text().split("\n")[:-1]]
+        assert [worker.poll() for worker in workers] == [None] * 4
+    assert {line[0] for line in lines} == {"section"}
+    sections = sorted((int(begin), int(end)) for _, begin, end in lines if int(begin) < int(end))
+    assert all(end <= begin for (_, end), (begin, _) in itertools.pairwise(sections))
+    print(f"      {len(sections)} sections")
+
+
+@takes_long
+def test_an_application_with_laravel():
+    run_application(["php", CLIENTS / "app.php"], 100)
+
+
+@takes_long
+def test_an_application_with_redlock():
+    run_application(["node", CLIENTS / "app.cjs"], 30, NODE_PATH=str(node_modules()))
