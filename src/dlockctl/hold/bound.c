@@ -259,11 +259,14 @@ static bool has_no_daemon(struct systemd *systemd, const struct bound_unit *unit
         uint64_t command;
         bool has_none;
 
+        /* It may have been restarted since the last look. */
+        if (unit_get_number(systemd, unit->name, "Service.MainPID") != 0)
+                return false;
         /* Its stop command may begin further sessions. */
         if (unit->stopping && had_none)
                 return true;
         if (!unit->stopping && !unit_has(systemd, unit->name, "SubState", "exited"))
-                return had_none && !unit_has(systemd, unit->name, "ActiveState", "activating");
+                return had_none && unit_has(systemd, unit->name, "ActiveState", "reloading");
         do {
                 command = unit_get_number(systemd, unit->name, "Service.ControlPID");
                 has_none = !processes_exist(unit->cgroup, (pid_t)command);

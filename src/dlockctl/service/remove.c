@@ -4,6 +4,7 @@
  * Such a host also disables a group that mounts a disk, because its next boot would mount it beside the holder.
  * The drop-in of the hold goes last, so that the command can be repeated after an interruption. */
 #include <poll.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -60,17 +61,28 @@ static bool is_set_up_by_hand(const struct setup *setup)
         return lstat(path, &status) == 0;
 }
 
+/* After a move or "service start", the other hosts need up to this time to return to the queue. */
+#define RETURN_MS 6000
+
 /* False also if the cluster does not answer. A drained host is in no queue, but may start the service later. */
 static bool is_last_host(struct tool *tool, const struct setup *setup)
 {
         _cleanup_view_ struct view view = { 0 };
+        int looks = 0;
 
         if (!systemctl_is(setup->units[PART_HOLD], "active") || view_open(tool, &view) != EXIT_YES)
                 return false;
         services_add(view.services, setup->name, setup->lock);
-        return view_read(tool, &view) == EXIT_YES && view.services->all->next.count == 0 &&
+        while (view_read(tool, &view) == EXIT_YES && view.services->all->next.count == 0 &&
                !view_find_other(&view, &view.services->all->holders) &&
-               !view_find_other(&view, &view.services->drained);
+               !view_find_other(&view, &view.services->drained)) {
+                const struct service_host *here = view_find_here(&view, &view.services->all->holders);
+
+                if (!here || here->held_ms >= RETURN_MS || ++looks > RETURN_MS / SERVICE_POLL_MS)
+                        return true;
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+        }
+        return false;
 }
 
 /* Afterwards, the hold stops nothing but units that are bound by hand. */
