@@ -8,6 +8,8 @@
  * meanwhile. */
 #include <string.h>
 
+#include "format/principal.h"
+#include "format/rule.h"
 #include "replica/internal.h"
 
 /* The limits of one iteration. Scanning this many records takes about 1 ms. */
@@ -101,6 +103,9 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
                              eviction->after, &lock))
                 return false;
         is_target = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
+        /* V11: only "service start" ends the stop of a service. */
+        is_target = is_target && !(principal_is_root(lock.principal) && lock.name_size > strlen(RULE_STOPPED) &&
+                                   memcmp(lock.name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0);
         if (is_target && is_being_freed(replica, eviction, lock.session))
                 return true;
         (void)lock_name_set(&eviction->after_name, lock.name, lock.name_size);

@@ -1,12 +1,13 @@
 """The hosts of a job, its pause and its messages, over faked days. The tests type what dlock advises."""
 import json
+import shutil
 import time
 
 from builds import programs_of_level_5
 from days import NIGHTLY, SKIPPED, Days
 from job_hosts import Site
 from kinds import needs_root, takes_long
-from nodes import DLOCKD, PATIENCE, wait_until
+from nodes import DLOCKCTL, DLOCKD, PATIENCE, wait_until
 
 LATER = "0 4 * * *"
 WORKS = ("sh", "-c", "hostname; printenv DLOCK_CONFIG_DIR | xargs -I@ test ! -e @/broken")
@@ -206,3 +207,32 @@ def test_jobs_work_beside_version_1_2_and_its_client_skips_a_paused_job():
         site.go_to("01-04 02:30")
         status, said = web1.type(f"'{old}/dlockctl' run --at '{NIGHTLY}' backup false && '{old}/dlockctl' jobs --check")
         assert status == 0 and "\nbackup " in said, said
+
+
+def as_nobody(host, words):
+    program = host.config / "dlockctl"
+    if not program.exists():
+        shutil.copy(DLOCKCTL, program)
+    return host.type(f"env -u LD_PRELOAD setpriv --reuid=nobody {program} {words}")[0]
+
+
+@needs_root
+def test_neither_a_stranger_nor_an_eviction_takes_a_job_from_its_other_hosts():
+    with Site(2) as site:
+        web1, web2 = site.hosts
+        add_everywhere(site)
+        assert web2.job("run", "backup")[0] == web1.job("pause", "backup")[0] == web2.ctl("lock", "dlock/stopped/app")[0] == 0
+        assert web1.ctl("evict", "uid:0@web2", "--reason", "dead")[0] == 0
+        assert site.job()["paused"] and web1.ctl("check", "dlock/stopped/app")[0] == 0
+        assert web1.job("remove", "backup")[0] == 0
+        for option in "--at @yearly", "--every 1s":
+            as_nobody(web1, f"run {option} backup -- true")
+        assert as_nobody(web1, "--client x job resume backup") == 125
+        web2.add()
+        job = site.job()
+        assert job["paused"] and job["schedule"] == NIGHTLY and len(job["runs"]) == 1, job
+
+        assert as_nobody(web1, "run --at @daily taken -- true") == as_nobody(web1, "--client x job pause taken") == 0
+        for option in "--at=@daily", "--every=1s":
+            status, _, error = web1.ctl("run", option, "taken", "true")
+            assert status == 125 and "another user has a paused job" in error, error

@@ -47,6 +47,7 @@ static void skip(struct run_job *run, const struct job *job, const struct due_st
                                 &answer);
         if (job->due.is_paused) {
                 run_job_conclude(lease, EXIT_SUCCESS, "%s: skipped: the job is paused", lease->label);
+                run_job_refuse_foreign_pause(lease, job);
                 return;
         }
         (void)format_time(plan, start->next_wall_ms, here);

@@ -6,6 +6,7 @@
 
 #include "base/fields.h"
 #include "base/os/clock.h"
+#include "report/job_state.h"
 
 /* The timeout of a read whose answer is only printed. */
 #define LOOK_MS 2000
@@ -299,6 +300,16 @@ void run_job_warn_of_interval(const struct lease *lease, const char *option, con
                 lease->label, option, value);
 }
 
+void run_job_refuse_foreign_pause(struct lease *lease, const struct job *job)
+{
+        char name[JOBS_QUOTED_SIZE];
+
+        if (job->due.is_paused && geteuid() == 0 && !job_is_of_root(job))
+                run_job_conclude(lease, LEASE_EXIT_FAILED,
+                                 "not run: another user has a paused job of this name; see dlockctl jobs %.800s",
+                                 jobs_quote(job->name, name));
+}
+
 /* After a skip. A line that runs more often renews the period again and again, so this line may never run. */
 static void look_for_other_interval(struct run_job *run)
 {
@@ -314,6 +325,7 @@ static void look_for_other_interval(struct run_job *run)
                 *run->lease = skipped;
                 return;
         }
+        run_job_refuse_foreign_pause(run->lease, &job);
         period_ms = job.period_passed_ms + job.period_left_ms;
         if (job.once_for)
                 return;

@@ -37,6 +37,8 @@ bool run_job_acquire(struct run_job *job, struct dlock_answer *ret_answer);
 bool run_job_begin(struct run_job *job, uint64_t token);
 /* YES: ret_job is the job, or all zero if there is none. Otherwise the lease has the code and the text. */
 enum dlock_outcome run_job_read(struct run_job *job, bool consistent, uint32_t timeout_ms, struct job *ret_job);
+/* After a skip. A user who has taken the name first must not silence a line of root by a pause. */
+void run_job_refuse_foreign_pause(struct lease *lease, const struct job *job);
 /* Says that a start is skipped because of a line with this option. */
 void run_job_warn_of_interval(const struct lease *lease, const char *option, const char *value);
 
