@@ -134,6 +134,7 @@ def follow_the_guide(host):
     said = host.run("dlockctl job add db/x @yearly --user ann -- 'A=b printenv HIDDEN'").stderr
     host.write(re.search("into (/etc/default/.*), with mode 600", said)[1], "HIDDEN=found\n", 0o600)
     host.run("dlockctl job run db/x")
+    host.run("dlockctl job add homeless @yearly --user nobody -- 'test $HOME = /nonexistent' && dlockctl job run homeless")
     look = re.search("journalctl .*", host.out("TZ=JST-9 dlockctl jobs db/x"))[0]
     wait_until(lambda: "found" in host.out(f"TZ=EST5 {look}"), "the output, in another zone")
 

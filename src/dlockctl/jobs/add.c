@@ -119,6 +119,9 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
         for (const char *const *word = addition->command.arguments; *word; word++)
                 add_word(text, *word);
         text_add(text, TEXT_BYTES, "\n");
+        /* systemd sets no HOME for this user, so the job could get that of root. */
+        if (strcmp(addition->command.user->pw_dir, "/nonexistent") == 0)
+                text_add(text, TEXT_BYTES, "Environment=HOME=/nonexistent\n");
 }
 
 static int compose_units(const struct tool *tool, struct addition *addition)
