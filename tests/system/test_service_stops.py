@@ -105,6 +105,9 @@ def a_failed_stop_outlasts_the_lease(watcher, hosts):
         wait_until(lambda: runs(heir, ROUTE), "the next host to take over")
         holder.lab.heal()
         problem = wait_for_problem(heir, "service-not-stopped", f"route.service on {holder.name} has failed to stop")
+        done = heir.run("dlockctl service stop route", check=False)
+        assert done.returncode == NO and f"has failed to stop on {holder.name}" in done.stdout, done
+        heir.run("dlockctl service start route")
         holder.run("dlockctl drain")
         wait_for_problem(holder, "service-not-stopped", "has failed to stop")
         holder.run(f"rm /run/busy {ROUTE.work} && {problem['command']} && dlockctl undrain")

@@ -460,7 +460,9 @@ static void tell_times(const struct add *add, bool holds)
                 times_tell(&add->times, add->setup->name);
         if (holds && dlock_ask(add->tool->dlock, &show, &answer) == 0 && answer.count == 1 &&
             answer.rows->ttl_ms != add->times.ttl_ms)
-                (void)tool_fail(0, "it keeps its lease of %s until it moves: dlockctl service move %s",
+                (void)tool_fail(0,
+                                "it keeps its lease of %s until it moves. Give all hosts this --ttl, then: "
+                                "dlockctl service move %s",
                                 tool_duration(answer.rows->ttl_ms, old), add->setup->name);
 }
 

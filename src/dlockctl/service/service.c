@@ -200,7 +200,8 @@ static int check_usage(const struct tool *tool, char **operands)
                                  "service add");
         if (options->again && has_settings)
                 return tool_fail(EXIT_USAGE,
-                                 "contradictory options: --again keeps the check, the addresses and the ttl");
+                                 "contradictory options: --again keeps the check, the addresses and the ttl; "
+                                 "to change one, repeat service add with all of them");
         if (options->reason && !stops)
                 return tool_fail(EXIT_USAGE, "misplaced option: --reason belongs to service stop");
         if (only_lists(operands) || options->print)
@@ -265,8 +266,8 @@ static const struct command_option option_table[] = {
                "IP", "move this IP address with the service; up to 8 times"),
         OPTION({ "ttl", VALUE_DURATION, IN(ttl_ms), TTL_RANGE }, "TIME",
                "a long lease survives longer outages, and a short one moves sooner (default: 10s)", .since = 3),
-        OPTION({ "again", VALUE_FLAG, IN(again) }, .help = "find the group anew; keep the check and the addresses",
-               .since = 2),
+        OPTION({ "again", VALUE_FLAG, IN(again) },
+               .help = "find the group anew; keep the check, the addresses and the ttl", .since = 2),
         OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),
         OPTION({ "reason", VALUE_POINTER, IN(reason) }, "TEXT", "with stop: tell people why (up to 255 bytes)",
                .since = 3),

@@ -59,14 +59,29 @@ static int read_again(const struct tool *tool, struct view *view)
 
 /* --- stop --- */
 
+/* A standby that leaves the queue no longer tells of its failed stop. ret_line stays empty if none has one. */
+static void find_failed_stop(const struct service *service, char ret_line[SERVICE_TEXT_BYTES])
+{
+        for (size_t i = 0; i < service->next.count && !*ret_line; i++) {
+                const struct service_host *host = &service->next.all[i];
+
+                if (*host->state.faults[FAULT_STOP_FAILED])
+                        text_add(
+                                ret_line, SERVICE_TEXT_BYTES,
+                                "No host will start %s, but %s has failed to stop on %s. Only that host lists this now.",
+                                service->name, host->state.faults[FAULT_STOP_FAILED], host->name);
+        }
+}
+
 /* Waits for as long as a holder says that it is stopping. */
 static int follow_stop(const struct tool *tool, const struct setup *setup, struct view *view)
 {
         const struct service *service = view->services->all;
         uint64_t since_ms = clock_boottime_ms();
         struct departure departure = { 0 };
-        char line[SERVICE_TEXT_BYTES] = "";
+        char line[SERVICE_TEXT_BYTES] = "", failed[SERVICE_TEXT_BYTES] = "";
 
+        find_failed_stop(service, failed);
         for (;;) {
                 int code = read_again(tool, view);
                 const struct service_host *holder = service->holders.count > 0 ? service->holders.all : NULL;
@@ -84,13 +99,15 @@ static int follow_stop(const struct tool *tool, const struct setup *setup, struc
                 if (clock_boottime_ms() - since_ms < SERVICE_PATIENCE_MS)
                         continue;
                 text_add(line, sizeof(line),
-                         "%s has not stopped on %s. That host is down, or its hold is older than 1.3.0 and needs "
-                         "\"systemctl restart --no-block %s\".",
+                         "The stop is recorded, but %s has not stopped on %s yet. That host is down or cut off, "
+                         "or its hold is older than 1.3.0 and needs \"systemctl restart --no-block %s\".",
                          service->name, holder->name, setup->units[PART_HOLD]);
                 if (!service_is_stopped(tool, setup))
                         return tool_fail(EXIT_NO, "somebody has started %s again", service->name);
                 return print_result(tool, service, holder, false, line);
         }
+        if (*failed)
+                return print_result(tool, service, NULL, false, failed);
         text_add(line, sizeof(line), "%s is stopped. It stays off on all hosts until \"dlockctl service start %s\".",
                  service->name, service->name);
         return print_result(tool, service, NULL, true, line);
