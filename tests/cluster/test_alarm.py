@@ -2,65 +2,17 @@
 import json
 import re
 import shlex
-import subprocess
 import time
 
+from alarm_hosts import SEND, Alarms, finish
 from builds import programs_of_level_4
 from commands import tool
 from days import Days
 from hosts import Hosts
 from job_runs import DONE, HOST, jobs, make_late, running, skip_to, start_majority, stop_majority
 from kinds import needs_root, takes_long
-from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster, wait_until
-from runs import environment_of, is_alive, run
-
-SEND = 'printf "%s\\n%s\\n%s\\0" "$(id -u)" "$DLOCK_SUBJECT" "$DLOCK_TEXT" >>"$D/sent"'
-
-
-class Alarms:
-    """Hosts with an alarm.d each, whose programs write to one file."""
-
-    def __init__(self, cluster, *programs):
-        self.cluster, self.sent, self.hosts = cluster, cluster.directory / "sent", []
-        cluster.directory.chmod(0o755)
-        self.sent.touch()
-        self.sent.chmod(0o666)
-        for number, program in enumerate(programs):
-            self.hosts.append(cluster.directory / f"host-{number}")
-            for directory in (self.hosts[-1], self.hosts[-1] / "alarm.d"):
-                directory.mkdir()
-                directory.chmod(0o755)
-            self.write(number, "mail", program)
-
-    def write(self, host, name, program, mode=0o755):
-        file = self.hosts[host] / "alarm.d" / name
-        file.write_text(f"#!/bin/sh\n{program}\n")
-        file.chmod(mode)
-
-    def start(self, host, **variables):
-        return subprocess.Popen([DLOCKCTL, "jobs", "--alarm"], text=True, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, cwd="/",
-                                env=environment_of(self.cluster, DLOCK_CONFIG_DIR=str(self.hosts[host]), **variables))
-
-    def subjects(self, **variables):
-        return [subject for subject, _ in self.look(**variables)]
-
-    def look(self, **variables):
-        """All hosts at once. Returns (subject, text) of the new messages."""
-        for process in [self.start(host, **variables) for host in range(len(self.hosts))]:
-            status, error = finish(process)
-            assert status == 0, error
-        return self.take()
-
-    def take(self):
-        messages = [message.split("\n", 2) for message in self.sent.read_text().split("\0")[:-1]]
-        self.sent.write_text("")
-        assert all(user != "0" for user, _, _ in messages), messages
-        return [(subject, text) for _, subject, text in messages]
-
-
-def finish(process, bound=2 * PATIENCE):
-    error = process.communicate(timeout=bound)[1]
-    return process.returncode, error
+from nodes import DLOCKD, PATIENCE, STEADY, Cluster, wait_until
+from runs import is_alive, run
 
 
 def listed(cluster):

@@ -1,18 +1,13 @@
 """People see the names of hosts and users, whole states, and why nobody leads."""
-import fcntl
 import json
-import os
-import pty
 import re
 import shlex
-import struct
-import subprocess
-import termios
 import time
 
-from commands import tool, variables_of
+from commands import tool
 from kinds import needs_root
-from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
+from nodes import Cluster, wait_until
+from screen import on_terminal
 
 RED = "\033[31m{}\033[0m"
 HOSTS = {"leader": "web1", "follower-1": "web2", "follower-2": "a-host-with-a-long-name.example"}
@@ -30,25 +25,6 @@ class NamedHosts(Cluster):
         script = f'hostname "$0" && mount --bind {passwd} /etc/passwd && exec "$@"'
         node.prefix = ["unshare", "--uts", "--mount", "sh", "-c", script, HOSTS[name]]
         return node
-
-
-def on_terminal(cluster, *arguments, node, columns=80, lines=24, **environment):
-    """The output of dlockctl."""
-    ours, theirs = pty.openpty()
-    fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", lines, columns, 0, 0))
-    variables = {**variables_of(cluster, cluster.directory, node.address), "TERM": "xterm", **environment}
-    with subprocess.Popen([DLOCKCTL, *arguments], stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs,
-                          env=variables) as process:
-        os.close(theirs)
-        output = b""
-        try:
-            while part := os.read(ours, 65536):
-                output += part
-        except OSError:  # the other end is closed
-            pass
-        process.wait(PATIENCE)
-    os.close(ours)
-    return output.decode().replace("\r\n", "\n")
 
 
 def members(cluster, node, field):
