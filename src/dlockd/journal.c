@@ -11,6 +11,7 @@
 #include "base/message.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"
+#include "format/rule.h"
 #include "replica/damage.h"
 #include "replica/entry.h"
 #include "replica/reach.h"
@@ -19,7 +20,7 @@
 #define JOURNAL_PER_SECOND 50
 
 /* The field of the lock is there once for each of several. */
-static void log_change(uint64_t index, struct entry_columns *columns)
+static void log_change(enum diag_level level, uint64_t index, struct entry_columns *columns)
 {
         struct lock_name names[LIMIT_LOCKS_AT_ONCE] = { columns->lock };
         char number[24], text[LIMIT_LOCKS_AT_ONCE * (LIMIT_LOCK_NAME_BYTES + 2)] = "";
@@ -32,7 +33,7 @@ static void log_change(uint64_t index, struct entry_columns *columns)
                 count++;
         } while (count < LIMIT_LOCKS_AT_ONCE && names_view_take(&columns->further, &names[count]));
         (void)snprintf(number, sizeof(number), "%" PRIu64, index);
-        diag_fields(DIAG_INFO, fields, 2 + count, "%s %.600s by %s at %" PRIu64, columns->kind, text, columns->client.text, index);
+        diag_fields(level, fields, 2 + count, "%s %.600s by %s at %" PRIu64, columns->kind, text, columns->client.text, index);
 }
 
 /* True: another line may be written in this second. */
@@ -49,7 +50,18 @@ static bool journal_has_room(struct daemon *daemon)
         return ++daemon->journal_count <= JOURNAL_PER_SECOND;
 }
 
-/* The leader names every accepted change. */
+static bool has_only_keys(const struct entry_columns *columns)
+{
+        struct names_view further = columns->further;
+        struct lock_name name = columns->lock;
+
+        while (rule_is_redis_key(name.text))
+                if (!names_view_take(&further, &name))
+                        return true;
+        return false;
+}
+
+/* The leader names every accepted change. Keys of dlock-redis are debug messages, and use up no lines of other locks. */
 static void log_changes(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -60,9 +72,13 @@ static void log_changes(struct daemon *daemon)
                 const struct raft_entry *entry = raft_entry_at(raft, index);
                 struct entry_columns columns;
 
-                if (entry && (entry->kind == RAFT_ENTRY_PREEMPT || entry->kind == RAFT_ENTRY_RELEASE || entry->kind == RAFT_ENTRY_CANCEL) && journal_has_room(daemon) &&
-                    entry_describe(entry, &columns))
-                        log_change(index, &columns);
+                if (!entry || (entry->kind != RAFT_ENTRY_PREEMPT && entry->kind != RAFT_ENTRY_RELEASE && entry->kind != RAFT_ENTRY_CANCEL) ||
+                    !entry_describe(entry, &columns))
+                        continue;
+                if (has_only_keys(&columns))
+                        log_change(DIAG_DEBUG, index, &columns);
+                else if (journal_has_room(daemon))
+                        log_change(DIAG_INFO, index, &columns);
         }
         daemon->named = applied;
 }

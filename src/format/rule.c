@@ -17,6 +17,11 @@ bool rule_covers(const char *rule, const char *lock)
         return size > 0 && rule[size - 1] == '/' ? strncmp(rule, lock, size) == 0 : strcmp(rule, lock) == 0;
 }
 
+bool rule_is_redis_key(const char *name)
+{
+        return rule_covers(RULE_REDIS, name);
+}
+
 bool rule_is_reserved(const char *name)
 {
         return strncmp(name, RULE_RESERVED, strlen(RULE_RESERVED)) == 0;

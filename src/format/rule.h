@@ -16,6 +16,9 @@
 #define RULE_REBOOT_LOOP RULE_RESERVED "reboot-loop/" /* the name of a host that stopped rebooting follows */
 /* The locks of dlock-redis begin with this. It needs a rule for them. */
 #define RULE_REDIS "redis-key/"
+/* A list skips them if it continues after this name and token. "0" follows "/", and no hold has the token 1. */
+#define RULE_REDIS_END "redis-key0"
+#define RULE_REDIS_END_TOKEN 1
 /* From LEVEL_ALL on. */
 #define RULE_ALL "*"
 /* "root@db1": a user and a member. */
@@ -32,6 +35,7 @@ bool rule_covers(const char *rule, const char *lock);
 /* Returns the size of the prefix that all names of the rule share. The rule with the longer prefix decides. */
 size_t rule_prefix_size(const char *rule);
 bool rule_is_reserved(const char *name);
+bool rule_is_redis_key(const char *name);
 
 /* Takes the first word of *who. False: there is none. */
 bool rule_take_word(const char **who, struct rule_word *ret_word);
