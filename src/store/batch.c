@@ -139,8 +139,13 @@ int batch_put_record(struct database *database, enum state_form form, const stru
 
 static int trim_log(struct writer *writer, uint64_t to, uint64_t rows_max)
 {
+        int rc;
+
         /* What the tables do not hold yet stays in the log. */
         assert(to <= writer->base_index + 1);
+        rc = history_keep_displaced(writer, to, rows_max);
+        if (rc != SQLITE_OK)
+                return rc;
         return database_run_with(&writer->database, STATEMENT_LOG_TRIM, SQL_WITH(SQL_NUMBER(to), SQL_NUMBER(rows_max)));
 }
 

@@ -33,6 +33,16 @@ int history_read_span(struct database *database, struct audit_span *ret_span)
         return SQLITE_OK;
 }
 
+int history_read_number(struct database *database, enum statement which, const struct parameter *with, uint64_t *number)
+{
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, which, with);
+        int rc = database_step(database, statement);
+
+        if (rc == SQLITE_ROW)
+                *number = column_u64(statement, 0);
+        return rc == SQLITE_ROW || rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
 static bool read_grant(sqlite3_stmt *statement, struct store_grant *grant)
 {
         const char *lock = column_text(statement, 0), *client = column_text(statement, 1);
@@ -104,10 +114,14 @@ static int collect(const struct page *page, enum statement which, uint64_t until
 static int collect_audit(const struct page *page, uint64_t until)
 {
         struct audit_span span;
+        uint64_t end = until;
         int rc = history_read_span(&page->store->history_database, &span);
 
         page->event->event.audit_since_wall_ms = span.since_wall_ms;
-        return rc == SQLITE_OK ? collect(page, STATEMENT_AUDIT_HISTORY, until) : rc;
+        if (rc == SQLITE_OK)
+                rc = history_read_number(&page->store->history_database, STATEMENT_DISPLACED_AFTER,
+                                         SQL_WITH(SQL_NUMBER(page->job->from), SQL_NUMBER(LOOK_ROWS)), &end);
+        return rc == SQLITE_OK ? collect(page, STATEMENT_AUDIT_HISTORY, MIN(end, until)) : rc;
 }
 
 static int read_history(struct store *store, const struct read_job *job, struct event *event,
@@ -127,7 +141,7 @@ static int read_history(struct store *store, const struct read_job *job, struct 
         event->event.looked_until = job->exact ? job->from : after;
         if (job->exact)
                 rc = collect_audit(&page, MIN(bounds.first - 1, last));
-        if (rc == SQLITE_OK)
+        if (rc == SQLITE_OK && event->event.looked_until >= after)
                 rc = collect(&page, job->exact ? STATEMENT_GRANTED_HISTORY : STATEMENT_LOG_HISTORY,
                              after < last && last - after > LOOK_ROWS ? after + LOOK_ROWS : last);
         event->event.more = event->event.looked_until < last;

@@ -22,6 +22,7 @@ void store_add_grant(struct store *store, const struct store_grant *grant);
 
 /* As store_read_history, for the entries up to applied, and with more:
  * - the entries of operators that the log no longer has, and from when on they are complete;
+ * - the entries that keys of dlock-redis have pushed out of the log;
  * - the grants of each entry, and the entries that granted the lock without naming it. */
 void store_read_exact_history(struct store *store, uint64_t cookie, const char *lock, uint64_t after, uint64_t applied,
                               size_t limit);

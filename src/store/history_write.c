@@ -1,4 +1,4 @@
-/* Fills the tables granted, audit and audit_span, inside the writer's transaction. */
+/* Fills the tables granted, audit, audit_span, displaced and last_key, inside the writer's transaction. */
 
 #include "store/history.h"
 #include "store/internal.h"
@@ -79,12 +79,55 @@ static int drop_oldest(struct writer *writer, bool evictions)
         return database_run_with(&writer->database, STATEMENT_AUDIT_TRIM, surplus);
 }
 
-/* A grant stays as long as its entry, in the log or in the table audit. */
+static int clear_displaced(struct writer *writer)
+{
+        if (writer->displaced_count == 0)
+                return SQLITE_OK;
+        writer->displaced_count = 0;
+        return database_run(&writer->database, STATEMENT_DISPLACED_CLEAR);
+}
+
+/* The table has at most as many rows as the log. */
+static int trim_displaced(struct writer *writer, uint64_t rows_max)
+{
+        struct row_bounds bounds;
+        uint64_t surplus;
+        int rc = row_read_bounds(&writer->database, &bounds);
+
+        if (rc != SQLITE_OK || writer->displaced_count <= bounds.last + 1 - bounds.first)
+                return rc;
+        surplus = MIN(writer->displaced_count - (bounds.last + 1 - bounds.first), rows_max);
+        writer->displaced_count -= surplus;
+        return database_run_with(&writer->database, STATEMENT_DISPLACED_TRIM, SQL_WITH(SQL_NUMBER(surplus)));
+}
+
+/* O3: a log without keys has the whole history, and needs no copies. */
+int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max)
+{
+        struct database *database = &writer->database;
+        uint64_t last_key = 0;
+        int rc = history_read_number(database, STATEMENT_LAST_KEY_IN_LOG, NULL, &last_key);
+
+        if (rc != SQLITE_OK)
+                return rc;
+        if (last_key == 0)
+                return clear_displaced(writer);
+        rc = database_run_with(database, STATEMENT_DISPLACED_COPY, SQL_WITH(SQL_NUMBER(to), SQL_NUMBER(rows_max)));
+        if (rc != SQLITE_OK)
+                return rc;
+        writer->displaced_count += (uint64_t)sqlite3_changes(database->handle);
+        return trim_displaced(writer, 2 * rows_max);
+}
+
+/* A grant stays as long as its entry: in the log, or in the tables audit or displaced. */
 static int trim_grants(struct writer *writer)
 {
         struct row_bounds bounds;
         int rc = row_read_bounds(&writer->database, &bounds);
 
+        if (rc == SQLITE_OK)
+                rc = history_read_number(&writer->database, STATEMENT_DISPLACED_AFTER,
+                                         SQL_WITH(SQL_NUMBER(0), SQL_NUMBER(0)), &bounds.first);
         if (rc != SQLITE_OK)
                 return rc;
         rc = database_run_with(&writer->database, STATEMENT_GRANTED_TRIM,
@@ -104,6 +147,9 @@ int history_follow_base(struct store *store)
         if (rc == SQLITE_OK)
                 rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_EXTEND,
                                        SQL_WITH(SQL_NUMBER(writer->base_index)));
+        if (rc == SQLITE_OK)
+                rc = database_run_with(&writer->database, STATEMENT_LAST_KEY_FIND,
+                                       SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
         writer->audited = writer->base_index;
         if (rc == SQLITE_OK && count > 0)
                 rc = drop_oldest(writer, false);
@@ -118,6 +164,8 @@ int history_begin_after(struct writer *writer, uint64_t index)
 
         writer->audited = index;
         writer->grants_trimmed = 0;
+        if (rc == SQLITE_OK)
+                rc = clear_displaced(writer);
         if (rc == SQLITE_OK)
                 rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_BEGIN, SQL_WITH(SQL_NUMBER(index)));
         return rc;
@@ -145,6 +193,9 @@ int history_open(struct store *store)
 {
         int rc = schema_add_history(&store->writer.database);
 
+        if (rc == SQLITE_OK)
+                rc = history_read_number(&store->writer.database, STATEMENT_DISPLACED_COUNT, NULL,
+                                         &store->writer.displaced_count);
         if (rc == SQLITE_OK)
                 rc = find_end(&store->writer);
         return rc == SQLITE_OK ? history_follow_base(store) : rc;

@@ -44,6 +44,9 @@ int schema_add_history(struct database *database)
         return sqlite3_exec(database->handle,
                             "CREATE TABLE IF NOT EXISTS granted (idx INTEGER, lock TEXT, client TEXT NOT NULL, holder BLOB,"
                             " PRIMARY KEY (idx, lock)) STRICT, WITHOUT ROWID;"
+                            "CREATE TABLE IF NOT EXISTS displaced " LOG_TABLE
+                            "CREATE TABLE IF NOT EXISTS last_key (one INTEGER PRIMARY KEY CHECK (one = 1),"
+                            " idx INTEGER NOT NULL) STRICT;"
                             "CREATE TABLE IF NOT EXISTS audit " LOG_TABLE
                             "CREATE TABLE IF NOT EXISTS audit_span (one INTEGER PRIMARY KEY CHECK (one = 1),"
                             " since_wall_ms INTEGER, last_index INTEGER NOT NULL) STRICT;",

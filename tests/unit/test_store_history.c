@@ -9,11 +9,13 @@
 
 #define WALL_MS 1700000000000
 
-/* An entry with a body is of an operator. */
+/* An entry with a body is of an operator. An extension is of a key. */
 static bool describe_any(const struct raft_entry *entry, struct store_columns *ret_columns)
 {
         *ret_columns =
                 (struct store_columns){ .kind = raft_entry_kind_name(entry->kind), .by_operator = entry->size > 0 };
+        if (entry->kind == RAFT_ENTRY_EXTEND)
+                (void)strcpy(ret_columns->lock, "redis-key/0/a\nredis-key/0/b");
         return true;
 }
 
@@ -163,5 +165,39 @@ TEST_LOOP(the_table_begins_anew_after_a_gap_that_an_older_version_left, 0, 2)
         store = open_any();
         ck_assert_uint_eq(read_page(store, NULL, 0, 10).since, WALL_MS + (_i ? 6 : 1));
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM audit"), _i ? 5 : 10);
+        store_close(store);
+}
+
+TEST(entries_that_keys_displace_stay_within_the_size_of_the_log_until_it_has_no_key)
+{
+        struct store *store = open_any();
+
+        grant(store, 2, "deploy");
+        apply(store, 1, 1, RAFT_ENTRY_EXTEND, false);
+        apply(store, 2, 2, RAFT_ENTRY_RELEASE, false);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM displaced"), 0);
+        for (uint64_t first = 3; first < 200; first += 10) {
+                struct raft_base base = base_of(first + 9, 1);
+
+                for (uint64_t index = first; index <= base.index; index++) {
+                        const struct raft_entry *entry = &(struct raft_entry){
+                                .index = index, .term = 1, .kind = index % 2 ? RAFT_ENTRY_EXTEND : RAFT_ENTRY_RELEASE
+                        };
+
+                        (void)store_write(store, &(struct store_batch){ .entries = &entry, .entry_count = 1 });
+                }
+                (void)store_write(store, &(struct store_batch){ .base = &base, .trim_to = first });
+                if (first != 33)
+                        continue;
+                ck_assert_int_eq(store_flush(store), 0);
+                store_close(store);
+                store = open_any();
+                ck_assert_uint_eq(read_page(store, "deploy", 0, base.index).grants, 1);
+        }
+        ck_assert_uint_eq(read_page(store, NULL, 0, 202).rows, 30);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM granted"), 0);
+        apply(store, 203, 210, RAFT_ENTRY_RELEASE, false);
+        apply(store, 211, 220, RAFT_ENTRY_RELEASE, false);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM displaced"), 0);
         store_close(store);
 }
