@@ -10,6 +10,7 @@ import wire
 from asking import Waiter, give_back, history, pipelined, take, wait_for_queue
 from commands import tool
 from nodes import Cluster, ms, wait_until
+from screen import on_terminal
 
 SHORT_LOG = "[log]\nkeep_entries = 1000\n"
 SINCE = re.compile(r"^\(this node has what operators did since (.*)\)$", re.M)
@@ -81,11 +82,11 @@ def wait_for_trim(node, last):
     wait_until(lambda: node.sql("SELECT min(idx) FROM log")[0][0] > last, f"the log of {node.name} is trimmed")
 
 
-def flood(node, count=1300):
+def flood(node, count=1300, prefix=""):
     """Takes locks until the log no longer has what was before."""
     last = node.status()["log_last"]
     with node.client("busy") as client:
-        frames = [(wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, f"{last}/{n}", os.urandom(16), 1))
+        frames = [(wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, f"{prefix}{last}/{n}", os.urandom(16), 1))
                   for n in range(count)]
         assert {result.outcome for result in pipelined(client, frames)} == {wire.YES}
     wait_for_trim(node, last)
@@ -163,3 +164,29 @@ def test_a_database_of_an_older_version_gets_the_tables_from_its_log():
         wait_until(node.is_ready, "a leader")
         flood(node)
         assert "before the upgrade" in told(cluster, "history")
+
+
+def test_keys_crowd_nothing_out_of_the_history_the_screen_or_the_journal():
+    with Cluster(followers=0, settings=SHORT_LOG) as cluster:
+        node = cluster.leader
+        token = take(cluster, "deploy")
+        pass_on(cluster, ["deploy"], lambda: give_back(cluster, token, "deploy"))
+        told(cluster, "break", "--reason=once", "deploy")
+        told(cluster, "lock", "redis-key/mixed", "with-a-key")
+        before = history(cluster)
+        flood(node, prefix="redis-key/0/")
+        take(cluster, "later")
+        node.wait_for_words("preempt later")
+        assert "with-a-key" in node.log() and "redis-key/0/" not in node.log()
+        node.kill()
+        node.configure(None, f"{SHORT_LOG}[diagnostics]\nlevel = debug\n")
+        node.start()
+        wait_until(node.is_ready, "a leader")
+        key = f"redis-key/0/{flood(node, prefix='redis-key/0/')}/1299"
+        node.wait_for_words(key)
+        after = history(cluster)
+        assert after[:len(before)] == before and key in {entry["lock"] for entry in after}
+        screen = on_terminal(cluster, "history", node=node)
+        assert "deploy" in screen and "redis-key/0/" not in screen and "use --all" in screen, screen
+        assert key in on_terminal(cluster, "history", key, node=node, columns=200)
+        assert key in on_terminal(cluster, "history", "--all", "-n", "5", node=node, columns=200)

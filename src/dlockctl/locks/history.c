@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
+#include "format/rule.h"
 #include "locks.h"
 #include "report/members.h"
 
@@ -51,9 +52,11 @@ struct history {
         uint64_t limit;     /* UINT64_MAX: none */
         struct page *pages; /* oldest first */
         size_t count, capacity;
-        uint64_t weight;         /* of these pages */
-        bool is_cut;             /* the limit has left an entry out */
-        bool has_shown;          /* an entry, in any page so far */
+        uint64_t weight; /* of these pages */
+        bool is_cut;     /* the limit has left an entry out */
+        bool has_shown;  /* an entry, in any page so far */
+        bool is_of_one_lock;
+        bool has_hidden_keys;    /* in any page so far */
         bool has_waits;          /* a client waited, in any page so far */
         struct members *members; /* NULL: not read */
 };
@@ -263,7 +266,19 @@ static bool is_wanted(const struct history *history, const struct dlock_event *e
         return event->wall_ms >= options->since_wall_ms;
 }
 
-/* A terminal hides the bookkeeping of the cluster. It still shows the waiters that such an entry has served. */
+/* What an operator did to a key is no routine. */
+static bool is_routine_of_key(const struct dlock_event *event)
+{
+        static const char *const kinds[] = { "preempt", "release", "extend", "expire" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
+                if (strcmp(event->kind, kinds[i]) == 0)
+                        return rule_is_redis_key(event->lock);
+        return false;
+}
+
+/* A terminal hides the bookkeeping of the cluster, and the keys of dlock-redis.
+ * It still shows the waiters that such an entry has served. */
 static bool is_hidden(const struct history *history, const struct dlock_event *event)
 {
         const struct options *options = history->tool->options;
@@ -275,7 +290,7 @@ static bool is_hidden(const struct history *history, const struct dlock_event *e
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
                 if (strcmp(event->kind, kinds[i]) == 0)
                         return true;
-        return false;
+        return !history->is_of_one_lock && is_routine_of_key(event);
 }
 
 /* Returns how much an event counts against the limit. *next is as for next_grant. */
@@ -355,6 +370,9 @@ static void keep_page(struct history *history, const char *lock, uint64_t after)
                 add_grant(&page.grants, change);
         for (size_t i = 0; i < answer->count; i++)
                 history->has_waits = history->has_waits || strcmp(answer->events[i].kind, "wait") == 0;
+        for (size_t i = 0; i < answer->count; i++)
+                if (is_routine_of_key(&answer->events[i]) && is_hidden(history, &answer->events[i]))
+                        history->has_hidden_keys = true;
         if (!answer->changes && history->has_waits && answer->count > 0)
                 find_grants(history->tool, lock, after, answer->events[answer->count - 1].index, &page.grants);
         for (size_t i = 0, next = 0; i < answer->count; i++)
@@ -429,6 +447,7 @@ static int command_history(struct tool *tool, char **operands)
         static const char *const titles[] = { "TIME", "EVENT", "LOCK", "WHO", "TOKEN", "NOTE", NULL };
         struct history history = { .tool = tool,
                                    .table = { .titles = titles, .whole = 1, .state = 2 },
+                                   .is_of_one_lock = operands[0] != NULL,
                                    .columns = table_terminal_columns() };
         bool is_empty = true;
         int code;
@@ -441,11 +460,14 @@ static int command_history(struct tool *tool, char **operands)
         members_free(&history.members);
         if (code == EXIT_YES && history.fills_screen && history.is_cut)
                 (void)printf("(earlier changes are not shown: use --last N, --since TIME or --all)\n");
+        else if (code == EXIT_YES && history.has_hidden_keys)
+                (void)printf("(keys of dlock-redis are not shown: name one, or use --all)\n");
         /* Not on standard output, where scripts count lines. */
         if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
                 (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks",
                                 operands[0]);
-        else if (code == EXIT_YES && !history.has_shown && history.columns > 0 && !tool->json && !options->all)
+        else if (code == EXIT_YES && !history.has_shown && !history.has_hidden_keys && history.columns > 0 &&
+                 !tool->json && !options->all)
                 (void)printf("(no changes of locks: --all also shows internal entries)\n");
         return code;
 }
