@@ -342,7 +342,10 @@ static void take_page(struct services *services, const struct dlock_answer *answ
         }
         COPY(services->after, answer->rows[answer->count - 1].lock);
         services->after_token = answer->rows[answer->count - 1].token;
-        if (services->pages_left-- <= 1) {
+        if (rule_is_redis_key(services->after)) {
+                COPY(services->after, RULE_REDIS_END);
+                services->after_token = RULE_REDIS_END_TOKEN;
+        } else if (services->pages_left-- <= 1) {
                 services->step = SERVICES_WAITED;
                 services->after_token = 0;
                 services->incomplete = true;

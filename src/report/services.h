@@ -81,7 +81,8 @@ struct service_move {
 };
 
 /* Begins a reading. The services that are enabled in the directory units are listed even if they run nowhere.
- * After that many pages of locks, it looks only at locks that have waiters. Never NULL. */
+ * After that many pages of locks, it looks only at locks that have waiters. It skips the keys of dlock-redis.
+ * Never NULL. */
 struct services *services_new(const char *units, unsigned pages);
 /* Accepts a pointer to NULL, and leaves NULL there. */
 void services_free(struct services **services);

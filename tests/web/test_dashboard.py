@@ -1,11 +1,15 @@
 """The dashboard in a browser, before a real dlock-web and a real cluster."""
 import json
+import os
 
+import wire
+from asking import pipelined
 from browser import Browser
 from dashboard import HOSTILE
 from kinds import needs_browser
 from nodes import STEADY, Cluster
 from serving import Web
+from stand_in_holds import ask_as_hold
 
 
 @needs_browser
@@ -48,3 +52,28 @@ def test_names_from_clients_reach_the_page_as_they_are():
             page.wait_for("dialog dl", "me")
             page.wait_for("dialog h2", json.loads(seen))
             page.run("document.querySelector('dialog button').click()")
+
+
+@needs_browser
+def test_keys_crowd_out_no_lock_change_or_service():
+    def eight_keys(number):
+        first, *further = [f"redis-key/0/{number}-{part}" for part in range(8)]
+        return wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, first, os.urandom(16), 1, further=further)
+
+    with Cluster(followers=0) as cluster, Web(cluster) as web, Browser() as page, cluster.leader.client("me") as client:
+        client.preempt("early")
+        page.open(f"http://127.0.0.1:{web.port}/")
+        page.wait_for("#changes", "early")
+        assert {each.outcome for each in pipelined(client, [eight_keys(n) for n in range(2700)])} == {wire.YES}
+        client.preempt("redis-key0")
+        ask_as_hold(cluster.leader, "holder", "shop", "dlock-hold@shop.service")
+        for name in ("shop", "redis-key0", "early"):
+            page.wait_for("#changes", name)
+            page.wait_for("#locks", name)
+        services = web.get("/v1/services")
+        assert not services["incomplete"] and "shop" in [each["service"] for each in services["services"]]
+        assert len(web.get("/v1/locks")["locks"]) == 100 and len(web.get("/v1/locks?keys=0")["locks"]) == 3
+        assert [web.ask("GET", f"/v1/{path}?keys=x").status for path in ("locks", "events")] == [400, 400]
+        page.wait_for("#found", "search for redis-key/")
+        page.run("document.querySelector('#search-text').value = 'redis-key/'; document.querySelector('#search').requestSubmit()")
+        page.wait_for("#locks", "redis-key/0/0-0")

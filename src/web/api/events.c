@@ -10,6 +10,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "format/client_id.h"
+#include "format/rule.h"
 #include "net/loop.h"
 #include "report/json.h"
 #include "web/api/routes.h"
@@ -22,6 +23,7 @@ struct listener {
         struct server_stream *stream;
         struct cluster_subscription *subscription;
         char *prefix;                      /* of the names of locks */
+        bool wants_keys;                   /* of dlock-redis */
         uint64_t per_second;               /* UINT64_MAX: all changes */
         uint64_t second_ms, sent, skipped; /* in the second that began then */
         struct loop_source *timer;         /* tells what was skipped; NULL: nothing is */
@@ -85,6 +87,8 @@ static void on_change(const struct dlock_change *change, void *context)
         bool is_anew = change->kind == DLOCK_CHANGE_ANEW;
         struct json_object *object;
 
+        if (!listener->wants_keys && rule_is_redis_key(change->lock))
+                return;
         if (!is_anew && (!text_after(change->lock, listener->prefix) || !has_capacity(listener)))
                 return;
         object = tool_json_change(change);
@@ -105,10 +109,15 @@ static void on_skipped(uint64_t changes, void *context)
 void events_answer(struct server_request *request)
 {
         const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"),
-                   *last = server_header(request, "Last-Event-ID");
+                   *last = server_header(request, "Last-Event-ID"), *keys = server_query(request, "keys");
         struct listener *listener;
         uint64_t number = UINT64_MAX, after = 0;
+        bool wants_keys = true;
 
+        if (keys && !parse_bool(keys, &wants_keys)) {
+                server_problem(request, 400, "bad-query", "keys must be 1 or 0.");
+                return;
+        }
         if (per_second && (!parse_u64(per_second, &number) || number == 0)) {
                 server_problem(request, 400, "bad-query", "per_second must be a number above 0.");
                 return;
@@ -119,6 +128,7 @@ void events_answer(struct server_request *request)
         listener = alloc_zeroed(1, sizeof(*listener));
         listener->prefix = alloc_text(prefix ? prefix : "", prefix ? strlen(prefix) : 0);
         listener->per_second = number;
+        listener->wants_keys = wants_keys;
         if (loop_add_timer(request->loop, tell_skipped, listener, &listener->timer) < 0)
                 abort();
         listener->stream = server_stream_open(request, listener_free, listener);

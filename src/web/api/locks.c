@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "format/principal.h"
+#include "format/rule.h"
 #include "report/json.h"
 #include "report/requests.h"
 #include "report/services.h"
@@ -26,8 +27,9 @@
 struct listing {
         struct server_request *request;
         struct cluster_call *call;
-        const char *prefix, *search; /* "": all */
-        bool only_waiting;           /* locks that somebody waits for */
+        const char *prefix, *search;       /* "": all */
+        bool only_waiting;                 /* locks that somebody waits for */
+        bool wants_keys, has_skipped_keys; /* of dlock-redis */
         uint64_t limit;
         char after[DLOCK_NAME_MAX + 1]; /* the last row that was read, */
         uint64_t after_token;           /* and its token */
@@ -83,11 +85,14 @@ static const char *read_query(struct listing *listing)
         const struct server_request *request = listing->request;
         const char *prefix = server_query(request, "prefix"), *search = server_query(request, "search"),
                    *waiting = server_query(request, "waiting"), *after = server_query(request, "after"),
-                   *limit = server_query(request, "limit");
+                   *limit = server_query(request, "limit"), *keys = server_query(request, "keys");
 
         listing->prefix = prefix ? prefix : "";
         listing->search = search ? search : "";
         listing->limit = LIMIT_DEFAULT;
+        listing->wants_keys = true;
+        if (keys && !parse_bool(keys, &listing->wants_keys))
+                return "keys must be 1 or 0.";
         if (waiting && !parse_bool(waiting, &listing->only_waiting))
                 return "waiting must be 1 or 0.";
         if (limit && (!parse_u64(limit, &listing->limit) || listing->limit == 0 || listing->limit > DLOCK_PAGE_MAX))
@@ -102,13 +107,16 @@ static const char *read_query(struct listing *listing)
 static void finish_listing(struct listing *listing, const struct dlock_answer *answer, bool has_more)
 {
         char next[DLOCK_NAME_MAX + 24];
+        struct json_object *object;
 
         (void)snprintf(next, sizeof(next), "%" PRIu64 ":%s", listing->after_token, listing->after);
-        server_json(listing->request, 200,
-                    JSON_OBJECT({ "locks", json_object_get(listing->locks) },
-                                { "next", has_more ? json_object_new_string(next) : NULL },
-                                JSON_NUMBER("index", answer->index),
-                                { "leader_age_ms", tool_json_age(answer->leader_age_ms) }));
+        object = JSON_OBJECT({ "locks", json_object_get(listing->locks) },
+                             { "next", has_more ? json_object_new_string(next) : NULL },
+                             JSON_NUMBER("index", answer->index),
+                             { "leader_age_ms", tool_json_age(answer->leader_age_ms) });
+        if (listing->has_skipped_keys)
+                json_object_object_add(object, "skipped_prefix", json_object_new_string(RULE_REDIS));
+        server_json(listing->request, 200, object);
         listing_free(listing);
 }
 
@@ -136,6 +144,12 @@ static bool take_rows(struct listing *listing, const struct dlock_answer *answer
 
                 if (json_object_array_length(listing->locks) == listing->limit)
                         return false;
+                if (!listing->wants_keys && rule_is_redis_key(row->lock)) {
+                        (void)strcpy(listing->after, RULE_REDIS_END);
+                        listing->after_token = RULE_REDIS_END_TOKEN;
+                        listing->has_skipped_keys = true;
+                        continue;
+                }
                 (void)snprintf(listing->after, sizeof(listing->after), "%s", row->lock);
                 listing->after_token = row->token;
                 listing->read++;

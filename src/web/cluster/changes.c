@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
+#include "format/rule.h"
 #include "web/cluster/observer.h"
 
 #define SECOND_MS 1000
@@ -103,7 +104,9 @@ static void take_change(struct changes *changes, const struct dlock_change *chan
         }
         if (change->kind >= DLOCK_CHANGE_LISTED)
                 return; /* it tells of no change */
-        changes->taken++;
+        /* Keys must not throttle the watch, or it would miss the changes of other locks. */
+        if (!rule_is_redis_key(change->lock))
+                changes->taken++;
         copy = copy_change(change);
         forget_oldest(changes);
         changes->kept[changes->count++ % WEB_CHANGES_KEPT] = copy;

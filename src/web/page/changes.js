@@ -45,7 +45,7 @@ function listen() {
         return;
     }
     const after = seen || Math.max(1, cluster.commit - RECENT);
-    stream = new EventSource(`v1/events?per_second=${RECENT}&after=${encodeURIComponent(after)}`);
+    stream = new EventSource(`v1/events?keys=0&per_second=${RECENT}&after=${encodeURIComponent(after)}`);
     stream.addEventListener('change', take);
     stream.addEventListener('skipped', (event) => skip(JSON.parse(event.data).changes));
     stream.addEventListener('anew', () => changes.length && keep({ key: `missed ${Date.now()}`, missed: true }));

@@ -2,26 +2,27 @@
 
 const PAGE = 25;
 
-let locks = null;                   // { rows, next, at, search } as last answered
+let locks = null;                   // { rows, next, at, search, skipped } as last answered
 let before = [];                    // where the earlier pages began
 let start = '';                     // where this one begins
 
 /** One answer may have few rows although more follow, because the server looks at a limited number of locks for each. */
 async function findLocks(query, limit, signal) {
     const rows = [];
-    let next = query.after, answers = 0;
+    let next = query.after, answers = 0, skipped = '';
     do {
         const answer = await ask('v1/locks', { ...query, after: next, limit: limit - rows.length }, signal);
         rows.push(...answer.locks);
         next = answer.next;
+        skipped ||= answer.skipped_prefix;
         answers++;
     } while (next && rows.length < limit);
-    return { rows, next, at: Date.now(), wasMuch: answers > 1 };
+    return { rows, next, skipped, at: Date.now(), wasMuch: answers > 1 };
 }
 
 const locksLoad = new Repeated(async (signal) => {
     const search = by('search-text').value.trim();
-    locks = { search, ...await findLocks({ search, after: start }, PAGE, signal) };
+    locks = { search, ...await findLocks({ search, after: start, keys: search ? '' : '0' }, PAGE, signal) };
     return locks.wasMuch;
 }, 2 * SECOND);
 
@@ -63,6 +64,8 @@ function found() {
     const text = by('search-text').value.trim();
     if (locksLoad.trouble?.heard && !clusterLoad.trouble)
         return locksLoad.trouble.message;
+    if (!text && locks?.skipped)
+        return `To see the keys of dlock-redis, search for ${locks.skipped}`;
     if (!locks || (!text && locks.rows.length))
         return '';
     if (locks.search !== text)
@@ -80,7 +83,7 @@ function showLocks() {
     show(by('held'), cluster?.locks ? `${count(cluster.locks)} held` : '');
     if (!locks)
         return;
-    const isEmpty = !locks.rows.length && !locks.search && isFirst;
+    const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && isFirst;
     show(by('locks-table').tBodies[0], ...locks.rows.map((row) => lockRow(row, locks.at)));
     show(by('locks-hint'), ...isEmpty ? firstLock() : []);
     by('locks-table').hidden = !locks.rows.length;
