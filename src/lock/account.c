@@ -26,6 +26,14 @@ const struct lock_account *lock_account_find(const struct lock_account_tree *acc
         return RB_FIND(lock_account_tree, (struct lock_account_tree *)accounts, &probe);
 }
 
+const struct lock_account *lock_account_next(const struct lock_account_tree *accounts,
+                                             const struct lock_account *account)
+{
+        if (!account)
+                return RB_MIN(lock_account_tree, (struct lock_account_tree *)accounts);
+        return RB_NEXT(lock_account_tree, accounts, (struct lock_account *)account);
+}
+
 struct lock_account *lock_account_of(struct lock_account_tree *accounts, const struct principal *principal)
 {
         struct lock_account *account = (struct lock_account *)lock_account_find(accounts, principal);

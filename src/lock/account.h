@@ -27,6 +27,9 @@ RB_HEAD(lock_account_tree, lock_account);
 /* NULL: this user has nothing. */
 const struct lock_account *lock_account_find(const struct lock_account_tree *accounts,
                                              const struct principal *principal);
+/* The account after this one, or the first one after NULL. NULL: there is no other. */
+const struct lock_account *lock_account_next(const struct lock_account_tree *accounts,
+                                             const struct lock_account *account);
 /* Finds or creates the account. The caller must add to it at once. */
 struct lock_account *lock_account_of(struct lock_account_tree *accounts, const struct principal *principal);
 static inline void lock_account_add(struct lock_account *account, enum lock_limit limit, size_t count)

@@ -2,6 +2,7 @@
 
 #include "format/rule.h"
 #include "lock/record.h"
+#include "lock/usage.h"
 
 /* Root of a guest has the limits of a user. */
 static bool is_trusted_root(const struct principal *user)
@@ -91,4 +92,31 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         if (!is_root && of_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
         return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : 0;
+}
+
+static struct lock_usage measure_cluster(const struct lock_table *table, enum lock_limit limit)
+{
+        /* Only users have a limit of bytes. */
+        if (limit == LOCK_LIMIT_BYTES)
+                return (struct lock_usage){ .most = (uint64_t)LIMIT_USER_BYTES * LIMIT_USERS };
+        if (limit == LOCK_LIMIT_JOBS)
+                return (struct lock_usage){ .used = table->job_count, .most = LIMIT_JOBS };
+        return (struct lock_usage){ .used = lock_table_count(table, limit), .most = lock_limit_most(limit, false) };
+}
+
+bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,
+                             struct lock_usage *ret_usage)
+{
+        struct lock_usage highest = measure_cluster(table, limit);
+        const uint64_t share = highest.most / LIMIT_USERS;
+
+        /* An expired lock delay is rare, and must not hide the held locks. */
+        if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
+                return false;
+        for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)
+                if (!each->guest && !is_trusted_root(&each->principal) &&
+                    each->counts[limit] * highest.most > highest.used * share)
+                        highest = (struct lock_usage){ each->principal.text, each->counts[limit], share };
+        *ret_usage = highest;
+        return true;
 }

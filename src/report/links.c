@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "format/line.h"
 
 const char *links_ask(struct dlock *dlock)
@@ -26,7 +27,7 @@ static void read_apart(struct line *line, struct member_link *link)
 }
 
 /* A field that is missing stays empty. Nodes of version 1.0.0 end the line before the version. */
-bool links_next(const char **links, struct member_link *ret_link)
+static bool read_link(const char **links, struct member_link *ret_link, struct line *ret_rest)
 {
         struct line line;
         char role[8];
@@ -49,7 +50,38 @@ bool links_next(const char **links, struct member_link *ret_link)
         ret_link->map_equal_index = line_read_number(&line);
         ret_link->map_repaired_ago_ms = line_read_number(&line);
         line_read_optional(&line, ret_link->disk, sizeof(ret_link->disk));
+        *ret_rest = line;
         return true;
+}
+
+bool links_next(const char **links, struct member_link *ret_link)
+{
+        struct line rest;
+
+        return read_link(links, ret_link, &rest);
+}
+
+size_t links_read_usage(const char *links, struct limit_usage usages[LINKS_LIMITS_MAX])
+{
+        char field[2 * sizeof(*usages) * LINKS_LIMITS_MAX] = "";
+        const char *text = field;
+        struct member_link link;
+        struct line line;
+        size_t count = 0;
+
+        while (!*field && read_link(&links, &link, &line))
+                line_read_optional(&line, field, sizeof(field) - 1);
+        text_add(field, sizeof(field), "\n");
+        (void)line_next(&text, ',', &line);
+        for (; count < LINKS_LIMITS_MAX; count++) {
+                line_read_text(&line, usages[count].name, sizeof(usages->name));
+                line_read_optional(&line, usages[count].account, sizeof(usages->account));
+                usages[count].used = line_read_number(&line);
+                usages[count].most = line_read_number(&line);
+                if (line.bad)
+                        break;
+        }
+        return count;
 }
 
 const char *links_host_text(const struct member_link *link, const char *node, char text[LINKS_HOST_TEXT_BYTES])

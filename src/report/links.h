@@ -35,3 +35,14 @@ bool links_next(const char **links, struct member_link *ret_link);
 const char *links_host_text(const struct member_link *link, const char *node, char text[LINKS_HOST_TEXT_BYTES]);
 /* Reads the line of a member. Without one, all fields are empty. links may be NULL. */
 void links_find(const char *links, uint64_t member, struct member_link *ret_link);
+
+/* Who is nearest to a limit. */
+struct limit_usage {
+        char name[16];
+        char account[LIMIT_PRINCIPAL_BYTES + 1]; /* "": the whole cluster */
+        uint64_t used, most;
+};
+
+#define LINKS_LIMITS_MAX 16
+/* Returns the number of limits that the answering node reports. Before 1.3.0, it reports none. */
+size_t links_read_usage(const char *links, struct limit_usage usages[LINKS_LIMITS_MAX]);

@@ -34,7 +34,8 @@ struct problem_reading {
         char failure[PROBLEM_TEXT_BYTES]; /* of a request. The reading then begins again, to look for the majority */
         char after[LIMIT_LOCK_NAME_BYTES + 1];
         char foreign[LIMIT_LOCK_NAME_BYTES + 1]; /* "uid:1000@web1" */
-        size_t service, searches;
+        struct limit_usage usages[LINKS_LIMITS_MAX];
+        size_t usage_count, service, searches;
         uint64_t index, after_index, changed_wall_ms;
 };
 
@@ -52,6 +53,7 @@ static const struct {
         [PROBLEM_SERVICE_UNHEALTHY] = { "service-unhealthy", TOPIC_SERVICE },
         [PROBLEM_VOTER_AWAY] = { "voter-away", TOPIC_VOTER },
         [PROBLEM_DISK_FULL] = { "disk-full", TOPIC_DISK },
+        [PROBLEM_LIMIT_NEAR] = { "limit-near", TOPIC_LIMIT },
         [PROBLEM_SERVICE_SETUP] = { "service-setup", TOPIC_SERVICE },
         [PROBLEM_JOB_FAILED] = { "job-failed", TOPIC_JOB },
         [PROBLEM_JOB_LOST] = { "job-lost", TOPIC_JOB },
@@ -256,6 +258,8 @@ static void judge_majority(struct problems *problems)
 static void take_reboot(struct problems *problems, const struct dlock_answer *answer)
 {
         problems_find_no_grants(problems);
+        for (size_t i = 0; i < problems->reading->usage_count; i++)
+                problems_find_limit(problems, &problems->reading->usages[i]);
         problems->reading->index = answer->index;
         problems->seen[TOPIC_MAJORITY] = true;
         for (size_t i = 0; i < answer->count; i++)
@@ -441,6 +445,7 @@ void problems_take(struct problems *problems, struct dlock *dlock, const struct 
                 break;
         case STEP_LINKS:
                 members_add_links(problems->members, answer->data);
+                reading->usage_count = links_read_usage(answer->data, reading->usages);
                 judge_majority(problems);
                 break;
         case STEP_REBOOT:

@@ -24,6 +24,7 @@ enum problem_kind {
         PROBLEM_SERVICE_UNHEALTHY,
         PROBLEM_VOTER_AWAY,
         PROBLEM_DISK_FULL,
+        PROBLEM_LIMIT_NEAR,
         PROBLEM_SERVICE_SETUP,
         PROBLEM_JOB_FAILED, /* also: it was stopped */
         PROBLEM_JOB_LOST,
@@ -46,6 +47,7 @@ enum problem_topic {
         TOPIC_SERVICE,
         TOPIC_VOTER,
         TOPIC_DISK,
+        TOPIC_LIMIT,
         TOPIC_JOB,
         TOPIC_JOB_SCHEDULES, /* of its hosts */
         TOPIC_JOB_HOST,      /* on which it fails */
@@ -61,7 +63,7 @@ enum problem_topic {
 struct problem {
         enum problem_kind kind;
         enum problem_topic topic;
-        const char *subject;    /* the name of a node, service or job, the lock of the reboots, or "cluster" */
+        const char *subject;    /* the name of a node, service, job or limit, the reboots' lock, or "cluster" */
         const char *sentence;   /* names the subject, and has no full stop: "backup failed on web2: status 3" */
         const char *command;    /* for a shell */
         uint64_t since_wall_ms; /* when it began. Nodes may differ a little. If nobody knows, the time of the reading */

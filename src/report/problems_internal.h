@@ -25,6 +25,8 @@ bool problems_find_voter(struct problems *problems, const struct member *member)
 void problems_find_maps(struct problems *problems);
 /* It needs no majority either. */
 void problems_find_disks(struct problems *problems);
+/* problems_limit.c */
+void problems_find_limit(struct problems *problems, const struct limit_usage *usage);
 /* problems_job.c */
 void problems_find_job(struct problems *problems, const struct job *job);
 /* changed_wall_ms: of the last change of its lock or state; 0: not known. */

@@ -3,9 +3,11 @@ import os
 import struct
 
 import wire
+from alarm_hosts import SEND, Alarms
 from asking import pipelined
-from kinds import needs_root
-from nodes import Cluster
+from commands import tool
+from kinds import needs_root, takes_long
+from nodes import Cluster, lasting
 from users import acting_as
 
 HOLDER = b"\1" + wire.text8("n" * 255) + wire.text8("") + wire.text8("u" * 255) + struct.pack("<I", 0)
@@ -36,3 +38,20 @@ def test_a_user_with_long_notes_is_refused_at_64_mib_and_others_go_on():
             for part in range(8):
                 assert greedy.release(f"0/{part}/".ljust(255, "x")).outcome == wire.YES
             assert pipelined(greedy, [long_locks("again")])[0].outcome == wire.YES
+
+
+@takes_long
+@needs_root
+def test_a_limit_that_is_near_sends_one_alarm_and_an_eviction_ends_it():
+    with Cluster(followers=0) as cluster:
+        alarms = Alarms(cluster, SEND)
+        with acting_as(1001):
+            greedy = cluster.leader.client("greedy")
+        with greedy:
+            assert {each.outcome for each in pipelined(greedy, [long_locks(n) for n in range(10000)])} == {wire.YES}
+        (subject,) = alarms.subjects()
+        assert "The user uid:1001" in subject and "bytes of lock names and notes" in subject, subject
+        assert '"kind":"limit-near"' in tool(cluster, "--json", "status", "--problems")[1] and alarms.subjects() == []
+        assert tool(cluster, "--timeout", lasting(60), "evict", "--reason=greedy", subject.partition("The user ")[2].split()[0])[0] == 0
+        (subject,) = alarms.subjects()
+        assert "Over: nobody is near the limit of bytes" in subject, subject

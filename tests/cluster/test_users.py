@@ -59,6 +59,7 @@ def test_one_user_is_refused_at_a_quarter_of_all_sessions_and_others_are_not():
         status, out, error = tool(cluster, "preempt", "--ttl", "1h", "one/more", user=NOBODY)
         assert (status, out) == (2, "") and error.count("\n") == 1 and "a user may have at most 250000 sessions and leases" in error, (status, out, error)
         assert tool(cluster, "forget-cluster")[0] == 0
+        assert "250000 sessions and leases, and gets no more than 250000" in tool(cluster, "status", "--problems")[1]
         for other in (None, 65533):
             done = tool(cluster, "preempt", "--ttl", "1h", f"of/{other}", user=other)
             assert done[0] == 0, done

@@ -1,6 +1,7 @@
 /* O1: nothing counts as well unless it was seen. cluster/test_problems.py has the kinds with real nodes. */
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/os/clock.h"
 #include "report/job_state.h"
@@ -103,4 +104,35 @@ TEST(a_break_is_advised_for_a_slow_daemon_but_not_for_a_busy_mount)
         problems_find_service(problems, &service, 0);
         ck_assert_str_eq(problems->all[0].command, "dlockctl break --token 4 --reason hangs my/app");
         ck_assert_str_eq(problems->all[1].command, "dlockctl service");
+}
+
+static enum problem_verdict judge_usage(const char *field, const char *sentence)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct limit_usage usages[LINKS_LIMITS_MAX];
+        _cleanup_free_ struct members *members = calloc(1, sizeof(*members) + sizeof(struct member));
+        char links[256];
+
+        members->count = 1;
+        members->all->id = 7;
+        members->all->name = "ci";
+        problems->members = members;
+        (void)snprintf(links, sizeof(links), "1 this-host - - 1.3.0 - a 0 - - 0 0 ok %s later\n", field);
+        for (size_t i = 0, count = links_read_usage(links, usages); i < count; i++)
+                problems_find_limit(problems, &usages[i]);
+        problems->members = NULL;
+        ck_assert_str_eq(problems->count > 0 ? problems->all->sentence : "", sentence);
+        return problems_judge(problems, TOPIC_LIMIT, "jobs");
+}
+
+TEST(a_limit_is_a_problem_from_nine_tenths_on_and_well_below_eight)
+{
+        ck_assert(judge_usage("new,-,1,1,jobs,-,90,100", "The cluster has 90 jobs, and gets no more than 100") ==
+                  VERDICT_LASTS);
+        ck_assert(judge_usage("jobs,.g0000007,9,9", "The guest ci has 9 jobs, and gets no more than 9") ==
+                  VERDICT_LASTS);
+        ck_assert(judge_usage("jobs,-,89,100", "") == VERDICT_UNKNOWN);
+        ck_assert(judge_usage("jobs,-,79,100", "") == VERDICT_WELL);
+        ck_assert(judge_usage("jobs,-,79", "") == VERDICT_UNKNOWN);
+        ck_assert(judge_usage("-", "") == VERDICT_UNKNOWN);
 }

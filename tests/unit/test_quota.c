@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lock/record.h"
+#include "lock/usage.h"
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
 
@@ -416,4 +417,18 @@ TEST(a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release)
         lock_account_add(account, LOCK_LIMIT_BYTES, 100);
         ck_assert_int_eq(decide(release_of("a", "1234", token)).outcome, LOCK_ACCEPTED);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_BYTES, LIMIT_USER_BYTES - 12 + 100);
+}
+
+TEST(usage_names_the_nearest_user_but_never_root_and_counts_no_expired_results)
+{
+        struct lock_usage usage;
+
+        (void)make(as("uid:0", open_of("root's")));
+        ck_assert(lock_usage_find_highest(table, LOCK_LIMIT_SESSIONS, 0, &usage));
+        ck_assert(!usage.account && usage.used == 1 && usage.most == LIMIT_LOCK_SESSIONS);
+        (void)make(as("uid:2", open_of("modest")));
+        ck_assert(lock_usage_find_highest(table, LOCK_LIMIT_SESSIONS, 0, &usage));
+        ck_assert_str_eq(usage.account, "uid:2");
+        ck_assert(usage.used == 1 && usage.most == lock_limit_most(LOCK_LIMIT_SESSIONS, true));
+        ck_assert(!lock_usage_find_highest(table, LOCK_LIMIT_RESULTS, UINT32_MAX, &usage));
 }

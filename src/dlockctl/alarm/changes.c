@@ -138,6 +138,9 @@ static void describe_end(const struct changes *changes, const struct change *ite
                 text_add(line, MESSAGE_LINE_BYTES, "%s %s", members_label(members, name, label),
                          is_over ? "has enough free space again" : "is no longer a member");
                 break;
+        case TOPIC_LIMIT:
+                text_add(line, MESSAGE_LINE_BYTES, "nobody is near the limit of %s any more", name);
+                break;
         case TOPIC_JOB:
         case TOPIC_JOB_SCHEDULES:
         case TOPIC_JOB_HOST:

@@ -8,6 +8,7 @@
 #include "dlockd/clients/page.h"
 #include "dlockd/join/copy_check.h"
 #include "format/line.h"
+#include "lock/usage.h"
 #include "replica/compare.h"
 #include "replica/reach.h"
 
@@ -174,6 +175,26 @@ static const char *describe_disk(const struct daemon *daemon, uint64_t node)
         return peer_hub_was_disk_low(daemon->hub, node) ? "low" : "-";
 }
 
+static void write_usage(const struct daemon *daemon, struct bytes *text)
+{
+        static const char *const names[] = {
+                [LOCK_LIMIT_LOCKS] = "locks",     [LOCK_LIMIT_SESSIONS] = "sessions", [LOCK_LIMIT_WAITERS] = "waiters",
+                [LOCK_LIMIT_PERIODS] = "periods", [LOCK_LIMIT_RESULTS] = "requests",  [LOCK_LIMIT_BYTES] = "bytes",
+                [LOCK_LIMIT_JOBS] = "jobs",
+        };
+        struct lock_usage usage;
+        char separator = ' ';
+
+        for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_JOBS; limit++) {
+                if (!lock_usage_find_highest(replica_table(daemon->replica), limit, replica_cluster_ms(daemon->replica),
+                                             &usage))
+                        continue;
+                line_printf(text, "%c%s,%s,%" PRIu64 ",%" PRIu64, separator, names[limit],
+                            usage.account ? usage.account : "-", usage.used, usage.most);
+                separator = ',';
+        }
+}
+
 void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
@@ -193,7 +214,12 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                 line_printf(text, " %" PRIu64 " %s", reach_absent_ms(daemon->replica, member->id),
                             name_vote_block(daemon, member->id));
                 write_map(daemon, text, member->id);
-                line_printf(text, " %s\n", describe_disk(daemon, member->id));
+                line_printf(text, " %s", describe_disk(daemon, member->id));
+                if (member->id == raft_id(replica_raft(daemon->replica)))
+                        write_usage(daemon, text);
+                else
+                        line_put(text, " -");
+                line_put(text, "\n");
         }
 }
 
