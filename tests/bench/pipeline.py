@@ -4,7 +4,8 @@ import statistics
 import sys
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("redis", "cluster")]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
 from gateways import two_gateways
 
 KEYS, ROUNDS = 300, 41

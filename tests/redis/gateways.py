@@ -168,5 +168,6 @@ def node_modules():
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (home / "node_modules").exists():
             shutil.copy(CLIENTS / "package.json", home)
-            subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", home], check=True, stdin=subprocess.DEVNULL)
+            subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", home],
+                           check=True, stdin=subprocess.DEVNULL)
     return home / "node_modules"

@@ -220,7 +220,7 @@ def a_failing_check_restarts_it_in_place(watcher, hosts):
 
 
 def an_endless_start_waits_for_a_person(_, hosts):
-    a, b, c = hosts
+    a, _, c = hosts
     add(hosts, REDIS)
     a.write("/run/systemd/system/redis-server.service.d/slow.conf",
             "[Service]\nTimeoutStartSec=0\nExecStartPre=sleep infinity\nExecPaths=/usr\n")
