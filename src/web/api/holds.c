@@ -64,7 +64,7 @@ static void end_lost(struct holding *holding)
                 holding_acquire(holding);
         else
                 holding_refuse(holding, 404, "not-held", DLOCK_CAUSE_NOT_HELD,
-                               "Nobody holds the lock under this token any more.");
+                               "The hold with this token has ended, or an operator broke it.");
 }
 
 /* --- renew and release: first find the hold --- */
