@@ -103,7 +103,7 @@ struct look {
 
 static int fail(struct bound *bound, int r, const char *what)
 {
-        (void)snprintf(bound->problem, sizeof(bound->problem), "%s: %s", what, strerror(-r));
+        (void)snprintf(bound->problem, sizeof(bound->problem), "%.200s: %s", what, strerror(-r));
         return r;
 }
 

@@ -247,13 +247,13 @@ static bool may_abandon(struct hold *hold, bool has_expired)
         return has_expired || hold->bound.shuts_down;
 }
 
-/* Only a systemd that answers can start --finish. Otherwise this process must live to kill the units (T13). */
+/* Only a systemd that answers can start --finish. Otherwise this process gets more time to kill the units itself (T13). */
 static void guard_stop(const struct hold *hold, bool systemd_answers, uint64_t now_ms, uint64_t kill_ms)
 {
         uint64_t turn_ms = (uint64_t)hold->bound.patience_ms + 2 * LOOK_AT_END_MS;
 
         if (hold->bound.unit && !hold->options->finish)
-                watchdog_kill_at(systemd_answers ? watchdog_stop_ms(now_ms, kill_ms, turn_ms) : 0);
+                watchdog_kill_at(watchdog_stop_ms(now_ms, kill_ms, systemd_answers ? turn_ms : 2 * turn_ms));
 }
 
 /* While the lease can be renewed, systemd stops the units in its own time. True: all of them have stopped. It prints a message if that is after the
