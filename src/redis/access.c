@@ -1,7 +1,7 @@
 #include "redis/access.h"
 
 #include <grp.h>
-#include <limits.h>
+#include <linux/limits.h>
 #include <pwd.h>
 #include <string.h>
 #include <sys/socket.h>
