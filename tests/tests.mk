@@ -291,7 +291,7 @@ $(BUILD)/mutations/units.a: $(UNIT_MUTATED:%.c=$(BUILD)/obj/mutations/units/%.o)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 # A module takes its own files before those of that archive. So the copies of these modules are linked by name.
 mutated_core = $(patsubst %.c,$(BUILD)/obj/mutations/units/%.o,\
-	$(filter $(patsubst %,src/%/%,$(filter lock replica store,$(1))),$(UNIT_MUTATED)))
+	$(filter $(patsubst %,src/%/%,$(filter lock replica store peer,$(1))),$(UNIT_MUTATED)))
 $(BUILD)/tests/mutated_unit_%: $(BUILD)/tests/unit_% $(BUILD)/mutations/units.a $(BUILD)/obj/tests/mutations/switch.o
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(patsubst %,$(BUILD)/obj/tests/unit/%.o,test_$* suite marks $(KIT_$*)) \
 		$(patsubst %,$(BUILD)/obj/%.o,$(filter-out $(UNIT_MUTATED:src/%.c=%),$(OBJECTS_$*))) $(lastword $^) \
