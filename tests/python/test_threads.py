@@ -1,5 +1,7 @@
 """Locks of Python in pools of threads, waits that are cancelled, and many holds."""
-from programs import run_alone
+from commands import tool
+from nodes import Cluster
+from programs import Program, run_alone
 
 
 def test_a_pool_enters_and_leaves_a_generator_in_any_thread():
@@ -113,6 +115,24 @@ def test_a_signal_handler_cancels_the_waits_of_a_lock():
         except dlock.Lost as error:
             print(error)
     """) == ["Cancelled('a: cancelled')"] * 8 + ["a: this object holds nothing from acquire()"]
+
+
+def test_the_release_of_a_lost_hold_leaves_the_next_one_of_its_thread():
+    with Cluster(followers=0) as cluster, Program(cluster, """
+        import dlock
+        lock = dlock.lock("a", wait=True)
+        first = lock.acquire()
+        print("held")
+        first.wait()
+        second = lock.acquire()
+        try:
+            lock.release()
+        except dlock.Lost:
+            print(second.lost)
+    """) as program:
+        assert program.line() == "held"
+        assert tool(cluster, "break", "--now", "--reason", "test", "a")[0] == 0
+        assert program.finish() == ["False"]
 
 
 def test_a_lock_costs_no_more_lines_while_many_are_held():

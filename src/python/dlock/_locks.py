@@ -158,10 +158,13 @@ class Lock:
         >>> held = lock.acquire()
         >>> lock.release()
 
-        Raises `Lost` if the lock was lost, or if there is no such hold.
+        Raises `Lost` if the lock was lost, or if there is no such hold. A lost hold of this thread comes first.
+        Tasks of a pool change their threads, so they should call `held.release()` instead.
         """
         holds = [hold for hold in self._acquired.copy() if hold._block]
         own = [hold for hold in reversed(holds) if hold._block is threading.current_thread()]
+        # A thread of a pool may have acquired the lock again for another task.
+        own.sort(key=lambda hold: not hold.lost)
         for hold in own + holds:
             try:
                 del self._acquired[hold]
