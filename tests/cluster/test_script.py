@@ -98,6 +98,17 @@ def test_a_release_from_outside_the_script_is_a_loss():
         wait_until(lambda: owner(cluster, "a") is None, "the other lock is free")
 
 
+def test_an_unlock_that_failed_does_not_excuse_a_later_release():
+    text = """token=$("$DLOCKCTL" lock -q --hold-for $$ job)
+              "$DLOCKCTL" --server "$XDG_STATE_HOME/none.sock" --timeout 100ms unlock --token $token job || echo failed
+              exec sleep 1000"""
+    with Cluster(followers=0) as cluster, Script(cluster, text) as script:
+        assert script.line() == "failed"
+        with Script(cluster, '"$DLOCKCTL" unlock job') as other:
+            assert other.finish()[0] == 0
+        assert script.finish()[0] == -signal.SIGTERM
+
+
 def test_a_refused_copy_of_the_script_in_the_guide_releases_nothing():
     guide = (ROOT / "packaging/man/dlock-locks.7.md").read_text()
     text = guide[guide.index("token=$(dlockctl lock -q --hold-for"):].partition("END")[0]

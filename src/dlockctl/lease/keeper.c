@@ -54,13 +54,14 @@ int keeper_begin(struct keeper *keeper)
 
 static void read_notices(struct keeping *keeping)
 {
+        enum unlock_notice notice;
         char name[DLOCK_NAME_MAX + 1];
         const char *lock;
 
-        for (int count = 0; count < NOTICES_MAX && unlock_notice_receive(keeping->notices, name); count++)
+        for (int count = 0; count < NOTICES_MAX && unlock_notice_receive(keeping->notices, name, &notice); count++)
                 for (size_t i = 0; (lock = terms_lock_of(keeping->keeper->terms, keeping->keeper->lock, i)); i++)
                         if (strcmp(lock, name) == 0)
-                                keeping->is_unlocked[i] = true;
+                                keeping->is_unlocked[i] = notice == UNLOCK_BEGINS;
 }
 
 static void take_release(struct keeping *keeping, size_t index)

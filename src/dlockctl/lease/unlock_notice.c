@@ -31,14 +31,15 @@ int unlock_notice_listen(pid_t script, uint64_t token)
         return -1;
 }
 
-bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1])
+bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_notice *ret_notice)
 {
         struct ucred sender = { .uid = (uid_t)-1 };
         /* The credentials fill it, so the kernel passes no descriptors. */
         _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(sender))];
-        struct iovec data = { lock, DLOCK_NAME_MAX };
+        uint8_t notice = 0;
+        struct iovec data[] = { { &notice, 1 }, { lock, DLOCK_NAME_MAX } };
         struct msghdr message = {
-                .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)
+                .msg_iov = data, .msg_iovlen = 2, .msg_control = control, .msg_controllen = sizeof(control)
         };
         ssize_t size = recvmsg(fd, &message, MSG_DONTWAIT);
         struct cmsghdr *header = CMSG_FIRSTHDR(&message);
@@ -47,23 +48,26 @@ bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1])
                 return false;
         if (header && header->cmsg_type == SCM_CREDENTIALS)
                 (void)memcpy(&sender, CMSG_DATA(header), sizeof(sender));
-        if (sender.uid != 0 && sender.uid != getuid())
-                size = 0;
-        lock[size] = 0;
+        if (size == 0 || (sender.uid != 0 && sender.uid != getuid()))
+                size = 1;
+        lock[size - 1] = 0;
+        *ret_notice = notice;
         return true;
 }
 
-void unlock_notice_send(const char *lock, uint64_t token)
+void unlock_notice_send(const char *lock, uint64_t token, enum unlock_notice notice)
 {
+        char text[DLOCK_NAME_MAX + 2];
         int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
         if (fd < 0)
                 return;
+        (void)snprintf(text, sizeof(text), "%c%s", (int)notice, lock);
         /* A shell may execute its last command without a fork. */
         for (pid_t pid = getpid(); pid > 0; pid = tree_get_parent(pid)) {
                 struct sockaddr_un address = make_address(pid, token);
 
-                (void)sendto(fd, lock, strlen(lock), MSG_DONTWAIT, (struct sockaddr *)&address, sizeof(address));
+                (void)sendto(fd, text, strlen(text), MSG_DONTWAIT, (struct sockaddr *)&address, sizeof(address));
         }
         (void)close(fd);
 }

@@ -11,8 +11,10 @@
 
 #include "dlock.h"
 
+enum unlock_notice { UNLOCK_BEGINS = 1, UNLOCK_FAILED };
+
 /* Returns the socket, or -1. */
 int unlock_notice_listen(pid_t script, uint64_t token);
 /* Never waits. False: there is no notice. The name is empty if neither this user nor root has sent it. */
-bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1]);
-void unlock_notice_send(const char *lock, uint64_t token);
+bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_notice *ret_notice);
+void unlock_notice_send(const char *lock, uint64_t token, enum unlock_notice notice);

@@ -138,8 +138,10 @@ static int release(struct tool *tool, const char *lock)
 
         if (code >= 0)
                 return code;
-        unlock_notice_send(lock, request.token);
+        unlock_notice_send(lock, request.token, UNLOCK_BEGINS);
         code = tool_request(tool, &request, &answer);
+        if (code > EXIT_NO && code != EXIT_UNKNOWN)
+                unlock_notice_send(lock, request.token, UNLOCK_FAILED);
         if (tool_wants_json(tool, code, &answer))
                 put_answer(&answer);
         else if (code <= EXIT_NO)
