@@ -38,7 +38,7 @@ class Asking(threading.Thread):
         return self.answer
 
 
-def test_no_field_of_a_put_is_ignored_in_silence():
+def test_a_put_reads_its_query_and_lists_what_is_unchanged():
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         for query in ("release=12", "release", "ttl_ms=1", "ttl_ms=10s", "ttl_ms", "slots=0", "also=db"):
             assert web.ask("PUT", f"/v1/locks/db?{query}").status == 400, query
