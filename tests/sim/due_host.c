@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "replica/internal.h"
 #include "due.h"
 
 #define HOSTS 3
@@ -187,6 +188,7 @@ static void begin_run(struct sim *sim, struct due_host *host)
         bool is_removed;
         const struct due_record record = read_record(host->node, &is_removed);
         struct lock_due *due = &host->request.due;
+        const struct replica *replica = host->node->replica;
         uint64_t from_ms;
 
         prepare_due(sim, host, LOCK_DUE_RUN, STEP_BEGINS);
@@ -194,8 +196,8 @@ static void begin_run(struct sim *sim, struct due_host *host)
         from_ms = due_missed_from(&record, &due->start, replica_age_ms(host->node->replica));
         if (from_ms < due->start.due_wall_ms)
                 due->missed = (uint32_t)((due->start.due_wall_ms - from_ms) / sim->due->interval_ms);
-        /* As run/at.c, it counts no missed times by the clock of a node without a leader. */
-        if (due->missed > 0 && raft_leader(replica_raft(host->node->replica)) == 0)
+        /* run/at.c counts by a consistent read, which waits until the node has an entry of the present term. */
+        if (due->missed > 0 && (raft_leader(replica->raft) == 0 || replica->applied_term != raft_term(replica->raft)))
                 due_end_run(sim, host, 0);
         else
                 send_copy(sim, host);

@@ -224,12 +224,13 @@ bool run_at_begin(struct run_job *run, uint64_t token)
                 return false;
         due = schedule_describe(&run->plan->schedule, DLOCK_DUE_RUN, &start);
         due.missed = verdict == DUE_FIRST && !job.removed ? count_missed(run->plan, &job, &start) : 0;
-        /* A node that has just started knows the age only by its own clock. */
-        if (due.missed > 0 && run->lacks_leader) {
-                run->tries_again = true;
-                run_job_conclude(lease, LEASE_EXIT_UNKNOWN, "%s: nothing was run: the cluster has no leader",
-                                 lease->label);
-                return false;
+        /* A node that has just started knows the age only by its own clock. A consistent read has that of the leader.
+         */
+        if (due.missed > 0) {
+                run->tries_again = run_job_read(run, true, 0, &job) != DLOCK_YES;
+                if (run->tries_again)
+                        return false;
+                due.missed = count_missed(run->plan, &job, &start);
         }
         r = lease_ask(
                 lease,
