@@ -113,6 +113,11 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
                         deadline_ms = 0;
                 if (!interface_lost_address(watch) && deadline_ms == followed_ms && !is_last_lifetime_due(deadline_ms))
                         continue;
+                /* Otherwise the service would start without its address. */
+                if (followed_ms == UINT64_MAX && deadline_ms != 0 && lifetime_until(deadline_ms) == 0) {
+                        diag_error("the lease ends too soon for an address: expected a --ttl of 4s or more");
+                        return false;
+                }
                 if (!follow_all(addresses, deadline_ms))
                         return false;
                 if (followed_ms == UINT64_MAX)

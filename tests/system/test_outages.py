@@ -139,6 +139,15 @@ def check_full_run(hosts, app):
     assert settle(hosts, [app])[app] is standbys[1]
 
 
+def check_too_short(hosts, app):
+    """OPTIONS can change after "add" has checked them."""
+    for host in hosts:
+        host.write(f"{UNITS}/dlock-hold@.service.d/options.conf", "[Service]\nEnvironment='OPTIONS=--ttl 2s'\n")
+        host.run("systemctl daemon-reload && systemctl restart --no-block dlock-hold@app")
+    wait_until(lambda: any("4s or more" in text for host in hosts for text in host.messages("dlock-address@app.service")), "the refusal")
+    wait_until(lambda: app.name in hosts[0].run("dlockctl status --problems", check=False).stdout, "a problem")
+
+
 def check_memory_scores(hosts):
     """Without CAP_SYS_RESOURCE, no process can lower its score. Then only the setting shows."""
     may_lower = hosts[0].ok("echo -1 >/proc/self/oom_score_adj")
@@ -156,4 +165,5 @@ def test_one_setting_chooses_the_lease_and_a_full_run_makes_a_host_unhealthy(lab
         check_ttl(hosts, app)
         check_memory_scores(hosts)
         check_full_run(hosts, app)
+        check_too_short(hosts, app)
     assert not observer.doubled, observer.doubled
