@@ -1,0 +1,142 @@
+#include "lock/job_users.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define ROOT PRINCIPAL_ROOT
+
+const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_PRINCIPAL_BYTES + 1])
+{
+        (void)snprintf(user, LIMIT_PRINCIPAL_BYTES + 1, "%s%.*s", principal_is_guest(principal->text) ? "guest " : "",
+                       (int)principal_user_size(principal->text), principal->text);
+        return user;
+}
+
+static bool has_run_of(const struct lock_job *job, const char *user)
+{
+        for (size_t i = 0; i < job->run_count; i++)
+                if (strcmp(job->runs[i].user, user) == 0 && !job->runs[i].is_for_other_user)
+                        return true;
+        return false;
+}
+
+static const char *find_last_user(const struct lock_job *job)
+{
+        size_t number = 0;
+
+        while (number + 1 < job->run_count && job->runs[number].is_for_other_user)
+                number++;
+        return job->runs[number].user;
+}
+
+bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job, const char *user)
+{
+        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || strcmp(user, ROOT) != 0)
+                return false;
+        if (*job->state.schedule.text)
+                return strcmp(job->state.schedule.user, ROOT) != 0;
+        return job->run_count > 0 && !has_run_of(job, ROOT);
+}
+
+bool lock_job_is_gone(const struct lock_job *job)
+{
+        return job->state.is_removed && job->hosts.count == 0;
+}
+
+bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
+                         const char *user)
+{
+        char other[LIMIT_PRINCIPAL_BYTES + 1];
+
+        if (!period || lock_job_is_gone(job) || strcmp(user, ROOT) == 0)
+                return true;
+        if (*job->state.schedule.text)
+                return strcmp(user, job->state.schedule.user) == 0;
+        if (period->job)
+                return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
+        /* S1: the row has no user, so the account may differ between nodes. */
+        if (!period->names_user && table->level >= LEVEL_SUM)
+                return true;
+        return !period->account || strcmp(user, lock_job_user_of(&period->account->principal, other)) == 0;
+}
+
+bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fields *asked)
+{
+        struct holder holder;
+
+        return holder_get(asked->holder, &holder) && strcmp(holder.note, job->state.schedule.text) == 0;
+}
+
+/* Another uid may stand for the job's user on its host, but never for root. It must not push a host out of the list. */
+static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
+                               const struct principal *user)
+{
+        if (asked->due.kind != LOCK_DUE_SET_HOST || !lock_job_has_schedule_of(job, asked))
+                return false;
+        return (principal_is_root(user->text) || strcmp(job->state.schedule.user, ROOT) != 0) &&
+               (job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0);
+}
+
+/* One user may have different uids on two hosts. So others may run the job, and repeat its declaration. */
+bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *user)
+{
+        const struct period_record *period = lock_table_get_period(table, &asked->name);
+        char name[LIMIT_PRINCIPAL_BYTES + 1];
+        struct lock_job job;
+        bool is_job = lock_job_read(period, &job);
+
+        /* Only its last user may pause a job that is gone, or give it hosts. */
+        if (*job.state.schedule.text && lock_due_amends(asked->due.kind))
+                job.state.is_removed = false;
+        if (lock_job_may_change(table, period, &job, lock_job_user_of(user, name)))
+                return true;
+        if (!*job.state.schedule.text)
+                return asked->token != 0 && (!is_job || has_run_of(&job, name));
+        if (lock_due_amends(asked->due.kind))
+                return may_amend_as_other(&job, asked, user);
+        if (asked->due.kind == 0 || !lock_job_has_schedule_of(&job, asked))
+                return false;
+        return asked->due.kind != LOCK_DUE_ADD || asked->due.grace_ms == job.state.schedule.grace_ms;
+}
+
+bool lock_job_is_run_by(const struct lock_job *job, const struct principal *principal)
+{
+        char user[LIMIT_PRINCIPAL_BYTES + 1];
+
+        if (principal_is_remote(principal->text))
+                return false;
+        return strcmp(lock_job_user_of(principal, user), job->state.schedule.user) == 0 ||
+               (job->runs->due_wall_ms != 0 && strcmp(user, job->runs->user) == 0);
+}
+
+bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
+{
+        char user[LIMIT_PRINCIPAL_BYTES + 1];
+
+        return by &&
+               (strcmp(lock_job_user_of(by, user), ROOT) == 0 ||
+                (period->account && strcmp(lock_job_user_of(&period->account->principal, user), job->runs->user) == 0));
+}
+
+bool lock_job_outlasts_eviction(const struct period_record *period)
+{
+        char user[LIMIT_PRINCIPAL_BYTES + 1];
+        struct lock_job job;
+        bool evicts_root = period->account && strcmp(lock_job_user_of(&period->account->principal, user), ROOT) == 0;
+
+        (void)lock_job_read(period, &job);
+        if (*job.state.schedule.text && period->account && !evicts_root && strcmp(user, job.state.schedule.user) != 0)
+                return true;
+        for (const struct lock_run *run = job.runs; run < job.runs + job.run_count; run++)
+                if (strcmp(run->user, ROOT) == 0 && (!evicts_root || strcmp(run->host, job.runs->host) != 0))
+                        return true;
+        return false;
+}
+
+bool lock_job_belongs_to_other_hosts(const struct period_record *period)
+{
+        struct lock_job job;
+
+        return lock_job_read(period, &job) && (job.pause_id != 0 || job.hosts.count > 1) && period->account &&
+               principal_is_root(period->account->principal.text);
+}
