@@ -194,6 +194,7 @@ TEST(entries_that_keys_displace_stay_within_the_size_of_the_log_until_it_has_no_
                 store = open_any();
                 ck_assert_uint_eq(read_page(store, "deploy", 0, base.index).grants, 1);
         }
+        ck_assert_int_eq(store_flush(store), 0);
         ck_assert_uint_eq(read_page(store, NULL, 0, 202).rows, 30);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM granted"), 0);
         apply(store, 203, 210, RAFT_ENTRY_RELEASE, false);
