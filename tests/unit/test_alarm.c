@@ -96,10 +96,10 @@ TEST(ends_of_a_full_disk_and_of_a_near_limit_are_told)
         see(TOPIC_DISK, "follower-1", VERDICT_WELL);
         see(TOPIC_LIMIT, "jobs", VERDICT_WELL);
         tell(TOPIC_DISK, "follower-1");
-        ck_assert_str_eq(subject(), "Over: follower-1 has enough free space again");
-        changes.told.count = 0;
         tell(TOPIC_LIMIT, "jobs");
-        ck_assert_str_eq(subject(), "Over: nobody is near the limit of jobs any more");
+        (void)subject();
+        ck_assert_ptr_nonnull(strstr(message.text, "Over: follower-1 has enough free space again\n"));
+        ck_assert_ptr_nonnull(strstr(message.text, "Over: nobody is near the limit of jobs any more\n"));
 }
 
 /* O1: the lock of a loop also ends when its host dies. */
