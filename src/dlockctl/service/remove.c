@@ -4,7 +4,6 @@
  * Such a host also disables a group that mounts a disk, because its next boot would mount it beside the holder.
  * The drop-in of the hold goes last, so that the command can be repeated after an interruption. */
 #include <poll.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
