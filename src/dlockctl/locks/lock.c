@@ -359,10 +359,11 @@ static void warn_of_program(const struct command_line *line)
         int first = 1;
 
         for (char **word = line->words; *word; word++)
-                for (int i = 1; i < line->count; i++)
+                for (int i = 0; i < line->count; i++)
                         if (strcmp(*word, "--") == 0 && word[1] == line->operands[i])
                                 first = i;
-        if (first >= line->count || waiting_is_watched(&line->tool) || !suggest_is_program(line->operands[first]))
+        /* After "lock --", all words are meant as names. */
+        if (first == 0 || first >= line->count || waiting_is_watched(&line->tool) || !suggest_is_program(line->operands[first]))
                 return;
         suggest_add_word(text, sizeof(text), line->operands[0]);
         suggest_add_word(text, sizeof(text), "--");
