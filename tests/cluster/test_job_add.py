@@ -16,7 +16,8 @@ def test_add_writes_the_units_runs_nothing_past_and_watches_the_job():
         out, error = host.add()
         assert host.files() == UNITS and all(host.read(name) in out for name in UNITS), out
         assert all(f"-01-0{day} 02:30 " in out for day in (2, 3, 4)) and "-01-05" not in out, out
-        summary, warning = error.splitlines()
+        summary, times, warning = error.splitlines()
+        assert "with a lease of 5 min, a run survives a silence of 3 min 48 s" in times
         assert "was added. It runs as root in /root, on " in summary and summary.endswith("/echo ran"), error
         assert "no alarm is set up" in warning, error
         assert host.read("calls") == "enable --now dlock-job-backup.timer\n"
