@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/cleanup.h"
 #include "base/diag.h"
@@ -50,10 +51,16 @@ static bool journal_has_room(struct daemon *daemon)
         return ++daemon->journal_count <= JOURNAL_PER_SECOND;
 }
 
-static bool has_only_keys(const struct entry_columns *columns)
+/* If true, it fills ret_columns. The search saves decoding each entry under load. */
+static bool has_only_keys(const struct raft_entry *entry, struct entry_columns *ret_columns)
 {
-        struct names_view further = columns->further;
-        struct lock_name name = columns->lock;
+        struct names_view further;
+        struct lock_name name;
+
+        if (!memmem(entry->body, entry->size, RULE_REDIS, strlen(RULE_REDIS)) || !entry_describe(entry, ret_columns))
+                return false;
+        further = ret_columns->further;
+        name = ret_columns->lock;
 
         while (rule_is_redis_key(name.text))
                 if (!names_view_take(&further, &name))
@@ -72,12 +79,11 @@ static void log_changes(struct daemon *daemon)
                 const struct raft_entry *entry = raft_entry_at(raft, index);
                 struct entry_columns columns;
 
-                if (!entry || (entry->kind != RAFT_ENTRY_PREEMPT && entry->kind != RAFT_ENTRY_RELEASE && entry->kind != RAFT_ENTRY_CANCEL) ||
-                    !entry_describe(entry, &columns))
+                if (!entry || (entry->kind != RAFT_ENTRY_PREEMPT && entry->kind != RAFT_ENTRY_RELEASE && entry->kind != RAFT_ENTRY_CANCEL))
                         continue;
-                if (has_only_keys(&columns))
+                if (has_only_keys(entry, &columns))
                         log_change(DIAG_DEBUG, index, &columns);
-                else if (journal_has_room(daemon))
+                else if (journal_has_room(daemon) && entry_describe(entry, &columns))
                         log_change(DIAG_INFO, index, &columns);
         }
         daemon->named = applied;
