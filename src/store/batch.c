@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "format/rule.h"
 #include "raft/configuration.h"
 #include "store/internal.h"
 #include "store/schema.h"
@@ -86,6 +87,8 @@ static int prepare_entry(struct store *store, const struct raft_entry *entry, st
         writer->log_last = entry->index;
         if (ret_columns->by_operator)
                 writer->last_by_operator = entry->index;
+        if (rule_is_redis_key(ret_columns->lock))
+                writer->last_of_key = entry->index;
         return entry->kind == RAFT_ENTRY_CONFIGURATION ? raise_version(writer, entry->body, entry->size) : SQLITE_OK;
 }
 

@@ -147,7 +147,7 @@ int history_follow_base(struct store *store)
         if (rc == SQLITE_OK)
                 rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_EXTEND,
                                        SQL_WITH(SQL_NUMBER(writer->base_index)));
-        if (rc == SQLITE_OK)
+        if (rc == SQLITE_OK && writer->last_of_key > writer->audited)
                 rc = database_run_with(&writer->database, STATEMENT_LAST_KEY_FIND,
                                        SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
         writer->audited = writer->base_index;
@@ -183,7 +183,7 @@ static int find_end(struct writer *writer)
         if (rc != SQLITE_OK)
                 return rc;
         writer->audited = span.last;
-        writer->last_by_operator = bounds.last;
+        writer->last_by_operator = writer->last_of_key = bounds.last;
         if (span.exists && span.last + 1 >= bounds.first && span.last <= bounds.base)
                 return SQLITE_OK;
         return history_begin_after(writer, bounds.first - 1);
