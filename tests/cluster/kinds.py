@@ -2,7 +2,7 @@
 
 
 def needs_root(test):
-    """It needs root, a network of its own or another user: `make test-root`, which CI runs."""
+    """It needs root, a network of its own or another user: `KINDS=root make cluster`. CI runs it."""
     test.kind = "root"
     return test
 
