@@ -72,3 +72,10 @@ def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
         for name in names:
             pages = list(root.glob(f"usr/share/man/*/{name}.[1-8]"))
             assert len(pages) == 1 and packages[pages[0]] == packages[pages[0].resolve(strict=True)], (name, pages)
+
+
+def test_the_manual_and_the_readme_stay_short():
+    words = sum(len(path.read_bytes().split()) for path in MAN.glob("[!.]*"))
+    lines = (ROOT / "README.md").read_bytes().count(b"\n")
+    assert words <= 31_000, f"the manual has {words} words"
+    assert lines <= 120, f"README.md has {lines} lines"
