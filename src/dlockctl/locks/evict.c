@@ -41,7 +41,7 @@ static int command_evict(struct tool *tool, char **operands)
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you take the lock away" },
+        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you do it" },
                "TEXT", "why you do it (up to 255 bytes); required"),
 };
 
