@@ -1,4 +1,4 @@
-/* limits.h - every limit of dlock, each with its reason.
+/* limits.h - the limits that modules share, each with its reason.
  *
  * A limit reached from outside is an outcome that the client is told, not an
  * error; a limit broken from inside is a bug and an assertion. */
