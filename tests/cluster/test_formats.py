@@ -120,19 +120,39 @@ def test_keys_invites_and_revoked_keys_are_kept_when_the_members_change():
             assert keys_and_invites(node) == ({name: keys[name] for name in ("leader", "follower-1")}, invites, [*revoked, keys["follower-2"]])
 
 
-def test_schedules_rules_and_fixed_leases_of_format_3_go_on():
-    directory = ROOT / "tests/formats/3"
+def cluster_back_then(directory):
+    """Nodes forget a job after 400 days. So their clocks show the time of the last entry."""
     cluster = cluster_of(directory)
-    # Nodes forget a job after 400 days. So their clocks show the time of the last entry.
     then = lines((directory / "history.jsonl").read_text())[-1]["wall_ms"] // 1000
     for node in cluster.nodes:
         node.environment.update(own_clock(then - int(time.time())))
-    with cluster:
+    return cluster
+
+
+def test_schedules_rules_and_fixed_leases_of_format_3_go_on():
+    with cluster_back_then(ROOT / "tests/formats/3") as cluster:
         jobs = {job["job"]: (job.get("schedule"), job["result"]) for job in lines(tool(cluster, "--json", "jobs")[1])}
         assert jobs == {"migrate": (None, "ok"), "weekdays": ("30 2 * * mon-fri", "failed"), "yearly": ("@yearly", "ok")}, jobs
         assert [rule["locks"] for rule in lines(tool(cluster, "--json", "allow")[1])] == ["*", "fixed/"]
         left_ms = lines(tool(cluster, "--json", "show", "fixed/extended")[1])[0]["expires_ms"]
         assert 29 < left_ms / 86400000 <= 30, left_ms
+
+
+def test_hosts_pauses_stops_and_sums_of_format_4_go_on():
+    with cluster_back_then(ROOT / "tests/formats/4") as cluster:
+        def ask(node, *words):
+            return lines(tool(cluster, "--json", *words, server=node.address)[1])
+
+        for node in cluster.nodes:
+            backup, signaled, untidy = ask(node, "jobs")
+            hosts = [(host["host"], host["schedule"], host["zone"], host["timer"]) for host in backup["hosts"]]
+            assert hosts == [("web1", "30 2 * * *", "UTC", True), ("web2", "0 4 * * *", "UTC-05:00/-04:00", True)], hosts
+            assert backup["paused"] and signaled["signal"] == "SIGTERM", (backup, signaled)
+            assert untidy["killed_processes"] and not untidy["paused"] and len(untidy["hosts"]) == 1, untidy
+            (service,) = ask(node, "service")[0]["services"]
+            assert (service["service"], service["stopped_by"]["reason"]) == ("app", "new disk"), service
+            wait_until(lambda node=node: ask(node, "status")[0]["maps_equal_index"], "the nodes compare their maps")
+            assert ask(node, "metrics")[0]["dlock_map_repairs_total"] == 0, node.log()
 
 
 def test_backups_of_released_formats_become_a_new_cluster():
