@@ -1,7 +1,7 @@
 """Runs the tests of tests/system: every function test_* of every test_*.py, or those whose name contains an argument.
 
 SHARDS=n runs n of them at a time: so many processes, each with hosts and a network of its own, take the next test whenever they are free, whatever
-takes long first.
+takes long first. Tests with runs_alone need both cores, and follow one by one.
 """
 import contextlib
 import importlib
@@ -35,6 +35,8 @@ def longest_first(found):
 def unclaimed(found, claims):
     """Each of them that no other process has taken: who makes the file of its number has."""
     for number, test in enumerate(found):
+        if getattr(test[1], "runs_alone", False) and "ALONE" not in os.environ:
+            continue
         with contextlib.suppress(FileExistsError):
             (claims / str(number)).touch(exist_ok=False)
             yield test
@@ -44,9 +46,12 @@ def share_out():
     """The exit status of all processes."""
     at_a_time = min(SHARDS, len(list(tests(sys.argv[1:]))))
     with tempfile.TemporaryDirectory(dir="/var/tmp") as claims:
-        shares = [subprocess.Popen([sys.executable, "-u", *sys.argv], stdin=subprocess.DEVNULL, env={**os.environ, "SHARDS": "1", "CLAIMS": claims},
-                                   preexec_fn=enclosure.die_with_parent) for _ in range(at_a_time)]
-        return max([share.wait() for share in shares], key=abs, default=1)
+        def start(**more):
+            return subprocess.Popen([sys.executable, "-u", *sys.argv], stdin=subprocess.DEVNULL, preexec_fn=enclosure.die_with_parent,
+                                    env={**os.environ, "SHARDS": "1", "CLAIMS": claims, **more})
+        shares = [start() for _ in range(at_a_time)]
+        statuses = [share.wait() for share in shares] or [1]
+        return max(*statuses, start(ALONE="1").wait(), key=abs)
 
 
 def main():
