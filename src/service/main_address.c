@@ -17,6 +17,7 @@
 #include "base/os/clock.h"
 #include "base/parse.h"
 #include "interface.h"
+#include "record.h"
 
 #define LOOK_MS 200    /* between two looks at the record and for deleted addresses */
 #define KERNEL_MS 1000 /* the kernel looks at lifetimes at most this often */
@@ -27,15 +28,14 @@ struct addresses {
         size_t count;
 };
 
-/* Reads what dlockctl/hold/hold_record.c writes. 0: the lock is not held. */
+/* 0: the lock is not held. */
 static uint64_t read_deadline_ms(const char *record)
 {
-        _cleanup_fclose_ FILE *file = fopen(record, "re");
         uint64_t deadline_ms;
-        char text[24];
+        FILE *file = record_open(record, &deadline_ms);
 
-        if (!file || fscanf(file, "%*[^\n] %*s %*s %23s", text) != 1 || !parse_u64(text, &deadline_ms))
-                return 0;
+        if (file)
+                (void)fclose(file);
         return deadline_ms;
 }
 

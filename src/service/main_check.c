@@ -24,6 +24,8 @@
 #include "base/parse.h"
 #include "check.h"
 #include "group.h"
+#include "processes.h"
+#include "record.h"
 #include "supervisor.h"
 
 #define LOOK_MS 1000
@@ -201,12 +203,32 @@ static int try_check(struct program *program)
 
 /* --- the loop --- */
 
+/* V13: a busy host can need seconds to start "dlockctl hold --finish". This process runs already.
+ * A hold that lives may have a later deadline than its record, because /run may be full. */
+static void kill_after_deadline(struct program *program)
+{
+        _cleanup_fclose_ FILE *record = NULL;
+        char path[PATH_MAX], cgroup[PATH_MAX];
+        uint64_t deadline_ms;
+
+        (void)snprintf(path, sizeof(path), RECORD_PATH, program->name);
+        record = record_open(path, &deadline_ms);
+        if (!record || clock_boottime_ms() < deadline_ms)
+                return;
+        if (unit_get_number(&program->systemd, program->supervisor.hold, "Service.MainPID") != 0 ||
+            program->systemd.error)
+                return;
+        while (record_next_daemon(record, cgroup))
+                processes_kill(cgroup);
+}
+
 static void collect_facts(struct program *program, const char *check_result)
 {
         struct supervisor *supervisor = &program->supervisor;
         struct supervisor_facts facts = { .check_runs = program->check.pid != 0, .check_result = check_result };
 
         systemd_retry(&program->systemd);
+        kill_after_deadline(program);
         if (clock_monotonic_ms() >= program->setup_ms)
                 read_setup(program);
         facts.dpkg_runs = dpkg_runs();
@@ -238,6 +260,7 @@ static bool wait_for_change(struct program *program, bool had_gate, char check_r
 
         for (; now_ms < end_ms; now_ms = clock_monotonic_ms()) {
                 wait_for_check(program, (int)MIN(end_ms - now_ms, QUICK_MS));
+                kill_after_deadline(program);
                 if (check_finish(&program->check, check_result))
                         return true;
                 if (has_gate(program) != had_gate) {

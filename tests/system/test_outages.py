@@ -53,6 +53,20 @@ def hang_during_the_stop(hosts, app):
     assert not observer.doubled, observer.doubled
 
 
+def test_the_supervisor_kills_in_time_if_finish_starts_late(labs):
+    """V13. The sleep stands for a host that is too busy to start a process."""
+    _, hosts = three_hosts(labs)
+    app = App("app", "10.77.0.100", unit=STUBBORN)
+    hosts[0].write(f"{UNITS}/dlock-hold@.service.d/slow.conf", "[Service]\nExecStopPost=\nExecStopPost=sleep 25\n")
+    for host in hosts:
+        add(host, app)
+    assert settle(hosts, [app])[app] is hosts[0]
+    with Observer(hosts, [app]) as observer:
+        send(app.hold_pids(hosts[0]), signal.SIGSTOP)
+        wait_until(lambda: observer.replaced_at(app, hosts[0]), "the take-over")
+    assert not observer.doubled, observer.doubled
+
+
 def run_trials(labs, ttl_s):
     """A trial is one service whose host or hold is disturbed. The services ignore SIGTERM."""
     lab, hosts = three_hosts(labs)
@@ -84,8 +98,8 @@ def test_cuts_and_hung_holds_make_no_two_owners_with_a_lease_of_10_seconds(labs)
     run_trials(labs, 10)
 
 
-test_cuts_and_hung_holds_make_no_two_owners_with_a_lease_of_4_seconds.takes_long = True
-test_cuts_and_hung_holds_make_no_two_owners_with_a_lease_of_10_seconds.takes_long = True
+test_cuts_and_hung_holds_make_no_two_owners_with_a_lease_of_4_seconds.runs_alone = True
+test_cuts_and_hung_holds_make_no_two_owners_with_a_lease_of_10_seconds.runs_alone = True
 
 
 def lease_of(host, app):

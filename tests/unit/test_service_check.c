@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/floating.h"
 #include "format/service_state.h"
 #include "service/check.h"
+#include "service/record.h"
 #include "unit/suite.h"
 
 static const char *run_as(const char *user, const char *command, uint64_t limit_ms)
@@ -22,6 +24,26 @@ static const char *run_as(const char *user, const char *command, uint64_t limit_
 static const char *run_check(const char *command)
 {
         return run_as("nobody", command, 60000);
+}
+
+/* V13 */
+TEST(the_supervisor_would_kill_only_the_daemons_of_a_record)
+{
+        char path[] = "/tmp/dlock-record-XXXXXX", cgroup[PATH_MAX];
+        _cleanup_close_ int fd = mkstemp(path);
+        _cleanup_fclose_ FILE *record = NULL;
+        uint64_t deadline_ms;
+
+        (void)dprintf(fd,
+                      "a /lock\nclient 7 9900 500 7\napp.target -\nall.service /\ndlock-address@a.service /address\n"
+                      "route.service /route" RECORD_BY_COMMAND RECORD_NO_DAEMON "\napp.service /app" RECORD_BY_COMMAND
+                      "\n");
+        record = record_open(path, &deadline_ms);
+        ck_assert(unlink(path) == 0 && record && deadline_ms == 9900);
+        ck_assert(record_next_daemon(record, cgroup));
+        ck_assert_str_eq(cgroup, "/app");
+        ck_assert(!record_next_daemon(record, cgroup));
+        ck_assert(!record_open(path, &deadline_ms) && deadline_ms == 0);
 }
 
 TEST(a_failure_has_the_last_line_without_control_characters)

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "processes.h"
 #include "service/bus.h"
+#include "service/processes.h"
 #include "service/systemd.h"
 
 /* --- a set of units --- */

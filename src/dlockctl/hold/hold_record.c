@@ -9,13 +9,11 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "hold.h"
+#include "service/record.h"
 
 #define RECORD_PATH_BYTES 4096
 /* More than the files of all holds, so that a hold which deletes its own does not make the host look healthy. */
 #define FREE_BLOCKS_MIN 64
-/* Flags in the line of a unit. */
-#define BY_COMMAND " +by-command"
-#define NO_DAEMON " +no-daemon"
 
 /* Where a record may be, in the order of the search. This version writes only the first. Holds of version 1.0.0 may
  * still use the others. */
@@ -65,7 +63,7 @@ static bool write_all(const struct hold *hold, FILE *file)
                 const struct bound_unit *unit = &hold->bound.units[i];
 
                 (void)fprintf(file, "%s %s%s%s\n", unit->name, unit->cgroup ? unit->cgroup : "-",
-                              unit->by_command ? BY_COMMAND : "", unit->no_daemon ? NO_DAEMON : "");
+                              unit->by_command ? RECORD_BY_COMMAND : "", unit->no_daemon ? RECORD_NO_DAEMON : "");
         }
         return !ferror(file);
 }
@@ -151,8 +149,8 @@ static void read_unit(struct bound *bound, const char *line)
                 unit = bound_add(bound, name, strcmp(cgroup, "-") == 0 ? "" : cgroup);
         if (!unit)
                 return;
-        unit->by_command = strstr(line, BY_COMMAND);
-        unit->no_daemon = strstr(line, NO_DAEMON);
+        unit->by_command = strstr(line, RECORD_BY_COMMAND);
+        unit->no_daemon = strstr(line, RECORD_NO_DAEMON);
 }
 
 bool hold_read_record(struct hold *hold)

@@ -1,0 +1,17 @@
+/* record.h - reads the record that dlockctl/hold/hold_record.c writes, for the two programs beside the hold. */
+#pragma once
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#define RECORD_PATH "/run/dlock-hold/dlock-hold@%s.hold"
+/* Flags in the line of a unit. */
+#define RECORD_BY_COMMAND " +by-command"
+#define RECORD_NO_DAEMON " +no-daemon"
+
+/* NULL: the lock is not held, and the deadline is 0. */
+FILE *record_open(const char *path, uint64_t *ret_deadline_ms);
+/* Finds the next unit whose processes must be dead at the deadline. False: none is left. */
+bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX]);
