@@ -340,7 +340,10 @@ class Story:
         assert all(map(is_running, left))
 
     def two_hosts_are_off(self):
+        # While the last host removes it, the service has no holder for a moment.
+        self.on_all("systemctl stop dlock-alarm.timer dlock-alarm.service")
         self.on_all("dlockctl service remove app && sync")
+        self.on_all("systemctl start dlock-alarm.timer")
         self.b.power_cut()
         self.c.power_cut()
         self.lose_majority([self.a])
