@@ -29,3 +29,7 @@ ten-minutes:
 .PHONY: i386
 i386: deb
 	BUILD=$(BUILD) python3 tests/system/i386.py
+
+.PHONY: picture
+picture: deb
+	BUILD=$(BUILD) python3 tests/system/picture.py

@@ -153,8 +153,6 @@ class Browser:
             passed.append(self.focused())
 
     def picture(self, path):
-        """The whole page, as PNG."""
-        size = self.ask("Page.getLayoutMetrics")["cssContentSize"]
-        clip = {"x": 0, "y": 0, "width": size["width"], "height": size["height"], "scale": 1}
+        """What the window shows, as PNG."""
         with open(path, "wb") as file:
-            file.write(base64.b64decode(self.ask("Page.captureScreenshot", clip=clip, captureBeyondViewport=True)["data"]))
+            file.write(base64.b64decode(self.ask("Page.captureScreenshot")["data"]))
