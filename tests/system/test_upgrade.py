@@ -6,19 +6,14 @@ import sqlite3
 import sys
 import tempfile
 import threading
-import time
 
-import test_jobs as jobs
-from base import LAB
 from dlock import AT, BUILD, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, PATIENCE, ROOT, ask, debs, preempt, release, three_hosts, wait_for_voters
 from lab import wait_until
 from next_debs import SUFFIX, next_debs
 from pace import paced
-from services import REDIS, REDIS_PACKAGES, listed, settle
 from test_failover import RETURN_S, VANISHED_S, is_led
 from test_guides import links
 from test_hold import Watch, holder, prepare, wait_for_holder
-from watcher import Watcher
 
 sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster")]
 import wire
@@ -100,10 +95,10 @@ class ReachedCluster:
 
 
 @contextlib.contextmanager
-def contended(hosts):
+def contended(hosts, prefix="contended/"):
     """While inside, clients on all hosts want the same locks. At the end their answers are compared with the log."""
     cluster, stop = ReachedCluster(hosts), threading.Event()
-    recorder, threads = run_load(cluster, [node.address for node in cluster.nodes], 6, stop.is_set, [f"contended/{number}" for number in range(10)])
+    recorder, threads = run_load(cluster, [node.address for node in cluster.nodes], 6, stop.is_set, [f"{prefix}{number}" for number in range(10)])
     try:
         yield recorder
     finally:
@@ -111,13 +106,13 @@ def contended(hosts):
     finish(threads)
     print(f"      contended locks: {dict(recorder.counts)}", flush=True)
     assert recorder.counts["yes"] > 1000 and recorder.counts["no"] > 100 and not recorder.unknown
-    check_history(cluster, recorder, "contended/")
+    check_history(cluster, recorder, prefix)
 
 
-def upgrade_without_a_question(host, node):
+def upgrade_without_a_question(host, node, packages=None):
     """Its settings are edited. apt has no terminal here, and fails when it has to ask."""
     before = host.out("sha256sum /etc/dlock/*.ini")
-    host.install_debs(debs())
+    host.install_debs(packages or debs())
     assert host.out("sha256sum /etc/dlock/*.ini") == before and not host.ok("ls /etc/dlock/*.dpkg-*")
     wait_until(lambda: is_led(host, node), f"{node} to be back", PATIENCE)
     assert ask(host, "status", server=AT[node])[1]["version"] == version(host) != "1.0.0"
@@ -167,52 +162,3 @@ def test_a_released_cluster_is_upgraded_under_load_and_encrypted_with_its_last_h
 
 
 test_a_released_cluster_is_upgraded_under_load_and_encrypted_with_its_last_host.takes_long = True
-
-
-def test_a_cluster_of_version_1_1_is_upgraded_under_load_while_jobs_and_a_service_run(labs):
-    lab, hosts = three_hosts(labs, packages=debs(BUILD / "released-4/build"))
-    a, b, c = hosts
-    lab.each(jobs.set_up)
-    for host in hosts:
-        host.run(f"dpkg -i {' '.join(f'{LAB}/{name}_*.deb' for name in REDIS_PACKAGES)}", bound=300)
-        host.run(f"dlockctl service add {REDIS.name}")
-    runner = settle(hosts, REDIS)[0]
-    server, token = runner.unit(REDIS.name, "MainPID"), listed(a, REDIS)["token"]
-
-    def wait_for_a_run():
-        now = time.time()
-        wait_until(lambda: any(when > now for when, _ in jobs.notes(hosts, "success")), "cron's job", 3 * jobs.DAY_S)
-
-    lab.each(jobs.write_crontab)
-    script = "echo begun; until [ -e /run/end ]; do sleep 0.1; done"
-    report = b.start(["dlockctl", "run", "--once-per", "1h", "report", "--", "sh", "-c", script], bound=900)
-    assert report.stdout.readline() == "begun\n", report.stderr.read()
-    wait_for_a_run()
-    with Watcher(hosts, REDIS) as watcher, contended(hosts) as recorder, \
-            paced(c, AT[FOLLOWER_2], what="upgrade from 1.1.0, a client of a follower") as client:
-        watcher.compares = False
-        for host, node in zip(hosts, NODES):
-            upgrade_without_a_question(host, node)
-            goal = recorder.counts["yes"] + 400
-            wait_until(lambda goal=goal: recorder.counts["yes"] > goal, "the cluster to go on", PATIENCE)
-    assert client.longest < VANISHED_S and a.out("dlockctl members").count(version(a)) == 3
-
-    # The service and the long job still have their processes and their locks.
-    assert not watcher.starts and (runner.unit(REDIS.name, "MainPID"), listed(a, REDIS)["token"]) == (server, token)
-    b.run("touch /run/end")
-    assert report.wait(PATIENCE) == 0, report.stderr.read()
-    assert [run["result"] for run in ask(c, "jobs", "report")[1]["runs"]] == ["ok"]
-    wait_for_a_run()
-    minutes = [jobs.day_of(when) for when, _ in jobs.notes(hosts, "success")]
-    assert minutes == list(range(minutes[0], minutes[-1] + 1)), minutes
-    assert not jobs.notes(hosts, "alarm") and not jobs.notes(hosts, "mail")
-
-    # The cluster has feature level 5.
-    c.run("dlockctl job add tidy @daily -- /bin/true && dlockctl job run tidy && dlockctl status --problems")
-    done = runner.run(f"dlockctl service move {REDIS.name}", check=False)
-    assert done.returncode == 1 and "A hold of 1.1.0 needs" in done.stdout, done
-    runner.run(done.stdout.split('"')[1])
-    wait_until(lambda: settle(hosts, REDIS)[0] is not runner, "the service to move", PATIENCE)
-
-
-test_a_cluster_of_version_1_1_is_upgraded_under_load_while_jobs_and_a_service_run.takes_long = True

@@ -1,0 +1,163 @@
+"""Hosts of 1.1.0 and 1.2.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+import contextlib
+import time
+
+import layer
+import test_jobs as jobs
+from dlock import AT, BUILD, FOLLOWER_2, NODES, PATIENCE, ask, debs, preempt
+from lab import wait_until
+from pace import paced
+from services import REDIS, WITH_WEB, add, listed, service_hosts, settle, wait_for_no_problem
+from test_failover import VANISHED_S
+from test_upgrade import contended, upgrade_without_a_question, version
+from watcher import Watcher
+
+ADDRESS = "10.77.0.100"
+WITH_REDIS = (*WITH_WEB, "dlock-redis")
+LONG_JOB = "sh -c 'note long begins; until [ -e /run/end ]; do sleep 1; done; note long ends'"
+# Asks for a new key five times a second, as the other hosts do, until its input ends. Prints the keys that it got.
+RACE = """
+import os, redis, select, sys, time
+gateway, losses = redis.Redis("127.0.0.1", 7479), 0
+gateway.ping()
+print("begun", flush=True)
+while not select.select([sys.stdin], [], [], -time.time() % 0.2)[0]:
+    key = round(time.time() * 5)
+    try:
+        if gateway.set(key, os.uname().nodename, nx=True, ex=3600):
+            print(key)
+    except redis.ConnectionError:
+        losses += 1
+assert losses <= 1, f"the gateway restarts once, but {losses} connections were lost"
+"""
+
+
+def wait_for_runs(hosts, kinds):
+    now = time.time()
+    wait_until(lambda: all(any(when > now for when, _ in jobs.notes(hosts, kind)) for kind in kinds),
+               f"the next run of {kinds}", 3 * jobs.DAY_S)
+
+
+def upgrade_under_load(hosts, host, names, more_load):
+    node = NODES[hosts.index(host)]
+    with contended(hosts, f"contended-{host.name}/") as recorder, more_load(), \
+            paced(host, AT[node], what=f"upgrade of {host.name}, a client there") as client:
+        upgrade_without_a_question(host, node, debs(names=names))
+        goal = recorder.counts["yes"] + 1000
+        wait_until(lambda: recorder.counts["yes"] > goal, "the cluster to go on", PATIENCE)
+    assert client.longest < VANISHED_S
+
+
+def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext):
+    """The caller has started LONG_JOB as "report". kinds: the notes of the jobs that run each minute."""
+    a, b, c = hosts
+
+    def holders():
+        tokens = [ask(c, "check", "--consistent", lock)[1]["token"] for lock in ("held", "report")]
+        units = [a.unit(unit, "InvocationID") for unit in (REDIS.name, f"dlock-address@{REDIS.name}")]
+        return [*tokens, *units, a.unit(REDIS.name, "MainPID"), listed(a, REDIS)["token"]]
+
+    a.lab.each(jobs.write_crontab)
+    add(hosts, REDIS, f"--address {ADDRESS}")
+    preempt(b, "held", client="holder")
+    wait_for_runs(hosts, kinds)
+    before = holders()
+    assert all(before), before
+    with Watcher(hosts, REDIS) as watcher:
+        watcher.compares = False
+        # Each version leads the other one, and each mix of versions has a due time.
+        for host in (b, a, c):
+            upgrade_under_load(hosts, host, names, more_load)
+            wait_for_runs(hosts, kinds)
+            assert holders() == before and not watcher.starts, (host.name, before, holders(), watcher.starts)
+    assert a.out("dlockctl members").count(version(a)) == 3 and f" {ADDRESS}/" in a.out("ip address")
+
+    b.run("touch /run/end")
+    wait_until(lambda: [run["result"] for run in ask(c, "jobs", "report")[1]["runs"]] == ["ok"], "one good report")
+    assert [text for _, text in jobs.notes(hosts, "long")] == ["begins", "ends"]
+    for kind in kinds:
+        minutes = [jobs.day_of(when) for when, _ in jobs.notes(hosts, kind)]
+        assert minutes == list(range(minutes[0], minutes[-1] + 1)), (kind, minutes)
+    messages = jobs.notes(hosts, "alarm") + jobs.notes(hosts, "mail")
+    assert not messages, messages
+    wait_for_no_problem(hosts)
+    # A pause needs feature level 6.
+    c.run("dlockctl job add tidy @daily -- /bin/true && dlockctl job run tidy && dlockctl job pause tidy")
+
+
+@layer.needs("redis")
+def test_hosts_of_1_1_keep_their_jobs_and_their_service(labs):
+    lab, hosts = service_hosts(labs, REDIS, packages=debs(BUILD / "released-4/build", WITH_WEB))
+    a, b, _ = hosts
+    lab.each(jobs.set_up)
+    report = b.start(f"dlockctl run --once-per 1h report -- {LONG_JOB}", bound=1800)
+    upgrade_in_use(hosts, WITH_WEB, ["success"])
+    assert report.wait(PATIENCE) == 0, report.stderr.read()
+    a.run(f"dlockctl service move {REDIS.name}")
+    assert settle(hosts, REDIS)[0] is not a
+
+
+test_hosts_of_1_1_keep_their_jobs_and_their_service.takes_long = True
+
+
+def redis(host, *words):
+    return host.out(["redis-cli", "-p", "7479", *words])
+
+
+@contextlib.contextmanager
+def racing_for_keys(hosts, won):
+    """Appends (key, host) to won. At the end, each of these keys belongs to the one host that was told so."""
+    racers = {host: host.start(["python3", "-c", RACE], bound=1800) for host in hosts}
+    for racer in racers.values():
+        assert racer.stdout.readline() == "begun\n", racer.stderr.read()
+    yield
+    before = len(won)
+    for host, racer in racers.items():
+        keys, error = racer.communicate(timeout=PATIENCE)
+        assert racer.returncode == 0, (host.name, error)
+        won += [(key, host.name) for key in keys.split()]
+    print(f"      Redis keys: {len(won)}", flush=True)
+    assert len(dict(won)) == len(won) > before
+    values = hosts[0].out("redis-cli -p 7479", stdin="".join(f"get {key}\n" for key, _ in won))
+    assert values.splitlines() == [name for _, name in won]
+
+
+def downgrade_and_follow_the_advice(host, old):
+    def refusals():
+        return [text for text in host.messages(FOLLOWER_2) if "install the newer dlockd again" in text]
+
+    host.install_debs(old, "--allow-downgrades")
+    said = wait_until(refusals, "the old node to refuse the database")
+    assert "has schema version 4, but this dlockd supports only versions up to 3" in said[0], said
+    assert not host.is_active(FOLLOWER_2)
+    upgrade_without_a_question(host, FOLLOWER_2, debs(names=WITH_REDIS))
+
+
+@layer.needs("redis")
+def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
+    old = debs(BUILD / "released-5/build", WITH_REDIS)
+    lab, hosts = service_hosts(labs, REDIS, packages=old)
+    a, b, c = hosts
+    lab.each(jobs.set_up)
+    a.run("dlockctl allow --yes redis-key/ dlock-redis")
+    for host in hosts:
+        host.run("dlockctl job add minutely '* * * * *' -- /usr/local/bin/note timer ran")
+        host.run(f"dlockctl job add report @yearly -- {LONG_JOB}")
+    report = b.start("dlockctl job run report", bound=1800)
+    assert redis(a, "set", "endless", "one", "nx") == redis(b, "set", "hour", "two", "nx", "ex", "3600") == "OK"
+    begin, won = time.monotonic(), []
+    upgrade_in_use(hosts, WITH_REDIS, ["success", "timer"], lambda: racing_for_keys(hosts, won))
+    assert report.wait(PATIENCE) == 0, report.stderr.read()
+    wait_until(lambda: len(ask(c, "jobs", "minutely")[1]["hosts"]) == 3, "the old timers to record their hosts")
+
+    downgrade_and_follow_the_advice(c, old)
+    assert (redis(c, "get", "endless"), redis(c, "ttl", "endless"), redis(c, "get", "hour")) == ("one", "-1", "two")
+    # Time without a leader prolongs a key.
+    assert -2 < int(redis(c, "ttl", "hour")) - (begin + 3600 - time.monotonic()) < VANISHED_S
+    assert redis(c, "del", "hour") == "1" and redis(a, "set", "hour", "three", "nx") == "OK"
+    settle(hosts, REDIS)
+    a.run(f"dlockctl service move {REDIS.name} c")
+    assert settle(hosts, REDIS)[0] is c
+
+
+test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back.takes_long = True
