@@ -215,6 +215,7 @@ static void kill_after_deadline(struct program *program)
         record = record_open(path, &deadline_ms);
         if (!record || clock_boottime_ms() < deadline_ms)
                 return;
+        systemd_retry(&program->systemd);
         if (unit_get_number(&program->systemd, program->supervisor.hold, "Service.MainPID") != 0 ||
             program->systemd.error)
                 return;
@@ -227,8 +228,8 @@ static void collect_facts(struct program *program, const char *check_result)
         struct supervisor *supervisor = &program->supervisor;
         struct supervisor_facts facts = { .check_runs = program->check.pid != 0, .check_result = check_result };
 
-        systemd_retry(&program->systemd);
         kill_after_deadline(program);
+        systemd_retry(&program->systemd);
         if (clock_monotonic_ms() >= program->setup_ms)
                 read_setup(program);
         facts.dpkg_runs = dpkg_runs();

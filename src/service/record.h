@@ -1,4 +1,4 @@
-/* record.h - reads the record that dlockctl/hold/hold_record.c writes, for the two programs beside the hold. */
+/* record.h - reads the deadline and the daemons from the record that dlockctl/hold/hold_record.c writes. */
 #pragma once
 
 #include <limits.h>

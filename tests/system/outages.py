@@ -18,7 +18,7 @@ STUBBORN = "[Service]\nExecStart=/usr/bin/env --ignore-signal=TERM /bin/sleep in
 
 class App(NamedTuple):
     name: str
-    address: str
+    address: str                   # "": it has none
     options: tuple[str, ...] = ()  # of "service add"
     unit: str = POLITE             # "": it is only an address, and no service of dlock
 
@@ -32,7 +32,8 @@ class App(NamedTuple):
 def add(host, app):
     """What the command prints."""
     host.write(f"{UNITS}/{app.name}.service", app.unit)
-    done = host.run(["dlockctl", "service", "add", app.name, "--address", app.address, *app.options], bound=180)
+    address = ["--address", app.address] if app.address else []
+    done = host.run(["dlockctl", "service", "add", app.name, *address, *app.options], bound=180)
     return done.stdout + done.stderr
 
 
@@ -48,7 +49,7 @@ def settle(hosts, apps):
                  if each["state"] == "running" and len(each["next"]) == len(hosts) - 1}
         addresses, holders = {host: addresses_of(host) for host in hosts}, {}
         for app in apps:
-            found = [host for host in hosts if app.address in addresses[host]]
+            found = [host for host in hosts if (app.address in addresses[host] if app.address else app.pids(host))]
             if len(found) != 1 or (app.unit and (ready.get(app.name) != found[0].name or not app.pids(found[0]))):
                 return None
             holders[app] = found[0]
@@ -91,7 +92,7 @@ class Observer:
     def replaced_at(self, app, lost):
         """When another host first had its process and its address. None: none has yet."""
         return next((when for when, places in self.history[app] for host, place in places.items()
-                     if host is not lost and place.has_address and (place.pids or not app.unit)), None)
+                     if host is not lost and (place.has_address or not app.address) and (place.pids or not app.unit)), None)
 
     def gaps(self, app):
         """For each move, the seconds in which no host had anything of it."""

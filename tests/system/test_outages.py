@@ -1,6 +1,7 @@
 """A service is never on two hosts near the end of its lease. Also: --ttl, a full /run, and a lack of memory."""
 import collections
 import contextlib
+import ctypes
 import functools
 import os
 import pathlib
@@ -17,6 +18,7 @@ from services import UNITS, refused, wait_for_state
 TRIALS = int(os.environ.get("TRIALS") or 200)
 SEED = int(os.environ.get("SEED") or time.time())
 APPS = 8
+PTRACE_ATTACH = 16
 
 
 def send(pids, number):
@@ -53,18 +55,35 @@ def hang_during_the_stop(hosts, app):
     assert not observer.doubled, observer.doubled
 
 
-def test_the_supervisor_kills_in_time_if_finish_starts_late(labs):
-    """V13. The sleep stands for a host that is too busy to start a process."""
+def disable_hold(hosts, app, finish, disable):
+    """finish replaces "dlockctl hold --finish". disable(host) ends the hold, or lets it hang."""
+    host = settle(hosts, [app])[app]
+    host.write(f"{UNITS}/dlock-hold@.service.d/finish.conf", f"[Service]\nExecStopPost=\nExecStopPost={finish}\n")
+    host.run("systemctl daemon-reload")
+    with Observer(hosts, [app]) as observer:
+        disable(host)
+        wait_until(lambda: observer.replaced_at(app, host), "the take-over")
+    assert not observer.doubled, (finish, observer.doubled)
+
+
+def test_a_service_is_killed_in_time_if_finish_starts_late_or_never(labs):
+    """T13 and V13. The sleep stands for a host that is too busy to start a process."""
     _, hosts = three_hosts(labs)
-    app = App("app", "10.77.0.100", unit=STUBBORN)
-    hosts[0].write(f"{UNITS}/dlock-hold@.service.d/slow.conf", "[Service]\nExecStopPost=\nExecStopPost=sleep 25\n")
+    app = App("app", "", unit=STUBBORN)
     for host in hosts:
         add(host, app)
-    assert settle(hosts, [app])[app] is hosts[0]
-    with Observer(hosts, [app]) as observer:
-        send(app.hold_pids(hosts[0]), signal.SIGSTOP)
-        wait_until(lambda: observer.replaced_at(app, hosts[0]), "the take-over")
-    assert not observer.doubled, observer.doubled
+
+    def hang_and_stop(host):
+        """The SIGCONT of systemd would end a SIGSTOP, so a tracer holds the process until it is killed."""
+        (pid,), libc = map(int, app.hold_pids(host)), ctypes.CDLL(None)
+        assert libc.ptrace(PTRACE_ATTACH, pid, None, None) == 0
+        os.waitpid(pid, 0)
+        host.run("systemctl stop --no-block dlock-hold@app")
+        os.waitpid(pid, 0)
+
+    disable_hold(hosts, app, "sleep 15", lambda host: send(app.hold_pids(host), signal.SIGSTOP))
+    disable_hold(hosts, app, "true", lambda host: send(app.hold_pids(host), signal.SIGKILL))
+    disable_hold(hosts, app, "true", hang_and_stop)
 
 
 def run_trials(labs, ttl_s):

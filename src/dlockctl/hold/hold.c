@@ -121,6 +121,9 @@ static void ping(struct hold *hold)
 
         hold->pinged_ms = clock_boottime_ms();
         (void)notify(hold->systemd, "WATCHDOG=1\nWATCHDOG_USEC=%" PRIu64 "000", watchdog_timeout_ms(hold->pinged_ms, kill_ms, hold->times.grace_ms));
+        /* T13: somebody may stop this unit while this process hangs, and that turns the watchdog off. */
+        if (hold->bound.unit)
+                watchdog_kill_at(MAX(kill_ms, hold->pinged_ms) + hold->bound.patience_ms + 2 * LOOK_AT_END_MS);
 }
 
 static uint64_t next_ping_ms(const struct hold *hold)
@@ -341,8 +344,10 @@ static int acquire_lock(struct hold *hold)
 {
         /* systemd calls --finish before it starts the service again. So a record that still exists belongs to a --finish that was killed. */
         hold_close_gate(hold);
-        if (hold->options->unit)
+        if (hold->options->unit) {
+                hold_kill_recorded(hold);
                 hold_remove_record(hold);
+        }
         hold_former_begin(hold);
         return hold_get(hold);
 }

@@ -148,6 +148,8 @@ bool hold_lacks_space(const struct hold *hold);
 /* Fills record and bound. False: there is no record. */
 bool hold_read_record(struct hold *hold);
 void hold_remove_record(const struct hold *hold);
+/* Kills the daemons that the record names, if there is one. */
+void hold_kill_recorded(const struct hold *hold);
 /* The record becomes that of the former process: its units have stopped, but its lock was not released. */
 void hold_retire_record(const struct hold *hold);
 bool hold_read_former(const struct hold *hold, struct hold_record *ret_record);

@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "hold.h"
+#include "service/processes.h"
 #include "service/record.h"
 
 #define RECORD_PATH_BYTES 4096
@@ -185,6 +186,16 @@ void hold_remove_record(const struct hold *hold)
 static bool make_unit_path(const struct hold *hold, const char *suffix, char path[RECORD_PATH_BYTES])
 {
         return hold->options->unit && make_path(hold, PLACE_OF_UNIT, suffix, path);
+}
+
+void hold_kill_recorded(const struct hold *hold)
+{
+        char path[RECORD_PATH_BYTES], cgroup[PATH_MAX];
+        uint64_t deadline_ms;
+        _cleanup_fclose_ FILE *file = make_unit_path(hold, "hold", path) ? record_open(path, &deadline_ms) : NULL;
+
+        while (file && record_next_daemon(file, cgroup))
+                processes_kill(cgroup);
 }
 
 void hold_retire_record(const struct hold *hold)
