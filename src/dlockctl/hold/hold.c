@@ -276,12 +276,17 @@ static bool see_off(struct hold *hold)
                 const char *who;
 
                 record_deadline(hold);
+                /* The supervisor must spare the same stop commands (V13). */
+                if (looked && hold->options->finish)
+                        (void)hold_write_record(hold);
                 if (hold->hold && !hold->lost)
                         hold->lost = dlock_hold_get_state(hold->hold) == DLOCK_LOST;
                 /* After "break --now", the lock-delay ends long before the deadline. */
                 if (hold->lost)
                         kill_ms = MIN(kill_ms, clock_boottime_ms() + hold->times.grace_ms);
-                bound_kill(&hold->bound, now_ms >= MIN(kill_ms, last_moment_ms(hold)));
+                /* Without a fresh look, a unit that seems inactive may have started. */
+                if (looked || now_ms >= MIN(kill_ms, last_moment_ms(hold)))
+                        bound_kill(&hold->bound, now_ms >= MIN(kill_ms, last_moment_ms(hold)));
                 guard_stop(hold, looked, now_ms, MIN(kill_ms, last_moment_ms(hold)));
                 alive = bound_first_alive(&hold->bound, looked);
                 if (is_over(hold, looked, alive))
@@ -362,6 +367,7 @@ static int hold_it(struct hold *hold)
         tell(hold, true);
         warn_of_units(hold);
         (void)notify(hold->systemd, "READY=1\nSTATUS=holds %s, token %" PRIu64, hold->record.lock, hold->record.token);
+        record_deadline(hold);
         ping(hold);
         keep(hold);
         hold_close_gate(hold);
