@@ -252,6 +252,8 @@ class Watcher:
         exit_status, listed = ask_list(host)
         reachable, found = self.reachable(), {}
         for service, facts in self.facts().items():
+            if host.name not in facts:  # It was paused just now.
+                continue
             entry = listed.get(service.name, {})
             states = {holder["host"]: holder.get("state") for holder in entry.get("holders", ())}
             status = ask_here(host, service)
