@@ -98,7 +98,9 @@ class Gateway:
         cluster.directory.chmod(0o755)
         self.home.mkdir()
         # The tree may be in a home that others may not look into.
-        self.program = shutil.copy(BUILD / "dlock-redis", self.home)
+        # cp writes it, because the child of another thread could inherit an open file, and then it would not start.
+        self.program = self.home / "dlock-redis"
+        subprocess.run(["cp", BUILD / "dlock-redis", self.program], check=True)
         os.chown(self.home, self.user.pw_uid, -1)
 
     def __enter__(self):
