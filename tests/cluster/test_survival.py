@@ -8,7 +8,7 @@ import time
 from commands import tool
 from holds import Hold
 from hosts import Hosts
-from kinds import needs_root, takes_long
+from kinds import needs_idle_machine, needs_root, takes_long
 from network import CUT
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from runs import LOST, environment_of
@@ -76,7 +76,7 @@ def test_a_nightly_job_goes_on_while_the_network_is_gone_for_200_seconds():
             assert job.wait(PATIENCE) == 0, job.stderr.read()
 
 
-@takes_long
+@needs_idle_machine
 def test_holders_on_voters_and_learners_survive_cuts_of_up_to_5_seconds():
     with Hosts(followers=6) as cluster, contextlib.ExitStack() as stack:
         holds = {name: stack.enter_context(Hold(cluster, "--server", node.address, "--ttl", "10s", "--kill-after", "1500ms", name))
