@@ -42,7 +42,8 @@ def wait_until_it_reads(host, command, expected):
 
 
 def follow_one_host(host):
-    assert "No majority" not in type_in(host, f"{START} && dlockctl")
+    shown = type_in(host, f"{START} && dlockctl")
+    assert "No majority" not in shown, shown
     for node in NODES:
         wait_for_voters(host, AT[node], 3)
     for command, expected in PROMPT.findall(ONE_HOST[1]):
