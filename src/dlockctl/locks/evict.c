@@ -41,8 +41,8 @@ static int command_evict(struct tool *tool, char **operands)
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you do it" },
-               "TEXT", "why you do it (up to 255 bytes); required"),
+        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you do it" }, "TEXT",
+               "why you do it (up to 255 bytes); required"),
 };
 
 const struct command evict_command = {

@@ -73,8 +73,8 @@ static int command_reset_period(struct tool *tool, char **operands)
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you do it" },
-               "TEXT", "why (up to 255 bytes); history shows it"),
+        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you do it" }, "TEXT",
+               "why (up to 255 bytes); history shows it"),
 };
 
 const struct command reset_period_command = {
