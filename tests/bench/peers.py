@@ -134,7 +134,8 @@ def plot(results: dict[tuple[str, str], list[Result]], names: list[str], file: s
         return "plot " + ", ".join(f"$data using 1:{first + i} with linespoints linewidth 2 title '{name}'" for i, name in enumerate(names))
     commands = [
         "set terminal svg size 1000,420 background 'white'", f"set output '{file}'", "$data << END", *(" ".join(map(str, row)) for row in rows), "END",
-        "set logscale xy", "set format y '%.0f'", f"set xtics ({', '.join(map(str, CLIENTS))})", "set xlabel 'clients'", "set xrange [0.8:320]", "set grid", "set key bottom right",
+        "set logscale xy", "set format y '%.0f'", f"set xtics ({', '.join(map(str, CLIENTS))})",
+        "set xlabel 'clients'", "set xrange [0.8:320]", "set grid", "set key bottom right",
         "set multiplot layout 1,2",
         "set title 'operations per second'", lines(2), "set title '99th percentile of their time in us'", lines(2 + len(names)),
     ]
