@@ -24,7 +24,7 @@ enum service_phase {
         SERVICE_UNKNOWN, /* the node has no majority, or the word is of a later version */
 };
 
-/* What can be wrong with a unit on any host, worst first. */
+/* The faults that a unit can have on any host, worst first. */
 enum service_fault {
         FAULT_STOP_FAILED, /* its stop command has failed */
         FAULT_STOP_LATE,   /* its stop command has not ended, and the lock is gone */

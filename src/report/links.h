@@ -36,7 +36,7 @@ const char *links_host_text(const struct member_link *link, const char *node, ch
 /* Reads the line of a member. Without one, all fields are empty. links may be NULL. */
 void links_find(const char *links, uint64_t member, struct member_link *ret_link);
 
-/* Who is nearest to a limit. */
+/* The account that is nearest to a limit. */
 struct limit_usage {
         char name[16];
         char account[LIMIT_PRINCIPAL_BYTES + 1]; /* "": the whole cluster */

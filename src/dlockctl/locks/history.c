@@ -266,7 +266,7 @@ static bool is_wanted(const struct history *history, const struct dlock_event *e
         return event->wall_ms >= options->since_wall_ms;
 }
 
-/* What an operator did to a key is no routine. */
+/* The entries of operators do not count as routine. */
 static bool is_routine_of_key(const struct dlock_event *event)
 {
         static const char *const kinds[] = { "preempt", "release", "extend", "expire" };

@@ -99,7 +99,7 @@ void service_tell(const struct tool *tool, const struct setup *setup, const stru
 int setup_find(const char *typed, struct setup *ret_setup);
 /* The instance of this template, such as "dlock-check@", is enabled. */
 bool setup_has_link(const struct setup *setup, const char *template);
-/* What the supervisor of this host says. */
+/* Reads the state that the supervisor of this host has written. */
 void setup_read_state(const struct setup *setup, struct service_state *ret_state);
 const char *drop_in_path(const char *unit, char path[PATH_MAX]);
 /* False: there is no such file, and text is "". */
