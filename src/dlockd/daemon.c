@@ -169,12 +169,14 @@ static bool replicate(struct daemon *daemon, bool may_write)
         return writes_here;
 }
 
-/* A node that has heard nobody yet would tell its clients that a working cluster has no majority. */
+/* A node that cannot name the leader yet would tell its clients that a working cluster has no majority.
+ * A new node hears the leader a moment before its log has the name. */
 static bool expects_leader(const struct daemon *daemon)
 {
+        const struct raft *raft = replica_raft(daemon->replica);
         uint64_t age_ms = daemon->now - daemon->started_at;
 
-        if (raft_has_quorum(replica_raft(daemon->replica)) || daemon_is_removed(daemon))
+        if ((raft_has_quorum(raft) && *daemon_node_name(daemon, raft_leader(raft))) || daemon_is_removed(daemon))
                 return false;
         if (daemon->started_empty)
                 return age_ms < START_EMPTY_MS;
