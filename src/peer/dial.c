@@ -7,6 +7,8 @@
 
 /* The first pause between two dials. It doubles up to PEER_REDIAL_MS_MAX. Jitter shortens it by up to half. */
 #define REDIAL_FIRST_MS 50
+/* After this time, the kernel of the other end has resumed a stuck link, or has ended it. */
+#define SUSPECT_MS 6000
 
 void hub_schedule_redial(struct peer_hub *hub, struct member *member)
 {
@@ -90,12 +92,28 @@ void peer_hub_join(struct peer_hub *hub, const char *address, const struct peer_
 
 void peer_hub_set_urgent(struct peer_hub *hub, uint64_t node)
 {
+        struct member *member = node != hub->urgent_node ? hub_find_member(hub, node) : NULL;
+
+        if (member)
+                member->redial_ms = 0;
         hub->urgent_node = node;
 }
 
 bool hub_is_urgent(const struct peer_hub *hub, const struct member *member)
 {
         return member->need == PEER_NEED_VOTERS || member->node == hub->urgent_node;
+}
+
+/* D4: each direction of a link resumes by a timer of its own, and a node sees only its own one. So a link that was
+ * stuck stays suspect, also when bytes flow again. Any voter may become the urgent node. */
+static void find_stuck_links(struct peer_hub *hub)
+{
+        struct peer_link *link;
+
+        TAILQ_FOREACH(link, &hub->links, link)
+                if (link->state == LINK_UP && (!link->is_reserve || hub->urgent_node != 0) &&
+                    stream_is_stuck(link->stream.fd))
+                        link->suspect_until_ms = hub->now + SUSPECT_MS;
 }
 
 static bool needs_new_link(struct peer_hub *hub, const struct member *member)
@@ -108,13 +126,14 @@ static bool needs_new_link(struct peer_hub *hub, const struct member *member)
                 return false;
         /* D4: after a cut of 3.5 s, TCP would stay silent for two more seconds. A new link is up sooner. */
         link = hub_link_to(hub, member->node);
-        return link && stream_is_stuck(link->stream.fd);
+        return link && hub->now < link->suspect_until_ms;
 }
 
 void hub_dial(struct peer_hub *hub)
 {
         if (hub->join_due)
                 dial_join(hub);
+        find_stuck_links(hub);
         for (size_t i = 0; i < hub->member_count; i++) {
                 struct member *member = &hub->members[i];
 

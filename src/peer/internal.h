@@ -34,8 +34,9 @@ struct peer_link {
         uint64_t cookie;
         uint64_t node; /* UP; dialled: who is expected, 0: to join */
         uint64_t give_up_ms;
-        uint64_t spare_until_ms; /* UP: it is not needed, and is closed then; 0: it stays */
-        uint64_t since_ms;       /* when it was accepted; UP: when it came up */
+        uint64_t spare_until_ms;   /* UP: it is not needed, and is closed then; 0: it stays */
+        uint64_t suspect_until_ms; /* it was stuck a moment ago (D4) */
+        uint64_t since_ms;         /* when it was accepted; UP: when it came up */
         bool dialled, for_join, closing;
         bool by_hint;           /* dialled where another member has found the node */
         bool is_reserve;        /* UP: the kernel probes it less often */

@@ -49,6 +49,10 @@ TEST(who_is_not_there_is_dialled_again_within_the_longest_pause)
         }
         ck_assert_uint_gt(longest, PEER_REDIAL_MS_MAX / 2);
         ck_assert_uint_le(longest, PEER_REDIAL_MS_MAX);
+        /* D4: a new leader is dialled without a pause. */
+        peer_hub_set_urgent(hub, 2);
+        peer_hub_tick(hub, now);
+        ck_assert_uint_eq(dials, 501);
         peer_hub_free(hub);
         loop_free(loop);
 }
@@ -88,6 +92,28 @@ TEST_LOOP(only_voters_and_learners_with_clients_replace_a_stuck_link, 0, 3)
         play(get_stuck, 3);
         ck_assert_uint_eq(dials, _i > 0);
         ck_assert(are_linked() && nodes[0].downs == 0 && nodes[1].downs == 0);
+        stop_nodes();
+}
+
+static bool resume_and_change_leader(unsigned step)
+{
+        if (step < 2)
+                return get_stuck(step) && has_lasted(200);
+        stuck_until_dials = 0;
+        peer_hub_set_urgent(nodes[0].hub, 2);
+        return has_lasted(5000);
+}
+
+/* The other direction of that link may still be stuck. */
+TEST(a_learner_replaces_a_link_to_a_new_leader_that_was_stuck_a_moment_ago)
+{
+        is_anybody_there = true;
+        need = PEER_NEED_RESERVE;
+        start_nodes(2);
+        is_quiet = true;
+        peer_hub_set_urgent(nodes[0].hub, 3);
+        play(resume_and_change_leader, 3);
+        ck_assert_uint_eq(dials, 1);
         stop_nodes();
 }
 
