@@ -24,7 +24,7 @@ from runs import HELD, LOST, NOT_FOUND, UNKNOWN, UNREACHABLE, USAGE, Run, enviro
 PLAIN = ("--once-per", "20h")
 STANDS_IN = ("--once-per", "20h", "--until-success")
 FOR_WORD = ("--once-for", "v4.2.0")
-WIRE_BEGIN = 29
+WIRE_BEGIN, RUN_EVERY = 29, 1
 ECHO = ("echo", "done")
 
 
@@ -277,14 +277,14 @@ def test_a_backup_has_the_jobs():
 
 
 @takes_long
-def test_all_of_10000_jobs_are_listed_and_a_further_one_says_that_nobody_watches_it():
-    most = 10000 if os.geteuid() == 0 else 2500
+def test_all_of_20000_jobs_are_listed_and_a_further_one_says_that_nobody_watches_it():
+    most = 20000 if os.geteuid() == 0 else 5000
     names = [f"job/{number:05}" for number in range(most)]
     with Cluster(followers=0) as cluster, cluster.leader.client() as client:
         for name in names:
             token = client.change(wire.PREEMPT, name).token
             body = wire.request_body(wire.KEEP, 0, name, os.urandom(16), 1, token=token)
-            begun = client.ask(WIRE_BEGIN, body + struct.pack("<QH", 86400000, 0), wire.RESULT)
+            begun = client.ask(WIRE_BEGIN, body + struct.pack("<QH", 86400000, RUN_EVERY), wire.RESULT)
             assert wire.Result(begun).outcome == wire.YES
         assert [json.loads(line)["job"] for line in tool(cluster, "--json", "jobs")[1].splitlines()] == names
         status, out, error = run(cluster, *EVERY, "further", *ECHO)
