@@ -117,10 +117,12 @@ void hub_link_is_up(struct peer_link *link)
         if (hub->join == link)
                 hub->join = NULL; /* a member found through a join address is a link like any other */
         TAILQ_REMOVE(&hub->links, link, link);
-        if (before && hub_link_gives_way(link, before))
+        if (before && hub_link_gives_way(link, before)) {
                 TAILQ_INSERT_AFTER(&hub->links, before, link, link);
-        else
+                member->redial_ms = before->since_ms + HANDSHAKE_MS; /* until then, further links would give way too */
+        } else {
                 TAILQ_INSERT_HEAD(&hub->links, link, link); /* hub_link_to takes the first */
+        }
         hub->changes++;
         link->since_ms = hub->now;
         link->state = LINK_UP;

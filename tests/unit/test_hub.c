@@ -117,6 +117,32 @@ TEST(a_learner_replaces_a_link_to_a_new_leader_that_was_stuck_a_moment_ago)
         stop_nodes();
 }
 
+/* Node 1 replaces its link, and node 2 then finds the new one stuck. */
+static bool get_stuck_again(unsigned step)
+{
+        if (step < 2)
+                return get_stuck(step);
+        if (step == 2)
+                return has_lasted(500);
+        peer_hub_set_urgent(nodes[0].hub, 0);
+        peer_hub_set_urgent(nodes[1].hub, 1);
+        stuck_until_dials = 2;
+        return has_lasted(5000);
+}
+
+TEST(a_young_link_that_was_stuck_causes_no_burst_of_dials)
+{
+        is_anybody_there = true;
+        need = PEER_NEED_RESERVE;
+        start_nodes(2);
+        is_quiet = true;
+        peer_hub_set_urgent(nodes[0].hub, 2);
+        play(get_stuck_again, 4);
+        /* Each spare link that closes allows one more dial. One for each tick would be 30. */
+        ck_assert_msg(dials >= 2 && dials < 8, "%u dials", dials);
+        stop_nodes();
+}
+
 /* --- a stranger at the other end --- */
 
 static struct {
