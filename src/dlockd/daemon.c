@@ -338,7 +338,7 @@ static void on_timer(void *context, uint32_t events)
         loop_timer_set(daemon->timer, next_tick(daemon));
         connection_tick(daemon->connections, daemon->now);
         backup_tick(daemon);
-        peer_hub_set_urgent(daemon->hub, connection_count(daemon->connections) > 0 ? daemon->likely_leader : 0);
+        peer_hub_set_urgent(daemon->hub, !votes(daemon) && connection_count(daemon->connections) > 0 ? daemon->likely_leader : 0);
         peer_hub_tick(daemon->hub, daemon->now);
         daemon_storage_tick(daemon);
         daemon_members_tick(daemon);
