@@ -1,6 +1,7 @@
 #!/bin/sh
 # make install: manual-names.sh MANDIR - lets man find a page by the name of each function, unit and ini file.
 set -eu
+export LC_ALL=C # in Turkish, [a-z] lacks the i
 mandir=$1
 
 # add_name NAME.SECTION PAGE.SECTION. The guides are missing without lowdown.
