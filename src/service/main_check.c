@@ -99,14 +99,13 @@ static void write_mark(const struct program *program)
                 diag_notice("%s is healthy again on this host", program->name);
 }
 
-/* The directory belongs to another user, so this does not follow the link. */
 static bool has_gate(const struct program *program)
 {
-        char path[PATH_MAX];
-        struct stat status;
+        char gate[PATH_MAX], record[PATH_MAX];
 
-        (void)snprintf(path, sizeof(path), GROUP_GATE, program->name);
-        return lstat(path, &status) == 0;
+        (void)snprintf(gate, sizeof(gate), GROUP_GATE, program->name);
+        (void)snprintf(record, sizeof(record), RECORD_PATH, program->name);
+        return record_has_gate(record, gate);
 }
 
 static bool dpkg_runs(void)

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/cleanup.h"
 #include "base/parse.h"
@@ -20,6 +21,14 @@ FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
                 return TAKE_POINTER(file);
         *ret_deadline_ms = 0;
         return NULL;
+}
+
+/* This follows no link either. */
+bool record_has_gate(const char *path, const char *gate)
+{
+        struct stat status;
+
+        return lstat(gate, &status) == 0 && lstat(path, &status) == 0;
 }
 
 /* A stop command is spared (V9), and the kernel deletes the addresses. */

@@ -46,6 +46,19 @@ TEST(the_supervisor_would_kill_only_the_daemons_of_a_record)
         ck_assert(!record_open(path, &deadline_ms) && deadline_ms == 0);
 }
 
+/* V14 */
+TEST(the_gate_is_open_only_with_its_link_and_the_record)
+{
+        char path[] = "/tmp/dlock-record-XXXXXX", gate[PATH_MAX];
+
+        ck_assert_int_eq(close(mkstemp(path)), 0);
+        (void)snprintf(gate, sizeof(gate), "%s.gate", path);
+        ck_assert(!record_has_gate(path, gate));
+        ck_assert(symlink(path, gate) == 0 && record_has_gate(path, gate));
+        ck_assert(unlink(path) == 0 && !record_has_gate(path, gate));
+        ck_assert_int_eq(unlink(gate), 0);
+}
+
 TEST(a_failure_has_the_last_line_without_control_characters)
 {
         ck_assert_str_eq(run_check("echo passed"), "");
