@@ -27,7 +27,7 @@ ROOMS_problems := report libdlock config wire base
 LIBS_problems := $(LIBDLOCK_LIBS)
 ROOMS_reboot := reboot report config base
 ROOMS_redis := redis libdlock config net wire base
-LIBS_redis := $(REDIS_LIBS)
+LIBS_redis := $(REDIS_LIBS) -Wl,--wrap=clock_monotonic_ms
 ROOMS_client := libdlock config wire base
 ROOMS_failover := libdlock config wire base
 ROOMS_cancel := libdlock config wire base

@@ -19,11 +19,20 @@
 static struct requests requests;
 static struct sender sender;
 static uint64_t scripts_until_ms;
-static bool is_gone;
+static bool is_gone, clock_runs;
 static char asked[1024], replied[1024], undone[256];
 static enum dlock_operation operation;
 static cluster_handler handler;
 static void *handler_context;
+
+uint64_t __real_clock_monotonic_ms(void);
+uint64_t __wrap_clock_monotonic_ms(void);
+
+/* The clock stands still. On a busy machine, a slow script would otherwise make its next run wait (Z8). */
+uint64_t __wrap_clock_monotonic_ms(void)
+{
+        return clock_runs ? __real_clock_monotonic_ms() : 1;
+}
 
 /* Notes the request as "extend a token=7 ms=500". */
 int cluster_ask(_unused_ struct cluster *cluster, _unused_ const char *client, const struct dlock_request *request,
@@ -83,7 +92,7 @@ static void set_up(void)
                                   .take_reply = take_reply,
                                   .scripts_until_ms = &scripts_until_ms };
         *asked = *undone = '\0';
-        is_gone = false;
+        is_gone = clock_runs = false;
         ck_assert_int_eq(loop_new(&requests.loop), 0);
 }
 
@@ -243,6 +252,7 @@ static const char *const refused[][2] = {
 
 TEST_LOOP(a_script_that_fails_or_is_refused_changes_nothing, 0, ARRAY_SIZE(refused))
 {
+        clock_runs = strstr(refused[_i][1], "20 ms") != NULL;
         SEND("EVAL", refused[_i][0], "2", "a", "b");
         held("show a", "me", 7);
         answer("show b", DLOCK_NO);
