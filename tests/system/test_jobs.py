@@ -167,6 +167,9 @@ class Days:
 
 def judge(days, successes, alarms):
     """An alarm counts from the day on which it was sent until the one that ends it."""
+    # Chance can give one host three faults in a row. That is a second problem, with its own alarm and end.
+    of_one_host = "New: backup failed in its last 3 runs on |Over: backup has no failing host "
+    alarms = [(when, re.sub(of_one_host, "", text)) for when, text in alarms]
     alarms = [(when, text) for when, text in alarms if re.search("(New|Over): backup ", text)]
     are_late = ["New: backup " in text for _, text in alarms]
     assert are_late == [number % 2 == 0 for number in range(len(alarms))], f"alarms and their ends do not alternate: {alarms}"
