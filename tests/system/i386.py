@@ -79,9 +79,11 @@ def has_snapshot(host):
     return ask(host, "status")[1]["log_first"] > 1
 
 
-def forget_log(host):
+def forget_log(host, unit):
     """Its node drops old entries, so a new member needs a snapshot."""
     wait_until(lambda: host.run("dlockctl bench --clients 16 --seconds 1") and has_snapshot(host), f"{host.name} to trim its log", 600)
+    # Until a restart, it can still send 2 MiB of entries from its memory.
+    host.run(["systemctl", "restart", unit])
 
 
 def test_in_one_cluster(labs):
@@ -94,12 +96,12 @@ def test_in_one_cluster(labs):
     # A snapshot goes from 64 bits to 32, and from there to 64.
     join = create(a)
     a.run("dlockctl --client wide preempt --note 'made with 64 bits' of-a")
-    forget_log(a)
+    forget_log(a, LEADER)
     type_in(b, join)
     wait_for_voters(b, AT[FOLLOWER_1], 2)
     b.run("dlockctl --client narrow preempt --note 'made with 32 bits' of-b")
     a.run("systemctl stop dlock-leader.socket dlock-leader-peer.socket dlock-leader.service")
-    forget_log(b)
+    forget_log(b, FOLLOWER_1)
     type_in(c, invite(b, "dlockctl invite"))
     assert has_snapshot(c)
     a.run(["systemctl", "start", LEADER])
