@@ -284,7 +284,10 @@ bool stream_is_stuck(int fd)
         struct tcp_info info;
         socklen_t size = sizeof(info);
 
-        return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_backoff >= 2 && info.tcpi_last_ack_recv >= 1000;
+        if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) < 0 || info.tcpi_last_ack_recv < 1000)
+                return false;
+        /* TCP can take an earlier cut for a long round trip. Then it waits for seconds before it backs off. */
+        return info.tcpi_backoff >= 2 || (info.tcpi_unacked > 0 && info.tcpi_last_data_sent >= 1000);
 }
 
 /* TCP keeps its window, which a long path needs. The kernel doubles the size of a send buffer. */

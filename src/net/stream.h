@@ -56,7 +56,7 @@ void stream_local_host(int fd, char *buffer, size_t size);
 void stream_tune(int fd, bool detect_dead_host);
 /* After detect_dead_host: the kernel probes an idle connection every 4 s, not 2 s, and gives up after 6 s. */
 void stream_probe_seldom(int fd, bool seldom);
-/* The kernel has repeated the same bytes twice, has had no answer for a second, and doubles its pauses. */
+/* The kernel has had no answer for a second. It has repeated the same bytes twice, or has not repeated them for a second. */
 bool stream_is_stuck(int fd);
 /* The kernel keeps about 16 KiB for a peer that does not read. By default it keeps 200 KiB, and up to 4 MiB for TCP. */
 void stream_limit_kernel(int fd);

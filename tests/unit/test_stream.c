@@ -1,6 +1,8 @@
 /* Streams over a pair of sockets: what comes with their bytes, and encryption. */
 #include <check.h>
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -216,4 +218,39 @@ TEST(descriptors_are_noticed_and_not_kept)
                 ck_assert_int_eq(lowest_free_descriptor(), free_before);
                 close_streams(streams);
         }
+}
+
+static struct tcp_info tcp_state;
+
+/* This replaces the function of libc. --wrap would miss it on 32 bits, where its symbol has another name. */
+int getsockopt(int fd _unused_, int level, int name, void *value, socklen_t *size)
+{
+        ck_assert(level == IPPROTO_TCP && name == TCP_INFO && *size == sizeof(tcp_state));
+        memcpy(value, &tcp_state, sizeof(tcp_state));
+        return 0;
+}
+
+static bool is_stuck(uint8_t backoffs, uint32_t pause_ms, uint32_t unanswered, uint32_t silence_ms)
+{
+        tcp_state = (struct tcp_info){ .tcpi_backoff = backoffs,
+                                       .tcpi_last_data_sent = pause_ms,
+                                       .tcpi_unacked = unanswered,
+                                       .tcpi_last_ack_recv = silence_ms };
+        return stream_is_stuck(0);
+}
+
+/* D4. After an earlier cut, Linux can pause for 2 s and then for 4 s. */
+TEST(a_link_is_stuck_if_tcp_makes_long_pauses_and_gets_no_answer)
+{
+        ck_assert(is_stuck(2, 0, 1, 1000));
+        ck_assert(!is_stuck(2, 0, 1, 999));
+        ck_assert(is_stuck(0, 1000, 1, 5000));
+        ck_assert(is_stuck(1, 1000, 1, 8000));
+        ck_assert(!is_stuck(1, 400, 1, 2000));
+}
+
+TEST(an_idle_link_is_not_stuck_even_on_a_slow_path)
+{
+        ck_assert(!is_stuck(0, 4000, 0, 4000));
+        ck_assert(!is_stuck(0, 600, 1, 4000));
 }
