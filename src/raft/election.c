@@ -33,6 +33,16 @@ void raft_election_hurry(struct raft *raft)
                 raft->election_deadline = soon;
 }
 
+/* E8: the term may be that of a candidate who has lost, so nobody else may lead. The target of a transfer gets its time. */
+void raft_hear_higher_term(struct raft *raft, uint64_t term)
+{
+        bool is_deposed = raft->role == RAFT_LEADER && raft->transfer.target == 0;
+
+        raft_become_follower(raft, term, 0);
+        if (is_deposed)
+                raft_election_hurry(raft);
+}
+
 static bool is_majority(const struct raft *raft, size_t count)
 {
         return count > raft_configuration_voters(raft_configuration(raft)) / 2;
@@ -240,6 +250,12 @@ static bool leader_is_alive(const struct raft *raft)
         return raft->leader != 0 && !raft->leader_link_lost && raft->now - raft->leader_contact_ms < raft->settings.election_timeout_ms;
 }
 
+/* E8: a leader that campaigns for a later term has stepped down. */
+static bool is_from_deposed_leader(const struct raft *raft, const struct raft_message *request)
+{
+        return request->node == raft->leader && request->term > raft->hard.term;
+}
+
 static void reply_to_vote(struct raft *raft, const struct raft_message *request, bool granted)
 {
         raft_send(raft, &(struct raft_message){
@@ -259,7 +275,7 @@ void raft_vote_request(struct raft *raft, const struct raft_message *message)
         /* E7: a campaign that the leader itself asked for deposes nobody against its will. */
         if (message->transfer && !message->pre) {
                 raft->handed_term = MAX(raft->handed_term, message->term);
-        } else if (leader_is_alive(raft)) {
+        } else if (leader_is_alive(raft) && !is_from_deposed_leader(raft, message)) {
                 /* E5: a node that was away with a higher term learns of the leader by its
                  * appends; its vote request must not depose anybody. */
                 reply_to_vote(raft, message, false);
@@ -354,7 +370,7 @@ void raft_vote_reply(struct raft *raft, const struct raft_message *message)
 {
         if (!message->granted) {
                 if (message->term > raft->hard.term)
-                        raft_become_follower(raft, message->term, 0);
+                        raft_hear_higher_term(raft, message->term);
                 else
                         count_refusal(raft, message);
                 return;

@@ -204,6 +204,7 @@ void raft_commit_to(struct raft *raft, uint64_t index);
 void raft_election_tick(struct raft *raft);
 void raft_election_arm(struct raft *raft);
 void raft_election_hurry(struct raft *raft);
+void raft_hear_higher_term(struct raft *raft, uint64_t term);
 /* The first entry of a leader. */
 void raft_open_term(struct raft *raft);
 void raft_vote_request(struct raft *raft, const struct raft_message *message);

@@ -224,7 +224,7 @@ void raft_receive(struct raft *raft, const struct raft_message *message)
         case RAFT_APPEND_REPLY:
         case RAFT_SNAPSHOT_REPLY:
                 if (message->term > raft->hard.term)
-                        raft_become_follower(raft, message->term, 0);
+                        raft_hear_higher_term(raft, message->term);
                 /* P2: what was said in another term says nothing in this one. */
                 if (raft->role != RAFT_LEADER || message->term != raft->hard.term)
                         return;

@@ -44,7 +44,7 @@ void script_mind_timer(struct sim_node *node)
         struct raft *raft = replica_raft(node->replica);
 
         if (raft_role(raft) == RAFT_LEADER)
-                node->awake = false;
+                node->awake = node->keeps_timer;
         if (!node->awake)
                 raft->election_deadline = UINT64_MAX;
         else if (raft->election_deadline == UINT64_MAX)

@@ -79,6 +79,13 @@ static bool time_out(struct sim *sim, const struct words *words)
         return true;
 }
 
+static bool keep_timer(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        words->n->awake = words->n->keeps_timer = true;
+        return true;
+}
+
 static bool be_emptied(struct sim *sim, const struct words *words)
 {
         if (words->n->replica)
@@ -397,6 +404,7 @@ const struct sentence sentences_node[] = {
         { "node N is paused for # ms", DO, be_paused },
         { "the clock of node N is # ms ahead", DO, set_clock },
         { "node N times out", DO, time_out },
+        { "node N keeps its timer", DO, keep_timer },
         { "node N loses its disk", DO, be_emptied },
         { "node N runs on a copy of the disk of node M", DO, runs_on_a_copy },
         { "node N gets the disk of node M", DO, gets_disk_of },

@@ -91,6 +91,7 @@ struct sim_node {
         uint64_t paused_until;
         bool turn_wanted, leaving, stopped;
         bool awake;                          /* in a scenario: its election timer runs */
+        bool keeps_timer;                    /* it stays awake also when it leads */
         bool witness, guest;
         const struct sim_node *namesake;     /* whose name it asks to join with; NULL: its own */
         bool has_other_key;                  /* than the one that it had when it joined */
