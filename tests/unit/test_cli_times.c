@@ -69,7 +69,8 @@ TEST(the_kernel_ends_a_hold_that_hangs_before_it_has_killed_its_units)
         ck_assert_uint_eq(watchdog_stop_ms(9300, 9400, 700), 10000);
         ck_assert_uint_eq(watchdog_stop_ms(9400, 9400, 700), 0);
         if (fork() == 0) {
-                watchdog_kill_at(clock_boottime_ms() + 20);
+                /* clock_boottime_ms is virtual here. The monotonic clock is real, and lags only after a suspend. */
+                watchdog_kill_at(clock_monotonic_ms() + 20);
                 _exit(raise(SIGSTOP));
         }
         ck_assert(wait(&status) > 0 && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
