@@ -18,8 +18,8 @@ def passes(program, name):
 
 def main():
     programs = sys.argv[1:]
-    if not all(passes(program, "") for program in programs):
-        sys.exit("error: with all bugs off, a unit test fails")
+    if failed := [program for program in programs if not passes(program, "")]:
+        sys.exit(f"error: with all bugs off, these unit tests fail: {' '.join(failed)}")
     missed = 0
     mutations = plant.read(sorted(pathlib.Path(__file__).parent.glob("units/*.txt")))
     for mutation in mutations:
