@@ -427,7 +427,7 @@ sanitize-unit:
 	ORDERS_SEEDS=10 RELOAD_SEEDS=10 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) unit replay sim
 	$(MAKE) BUILD=$(BUILD)/tsan $(TSAN) UNIT_TESTS='$(STORE_TESTS)' unit
 sanitize-cluster:
-	PATIENCE=90 NEMESIS_SECONDS=70 MANY_LOCKS=100000 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) cluster
+	PATIENCE=90 NEMESIS_SECONDS=70 MANY_LOCKS=100000 CUT_NODES=32 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) cluster
 	PATIENCE=90 $(MAKE) BUILD=$(BUILD)/tsan $(TSAN) cluster WORDS='200_clients rules 30_kills_of_followers'
 
 # With the link-time optimization of Ubuntu's packages, and with no more of glibc than Ubuntu 22.04 has.

@@ -118,6 +118,8 @@ def test_a_node_that_has_not_joined_is_not_called_another_node():
 # --- the limit of 128 nodes ---
 
 NODES = int(os.environ.get("NODES", "128"))
+# Fewer under sanitizers: two cores cannot link 128 such nodes again before the leases end.
+CUT_NODES = int(os.environ.get("CUT_NODES", NODES))
 IDLE_SECONDS = 10
 
 
@@ -189,18 +191,20 @@ def cut_and_count_dials(network, cluster, seconds):
     subprocess.run([*nft, "add table ip cut; add chain ip cut packets { type filter hook input priority 0; policy drop; }"], check=True)
     time.sleep(seconds)
     subprocess.run([*nft, "delete table ip cut"], check=True)
+    begin_s = processor_seconds(cluster.nodes)
     time.sleep(8)  # by then, the kernel has ended or revived each old link
     cluster.wait_for_needed_links(cluster.nodes)
     dials = count_dials(cluster.leader) - before
-    print(f"      {NODES} nodes dial {dials} times for a cut of {seconds} s", flush=True)
+    print(f"      {CUT_NODES} nodes dial {dials} times for a cut of {seconds} s, "
+          f"and compute for {processor_seconds(cluster.nodes) - begin_s:.1f} s", flush=True)
     return dials
 
 
 @needs_idle_machine
 def test_a_cut_of_128_nodes_causes_no_storm_of_new_links():
     """D4. The second cut has a holder on each node, and is so long that the kernel ends some links."""
-    network, cluster = Network(NETWORK, [1]), Many(NODES, voters=5)
-    links = 10 + 5 * (NODES - 5)
+    network, cluster = Network(NETWORK, [1]), Many(CUT_NODES, voters=5)
+    links = 10 + 5 * (CUT_NODES - 5)
     with contextlib.closing(network), contextlib.ExitStack() as stack:
         stack.push(cluster)
         for node in cluster.nodes:
