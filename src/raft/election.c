@@ -33,7 +33,7 @@ void raft_election_hurry(struct raft *raft)
                 raft->election_deadline = soon;
 }
 
-/* E8: the term may be that of a candidate who has lost, so nobody else may lead. The target of a transfer gets its time. */
+/* E8: the term may be that of a candidate who has lost, so perhaps nobody leads. The target of a transfer gets its time. */
 void raft_hear_higher_term(struct raft *raft, uint64_t term)
 {
         bool is_deposed = raft->role == RAFT_LEADER && raft->transfer.target == 0;
