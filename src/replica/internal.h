@@ -164,6 +164,7 @@ struct replica {
 
         struct bye byes[LIMIT_MEMBERS];      /* who stopped cleanly while this process runs, and was not linked since */
         size_t bye_count;
+        bool is_start_committed;             /* this process has caught up, and the log says that it runs */
 
         /* effects */
         struct replica_effects effects;

@@ -223,11 +223,33 @@ static bool is_back(const struct replica *replica, const struct bye *bye)
         return newest_index(replica, bye->node) > bye->known && !replica_is_away(replica, bye->node);
 }
 
+/* D5: the voters that said BYE may return and lead, with a log in which this node is away. Then nobody dials it.
+ * This node counts too, because it may have lost its vote when it stopped. */
+static bool may_be_left_out(const struct replica *replica)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        size_t votes = raft_configuration_votes(configuration, raft_id(replica->raft));
+
+        for (size_t i = 0; i < replica->bye_count; i++)
+                votes += raft_configuration_votes(configuration, replica->byes[i].node);
+        return !replica->is_start_committed && votes > raft_configuration_voters(configuration) / 2;
+}
+
+static void note_own_start(struct replica *replica)
+{
+        const struct directory_change *self;
+
+        if (replica->is_start_committed || !replica->settled || replica->applied < replica->heard_commit)
+                return;
+        self = directory_find(&replica->directory, raft_id(replica->raft));
+        replica->is_start_committed = self && !self->away;
+}
+
 bool replica_said_bye(const struct replica *replica, uint64_t node)
 {
         for (size_t i = 0; i < replica->bye_count; i++)
                 if (replica->byes[i].node == node)
-                        return !is_back(replica, &replica->byes[i]);
+                        return !is_back(replica, &replica->byes[i]) && !may_be_left_out(replica);
         return false;
 }
 
@@ -302,6 +324,7 @@ void replica_members_tick(struct replica *replica)
         struct node_message message = { .kind = NODE_ANNOUNCE };
         bool leads = replica->leader == raft_id(replica->raft);
 
+        note_own_start(replica);
         if (replica->leader != 0)
                 replica->leaderless_since = replica->now;
         if (replica->leaving && replica->now >= replica->leave_next)

@@ -208,7 +208,7 @@ const char *replica_host_name(const struct replica *replica, uint64_t node);
 bool replica_is_away(const struct replica *replica, uint64_t node);
 /* Of a member that is away: no member runs any more at an address that it knows, so it cannot find the others. */
 bool replica_is_left_behind(const struct replica *replica, uint64_t node);
-/* It said so to this process, and has not come back: it was not linked since, nor is its start in the log. */
+/* It said BYE to this process. False once it was linked again or its start is in the log, or if D5 needs a dial. */
 bool replica_said_bye(const struct replica *replica, uint64_t node);
 struct id128 replica_cluster(const struct replica *replica);
 uint64_t replica_applied(const struct replica *replica);

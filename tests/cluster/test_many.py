@@ -10,11 +10,12 @@ from asking import metrics, take
 from commands import tool
 from holds import Hold
 from hosts import Hosts
-from kinds import needs_idle_machine, needs_root
+from kinds import needs_idle_machine, needs_root, takes_long
 from many import Many, proc
 from memory import is_sanitized
 from network import Network
 from nodes import NETWORK, PATIENCE, Cluster, ms, wait_until
+from rescues import wait_for_base
 
 
 def states(cluster, node):
@@ -49,6 +50,34 @@ def test_a_learner_tells_the_state_of_learners_without_a_link_to_them():
                     stopped.name: "stopped"}
         wait_until(lambda: states(cluster, asked) == expected, lambda: str(states(cluster, asked)))
         assert metrics(cluster, asked)["dlock_peer_connected"] == {"leader": 1, killed.name: 0, stopped.name: 0}
+
+
+@takes_long
+def test_a_node_finds_voters_that_stopped_before_they_recorded_its_start():
+    """D5. They take it for stopped, so they do not dial it."""
+    with Many(4, voters=3) as cluster:
+        (late,) = cluster.learners()
+        *restarted, lost = voters = [node for node in cluster.nodes if node is not late]
+        cluster.wait_for_needed_links(cluster.nodes)
+        late.stop()
+        late.configure([lost.peer])
+        wait_until(lambda: all(states(cluster, node)[late.name] == "stopped" for node in voters), "the mark")
+        for node in voters:
+            wait_for_base(node)
+        for node in voters:
+            node.kill()
+        late.start()
+        for node in restarted:
+            linked = f"link to {late.name} is up"
+            before = node.log().count(linked)
+            node.start()
+            wait_until(lambda node=node, linked=linked, before=before: node.log().count(linked) > before, node.log)
+            node.stop()
+            late.wait_for_words(f"{node.name} is stopping")
+        late.wait_for_words("there has been no leader for")  # its attempts from before the BYE have ended
+        for node in restarted:
+            node.launch()
+        wait_until(late.is_ready, late.log)
 
 
 def test_a_learner_gets_fewer_heartbeats_and_its_checks_are_as_fresh_as_before():

@@ -218,6 +218,26 @@ TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
         ck_assert(replica_said_bye(nodes[2].replica, 3));
 }
 
+/* D5 */
+TEST(a_bye_counts_only_when_the_own_start_is_committed)
+{
+        run(1500); /* addresses are announced */
+        replica_leave(nodes[3].replica, false);
+        run(500);
+        start_again(3);
+        replica_bye(nodes[3].replica, 2);
+        ck_assert(!replica_said_bye(nodes[3].replica, 2));
+        hold_disks(1, 2, true);
+        replica_link(nodes[3].replica, 1, 1, true);
+        run(500);
+        ck_assert_uint_eq(replica_applied(nodes[3].replica), replica_applied(nodes[1].replica));
+        replica_bye(nodes[3].replica, 2);
+        ck_assert(!replica_said_bye(nodes[3].replica, 2));
+        hold_disks(1, 2, false);
+        run(3000);
+        ck_assert(replica_said_bye(nodes[3].replica, 2));
+}
+
 TEST(what_a_leader_was_told_before_it_went_is_told_the_next_at_once)
 {
         run(1500); /* addresses are announced */
