@@ -191,8 +191,8 @@ bool daemon_is_connected(const struct daemon *daemon, uint64_t node)
 
 /* With socket activation, a dial starts a node that was stopped on purpose. So a node that is away is dialled only by
  * one that looks for a leader in vain. A node that said BYE to this process is left alone even then, unless it seems to
- * lead: another member says so, or a majority is linked and has no leader. A node that could find nobody when it
- * is back is dialled all the same. */
+ * lead: another member says so, or a majority is linked and has no leader. D5 is another exception. A node that could
+ * find nobody when it is back is dialled all the same. */
 static bool shall_dial(const struct daemon *daemon, const struct view *view, const struct raft_member *member)
 {
         /* It would say so again, and be started for that. */
@@ -201,7 +201,8 @@ static bool shall_dial(const struct daemon *daemon, const struct view *view, con
         if (replica_is_away(daemon->replica, member->id) && replica_is_left_behind(daemon->replica, member->id))
                 return true;
         if (replica_said_bye(daemon->replica, member->id))
-                return view->in_vain && (daemon_has_majority_linked(daemon) || gossip_leads(&view->gossip, member->id));
+                return view->in_vain && (daemon_has_majority_linked(daemon) || gossip_leads(&view->gossip, member->id) ||
+                                         replica_may_be_left_out(daemon->replica));
         return view->in_vain || !replica_is_away(daemon->replica, member->id);
 }
 

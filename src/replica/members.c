@@ -223,33 +223,40 @@ static bool is_back(const struct replica *replica, const struct bye *bye)
         return newest_index(replica, bye->node) > bye->known && !replica_is_away(replica, bye->node);
 }
 
-/* D5: the voters that said BYE may return and lead, with a log in which this node is away. Then nobody dials it.
- * This node counts too, because it may have lost its vote when it stopped. */
-static bool may_be_left_out(const struct replica *replica)
+/* This node counts too, because it may have lost its vote when it stopped. */
+static bool has_majority_of_byes(const struct replica *replica, const struct raft_configuration *configuration)
 {
-        const struct raft_configuration *configuration = raft_configuration(replica->raft);
         size_t votes = raft_configuration_votes(configuration, raft_id(replica->raft));
 
         for (size_t i = 0; i < replica->bye_count; i++)
                 votes += raft_configuration_votes(configuration, replica->byes[i].node);
-        return !replica->is_start_committed && votes > raft_configuration_voters(configuration) / 2;
+        return votes > raft_configuration_voters(configuration) / 2;
 }
 
+bool replica_may_be_left_out(const struct replica *replica)
+{
+        if (replica->is_start_committed || replica->leaving)
+                return false;
+        return has_majority_of_byes(replica, raft_configuration(replica->raft)) ||
+               has_majority_of_byes(replica, replica_members(replica));
+}
+
+/* The mark of the last stop may arrive after this node has caught up. */
 static void note_own_start(struct replica *replica)
 {
-        const struct directory_change *self;
+        const struct directory_change *self = directory_find(&replica->directory, raft_id(replica->raft));
 
-        if (replica->is_start_committed || !replica->settled || replica->applied < replica->heard_commit)
-                return;
-        self = directory_find(&replica->directory, raft_id(replica->raft));
-        replica->is_start_committed = self && !self->away;
+        if (!self || self->away || replica_is_away(replica, self->node))
+                replica->is_start_committed = false;
+        else if (replica->settled && replica->applied >= replica->heard_commit)
+                replica->is_start_committed = true;
 }
 
 bool replica_said_bye(const struct replica *replica, uint64_t node)
 {
         for (size_t i = 0; i < replica->bye_count; i++)
                 if (replica->byes[i].node == node)
-                        return !is_back(replica, &replica->byes[i]) && !may_be_left_out(replica);
+                        return !is_back(replica, &replica->byes[i]);
         return false;
 }
 

@@ -208,8 +208,10 @@ const char *replica_host_name(const struct replica *replica, uint64_t node);
 bool replica_is_away(const struct replica *replica, uint64_t node);
 /* Of a member that is away: no member runs any more at an address that it knows, so it cannot find the others. */
 bool replica_is_left_behind(const struct replica *replica, uint64_t node);
-/* It said BYE to this process. False once it was linked again or its start is in the log, or if D5 needs a dial. */
+/* It said BYE to this process. False once it was linked again or its start is in the log. */
 bool replica_said_bye(const struct replica *replica, uint64_t node);
+/* D5: the voters that said BYE may return and lead, with a log in which this node is away. Then nobody dials it. */
+bool replica_may_be_left_out(const struct replica *replica);
 struct id128 replica_cluster(const struct replica *replica);
 uint64_t replica_applied(const struct replica *replica);
 /* Cluster time: now on the leader, as of its last word elsewhere. */

@@ -219,23 +219,24 @@ TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
 }
 
 /* D5 */
-TEST(a_bye_counts_only_when_the_own_start_is_committed)
+TEST(a_node_may_be_left_out_until_its_start_is_committed)
 {
         run(1500); /* addresses are announced */
         replica_leave(nodes[3].replica, false);
         run(500);
-        start_again(3);
         replica_bye(nodes[3].replica, 2);
-        ck_assert(!replica_said_bye(nodes[3].replica, 2));
+        ck_assert(!replica_may_be_left_out(nodes[3].replica)); /* it stops */
+        start_again(3);
+        ck_assert(!replica_may_be_left_out(nodes[3].replica)); /* no majority */
+        replica_bye(nodes[3].replica, 2);
         hold_disks(1, 2, true);
         replica_link(nodes[3].replica, 1, 1, true);
         run(500);
         ck_assert_uint_eq(replica_applied(nodes[3].replica), replica_applied(nodes[1].replica));
-        replica_bye(nodes[3].replica, 2);
-        ck_assert(!replica_said_bye(nodes[3].replica, 2));
+        ck_assert(replica_may_be_left_out(nodes[3].replica));
         hold_disks(1, 2, false);
         run(3000);
-        ck_assert(replica_said_bye(nodes[3].replica, 2));
+        ck_assert(replica_said_bye(nodes[3].replica, 2) && !replica_may_be_left_out(nodes[3].replica));
 }
 
 TEST(what_a_leader_was_told_before_it_went_is_told_the_next_at_once)
