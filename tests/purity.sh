@@ -76,6 +76,13 @@ for file in $(grep -rlE '(str(n?cmp|str|chr|c?spn)|sscanf|text_after)\([a-z_]*an
         echo "purity: $file searches the reason of an answer: use its cause"
         failed=$((failed + 1))
 done
+# A phrase lives until a scope ends, and these programs have no scopes.
+for program in "$build"/dlockd "$build"/dlock-redis "$build"/libdlock.so.0; do
+        if nm "$program" | grep -qE ' phrase(_add)?$'; then
+                echo "purity: $program uses base/phrase.h"
+                failed=$((failed + 1))
+        fi
+done
 # Only the package of dlockctl says in Built-Using that it has parts of other libraries.
 for program in "$build"/dlockd "$build"/dlock-* "$build"/libdlock.so.0; do
         if nm --defined-only "$program" 2>/dev/null | grep -qE ' (SHA256Init|ini_parse_stream|json_object_put|u8_check)$'; then
