@@ -352,6 +352,20 @@ TEST(job_without_a_schedule_is_deleted)
         ck_assert(job()->state.is_removed && job()->run_count == 0 && job()->state.unwatched_ms == now_ms);
 }
 
+TEST(removal_of_a_job_that_was_forgotten_meanwhile_changes_nothing)
+{
+        struct lock_decision removal;
+
+        ck_assert(start_every(OK));
+        removal = decide(as(ROOT, request_of(LOCK_CHANGE_REMOVE_JOB, ROOT, "job")));
+        ck_assert_int_eq(removal.outcome, LOCK_ACCEPTED);
+        now_ms += 2 * YEAR_MS;
+        (void)acquire();
+        ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
+        apply_now(&removal.change);
+        ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
+}
+
 TEST(only_root_and_the_user_of_a_job_change_it)
 {
         host.uid = 33;
@@ -466,6 +480,17 @@ TEST(line_without_every_drops_the_expectation_of_its_own_job)
         host.user = ROOT;
         ck_assert(start_line(HOUR_MS, 0, FAILED));
         ck_assert_uint_eq(alarm_ms(), 0);
+}
+
+/* L8: the alarm must not report a recovery. Only a line with --every after another one keeps the expectation. */
+TEST_LOOP(late_job_records_that_a_line_dropped_its_expectation, 0, 4)
+{
+        bool had_schedule = _i & 1, has_every = _i & 2;
+
+        ck_assert(had_schedule ? start(OK) : start_every(OK));
+        at(3, 0);
+        ck_assert(start_line(DAY_MS, has_every ? RUN_EVERY : 0, FAILED));
+        ck_assert_uint_eq(job()->state.unwatched_ms, had_schedule || !has_every ? now_ms : 0);
 }
 
 TEST(job_that_ran_once_stays_for_36_hours)
