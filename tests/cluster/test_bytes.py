@@ -41,7 +41,6 @@ def test_a_user_with_long_notes_is_refused_at_64_mib_and_others_go_on():
 
 
 @takes_long
-@needs_root
 def test_a_limit_that_is_near_sends_one_alarm_and_an_eviction_ends_it():
     with Cluster(followers=0) as cluster:
         alarms = Alarms(cluster, SEND)

@@ -72,13 +72,11 @@ def join_behind_firewall(*options):
         assert f"cannot reach each other: open TCP port 7402 on {address(2)} and port 7402 on {address(3)}" in said, said
 
 
-@needs_root
 @takes_long
 def test_join_names_a_voter_that_the_new_one_cannot_reach():
     join_behind_firewall()
 
 
-@needs_root
 @takes_long
 def test_join_names_a_voter_that_a_new_witness_cannot_reach():
     join_behind_firewall("--witness")
