@@ -6,7 +6,7 @@ set -eu
 build=${BUILD:-build} cc=${CC:-cc} man=packaging/man
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-passed=0 failed=0
+passed=0 failed=0 skipped=
 
 expect() { # WHAT COMMAND...
         local what=$1
@@ -70,6 +70,9 @@ echo '#include "dlock.h"' >"$scratch/header.c"
 expect 'dlock.h is not C99 by itself' $cc -std=c99 -pedantic -Wall -Wextra -Werror -Iinclude -fsyntax-only "$scratch/header.c"
 if command -v c++ >/dev/null; then
         expect 'dlock.h is not C++ by itself' c++ -x c++ -pedantic -Wall -Wextra -Werror -Iinclude -fsyntax-only "$scratch/header.c"
+else
+        echo 'skipped  manual: dlock.h is C++ by itself: it needs c++'
+        skipped=', 1 skipped'
 fi
 {
         printf '#include <dlock.h>\nextern void work(uint64_t token);\nvoid work(uint64_t token) { (void)token; }\n'
@@ -87,5 +90,5 @@ expect 'a program with its own parse_u64 does not link with libdlock.a' \
         $cc -Iinclude -o "$scratch/example" "$scratch/example.c" "$build/libdlock.a" $(sed -n 's/^Libs.private://p' "$build/install/libdlock.pc")
 expect 'pkg-config and the library differ in their version' test "dlockctl $(PKG_CONFIG_PATH=$build/install pkg-config --modversion libdlock)" = "$("$build/dlockctl" --version)"
 
-echo "manual: $passed passed, $failed failed"
+echo "manual: $passed passed, $failed failed$skipped"
 [ "$failed" = 0 ]

@@ -28,5 +28,13 @@
 #define SHARED_FIXTURE(set_up, tear_down) \
         AT_START { tcase_add_unchecked_fixture(suite_new_case(), set_up, tear_down); }
 
+/* Ends a test that cannot run here, and says why. It does not count as passed. */
+#define SKIP(reason) \
+        do { \
+                suite_skip(reason); \
+                return; \
+        } while (0)
+
+void suite_skip(const char *reason);
 TCase *suite_case(void);
 TCase *suite_new_case(void);

@@ -109,7 +109,7 @@ TEST(home_of_somebody_else_is_not_used)
         struct id128 id;
 
         if (geteuid() != 0)
-                return;
+                SKIP("it needs root");
         ck_assert_int_eq(unsetenv("XDG_STATE_HOME"), 0);
         ck_assert_int_eq(chown(directory, 12345, 12345), 0);
         ck_assert_int_eq(setenv("HOME", directory, 1), 0);
@@ -207,7 +207,7 @@ TEST(full_disk_leaves_no_id_and_no_litter)
         (void)snprintf(path, sizeof(path), "%s/small", directory);
         ck_assert_int_eq(mkdir(path, 0700), 0);
         if (mount("tmpfs", path, "tmpfs", 0, "size=4k,nr_inodes=3") < 0)
-                return;                      /* not root here: another run looks at this */
+                SKIP("it needs the right to mount");
         ck_assert_int_eq(setenv("XDG_STATE_HOME", path, 1), 0);
         (void)snprintf(command, sizeof(command), "(mkdir %s/dlock; echo x >%s/filled; ! echo y >%s/dlock/z) 2>/dev/null", path, path, path);
         (void)!system(command);

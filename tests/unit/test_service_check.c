@@ -81,7 +81,13 @@ TEST(a_check_has_no_capability_and_is_root_only_if_its_unit_says_so)
         ck_assert_str_eq(run_check("test $(id -u) != 0 && ! id -G | grep -qw 0"), "");
         ck_assert_str_eq(run_check(none), "");
         ck_assert_str_eq(run_as("root", none, 60000), "");
-        ck_assert(geteuid() != 0 || strstr(run_as("no-such-user", "true", 60000), "cannot run as the user"));
+}
+
+TEST(a_check_of_an_unknown_user_fails)
+{
+        if (geteuid() != 0)
+                SKIP("it needs root");
+        ck_assert_ptr_nonnull(strstr(run_as("no-such-user", "true", 60000), "cannot run as the user"));
 }
 
 TEST(a_state_is_cut_between_characters_and_keeps_its_phase)

@@ -285,7 +285,7 @@ TEST(full_disk_fails_once_and_nothing_is_lost_when_there_is_room_again)
 
         if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
             mount("tmpfs", directory, "tmpfs", 0, "size=1500k") < 0)
-                return;                      /* needs a namespace of its own */
+                SKIP("it needs the right to mount");
         store = open_store();
         told = fill_until_failure(store, &seen);
         ck_assert_uint_gt(told, 0);
