@@ -1,10 +1,10 @@
 #!/bin/sh
 # make newcomer: runs the commands of README.md by the letter, on a clone of this tree in a fresh minimal Debian.
-# PARTS picks: run (build and run it), test (as root), deb (build the packages), user (test as another user).
+# PARTS picks: run (build and run it), test (an ordinary user runs make test), deb (build the packages).
 # Needs root, git, debootstrap and the package archive that this machine's own apt uses.
 set -eu
 cd "$(dirname "$0")/.."
-parts=${PARTS:-run test deb user}
+parts=${PARTS:-run test deb}
 
 for program in git unshare; do
         command -v $program >/dev/null || { echo "newcomer: $program is missing: apt-get install git util-linux"; exit 1; }
@@ -22,10 +22,12 @@ passed=0 failed=0 number=0
 # tests/system/test_readme.py runs the other commands.
 sed -En 's/^    ((apt-get update|make) .*)/\1/p' README.md > "$root/srv/lines"
 [ "$(wc -l < "$root/srv/lines")" = 3 ] || { echo "newcomer: README.md has not three command lines with make"; exit 1; }
-echo 'useradd --create-home newcomer; chown -R newcomer .; su newcomer -c "make test"' >> "$root/srv/lines"
+# README.md says that only apt-get needs root.
+sed -i 's/ && make test$/ \&\& useradd --create-home newcomer \&\& chown -R newcomer . \&\& su newcomer -c "make test"/' "$root/srv/lines"
+grep -q 'su newcomer' "$root/srv/lines" || { echo "newcomer: no command line of README.md ends with make test"; exit 1; }
 while read -r line; do
         number=$((number + 1))
-        part=$(echo run test deb user | cut -d ' ' -f $number)
+        part=$(echo run test deb | cut -d ' ' -f $number)
         case " $parts " in *" $part "*) ;; *) continue ;; esac
         printf 'set -e\nexport DEBIAN_FRONTEND=noninteractive\ncd /srv/dlock\n%s\n' "$line" > "$root/srv/line"
         echo "newcomer: $line"

@@ -1,14 +1,16 @@
 """What tests/steps.py shows of a step, and run.py of a test that failed."""
 import os
 import pty
+import shutil
 import subprocess
 import sys
 import tempfile
 
-from nodes import PATIENCE, ROOT
+from kinds import needs_root, takes_long
+from nodes import BUILD, PATIENCE, ROOT
 
 sys.path.append(str(ROOT / "tests"))
-from steps import excerpt
+from steps import counted, excerpt
 
 
 def test_a_failed_step_shows_what_stands_before_the_error_of_make():
@@ -37,10 +39,38 @@ def test_a_terminal_shows_the_progress_of_a_step_until_its_time_limit():
     program = """import steps
 steps.LOGS.mkdir()
 steps.LIMIT_SECONDS = 3
-steps.run("slow", ["sh", "-c", "echo ok first; sleep 1000"])"""
+steps.run(steps.plans.Step("slow", ["sh", "-c", "echo ok first; sleep 1000"]))"""
     screen, terminal = pty.openpty()
     with tempfile.TemporaryDirectory() as build, open(screen, "rb") as shown, open(terminal, "wb") as output:
         subprocess.run([sys.executable, "-c", program], cwd=ROOT / "tests", env=os.environ | {"BUILD": build},
                        stdout=output, timeout=PATIENCE, check=True)
         first = shown.readline()
         assert b" s, 1 passed, 0 failed\r" in first and b"FAIL  slow" in first
+
+
+def test_a_test_that_cannot_run_is_not_counted_as_passed():
+    program = """import run
+def cannot():
+    raise run.Skipped("it needs wings")
+run.SHARDS = 1
+raise SystemExit(run.run_all("some", [("flies", cannot), ("walks", lambda: None)]))"""
+    said = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT / "tests/cluster", text=True, timeout=PATIENCE)
+    assert said.startswith("skipped  flies: it needs wings\n") and counted(said.splitlines()) == [1, 0, 1], said
+
+
+def test_a_unit_test_that_needs_root_is_skipped_for_another_user():
+    with tempfile.TemporaryDirectory() as home:
+        os.chmod(home, 0o755)
+        said = subprocess.check_output([shutil.copy(BUILD / "tests/unit_identity", home)], cwd=home, text=True, timeout=PATIENCE,
+                                       user=None if os.geteuid() else "nobody")
+    assert "skipped  unit_identity: home_of_somebody_else_is_not_used: it needs root\n" in said, said
+    assert counted(said.splitlines())[1:] == [0, 2], said
+
+
+def test_a_test_with_two_kinds_is_an_error():
+    try:
+        takes_long(needs_root(lambda: None))
+    except TypeError as error:
+        assert "two kinds, long and root" in str(error)
+    else:
+        raise AssertionError("it took both")

@@ -3,7 +3,7 @@
 MUTATED-SIM is the simulator with the copies that plant.py wrote. The one in the directory SMALL has small limits.
 That one must find each bug in random runs from seed 1 on, up to a limit. If the table gives a reason why only scenarios
 find a bug, MUTATED-SIM must find it in the scenarios.
-MUTATION=name looks for one bug, and PART=k/n for each n-th, from the k-th on.
+MUTATION=name looks for one bug, and PART=n/8 for an eighth of them.
 """
 import concurrent.futures
 import os
@@ -14,6 +14,9 @@ import sys
 import time
 
 import plant
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+import parts
 
 SEEDS = 8000
 SECONDS = 1200                  # of one search, on a machine that does other things, too
@@ -53,8 +56,7 @@ def main():
     mutations = plant.read(sorted(pathlib.Path(__file__).parent.glob("*.txt")))
     if wanted := os.environ.get("MUTATION"):
         mutations = [each for each in mutations if each.name == wanted]
-    part, parts = map(int, os.environ.get("PART", "0/1").split("/"))
-    mutations = mutations[part::parts]
+    mutations = parts.pick(mutations)
     found = missed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         results = pool.map(lambda each: look_for(mutated, small, each, scenarios), mutations)

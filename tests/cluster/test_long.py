@@ -1,0 +1,214 @@
+"""What `make long` remembers, and what the plans do with skipped tests. A Makefile with cheap targets stands in for the real one."""
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+
+from nodes import PATIENCE, ROOT, wait_until
+
+sys.path.append(str(ROOT / "tests"))
+import plans
+from outcomes import Skipped
+
+RUNNER = "outcomes.py", "parts.py", "passes.py", "plans.py", "steps.py", "time_limit.py"
+# Each target notes that it ran. Then it runs the script of its name in build, if there is one.
+MAKEFILE = """
+Makefile: ;
+%:
+\t@echo $@ $(SUITE) $(PART) >> build/ran
+\t@test ! -e build/$@.sh || . build/$@.sh
+"""
+FILES = {"Makefile": MAKEFILE, ".gitignore": "/build/\n__pycache__/\n", "README.md": "", "CHANGELOG": "", "src/a.c": "", "src/README.md": "",
+         "packaging/man/dlock-jobs.7.md": "", "packaging/man/dlockctl.1": ""}
+HOSTS = ["system", "system trixie"]
+
+
+class Tree:
+    """A git repository with the real runner and the real plans."""
+
+    def __init__(self, root):
+        self.root = root
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(root / "build")}
+        for name, text in (FILES | {f"tests/{name}": (ROOT / "tests" / name).read_text() for name in RUNNER} | {"build/ran": ""}).items():
+            self.write(name, text)
+        self.git("init")
+        self.commit()
+
+    def write(self, name, text="changed"):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def git(self, *words):
+        subprocess.run(["git", "-c", "user.name=ann", "-c", "user.email=ann@example.org", *words], cwd=self.root, env=self.environment,
+                       capture_output=True, timeout=PATIENCE, check=True)
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--allow-empty", "--message=more")
+
+    def start(self, plan="long", **variables):
+        self.write("build/ran", "")
+        return subprocess.Popen([sys.executable, "tests/steps.py", plan], cwd=self.root, env=self.environment | variables,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+
+    def ran(self):
+        return (self.root / "build/ran").read_text().splitlines()
+
+    def run(self, plan="long", status=0, **variables):
+        """The targets that ran. The output is in self.said."""
+        with self.start(plan, **variables) as process:
+            self.said = process.communicate(timeout=2 * PATIENCE)[0]
+        assert process.returncode == status, self.said
+        return self.ran()
+
+
+@contextlib.contextmanager
+def scratch_tree():
+    if not shutil.which("git"):
+        raise Skipped("it needs git")
+    with tempfile.TemporaryDirectory() as root:
+        yield Tree(pathlib.Path(root))
+
+
+def test_a_second_run_does_only_what_has_not_passed():
+    with scratch_tree() as tree:
+        tree.write("build/lto.sh", "false")
+        assert "lto" in tree.run(status=1) and "\n18 of 19 steps have passed" in tree.said, tree.said
+        assert tree.run(status=1) == ["lto"] and tree.said.count("left out") == 18, tree.said
+        tree.write("build/lto.sh", "true")
+        assert tree.run() == ["lto"]
+        assert tree.run() == [] and "\n19 of 19 steps have passed" in tree.said, tree.said
+
+
+def test_each_change_of_the_source_counts_although_it_is_not_committed():
+    with scratch_tree() as tree:
+        source = tree.root / "src/a.c"
+        for change in (source.touch, lambda: tree.write("src/a.c"), lambda: tree.write("src/new.c"), lambda: source.chmod(0o755),
+                       lambda: source.rename(source.with_name("b.c"))):
+            change()
+            assert tree.run(STEPS="link-time") == ["lto"]
+        tree.commit()
+        tree.write("build/ignored.c")
+        assert tree.run(STEPS="link-time") == []
+
+
+def test_a_step_that_clones_the_last_commit_runs_again_after_a_commit():
+    with scratch_tree() as tree:
+        tree.write("src/a.c")
+        tree.run()
+        tree.commit()
+        assert tree.run() == ["newcomer", "newcomer trixie", "tarball", "tarball sid"]
+        tree.commit()
+        assert tree.run() == []
+
+
+def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
+    of_manual = {"cluster", "i386", "system", "packages"}
+    with scratch_tree() as tree:
+        tree.run()
+        for document, targets in (("src/README.md", set()), ("CHANGELOG", {"packages"}), ("README.md", {"system", "packages", "newcomer"}),
+                                  ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"ten-minutes"}),
+                                  ("packaging/man/dlock-programming.7.md", of_manual | {"tarball"})):
+            tree.write(document)
+            tree.commit()
+            assert {line.split()[0] for line in tree.run()} == targets, document
+
+
+def test_each_document_that_a_step_names_exists():
+    for step in plans.steps_of(plans.long()):
+        assert all(any(ROOT.glob(pattern)) for pattern in step.documents), step
+
+
+def test_a_step_during_which_the_source_changed_is_not_remembered():
+    with scratch_tree() as tree:
+        tree.write("build/lto.sh", "echo changed > src/a.c")
+        assert tree.run(STEPS="link-time") == ["lto"] and "the source changed while it ran" in tree.said
+        tree.write("src/a.c", "")
+        assert tree.run(STEPS="link-time") == ["lto"]
+
+
+def test_an_interrupted_run_resumes_with_the_step_that_was_running():
+    with scratch_tree() as tree:
+        for number in signal.SIGINT, signal.SIGKILL:
+            tree.write("src/a.c", number.name)
+            tree.write("build/lto.sh", "touch build/waits; exec sleep 600")
+            with tree.start() as process:
+                try:
+                    wait_until((tree.root / "build/waits").exists, "the step runs")
+                finally:
+                    os.killpg(process.pid, number)
+                process.communicate(timeout=PATIENCE)
+            before = tree.ran()
+            assert process.returncode and before[-1] == "lto", before
+            (tree.root / "build/waits").unlink()
+            tree.write("build/lto.sh", "true")
+            assert tree.run()[0] == "lto" and "\n19 of 19 steps have passed" in tree.said, tree.said
+
+
+def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
+    """The real files read these variables, so they are copied too."""
+    with scratch_tree() as tree:
+        for name in ("tests.mk", "system/system.mk", "system/services.py", "system/watcher.py", "system/test_service.py", "cluster/wire.py",
+                     "unit/test_reload.c", "packages.sh"):
+            tree.write(f"tests/{name}", (ROOT / "tests" / name).read_text())
+        for name in "WORDS", "SYSTEM", "ONLY", "SLACK", "TRIALS", "PATIENCE", "RELOAD_SEEDS", "CHECKS", "MUTATION", "CK_RUN_CASE":
+            assert tree.run(STEPS="hosts", **{name: "5"}) == HOSTS and f"with {name}=5 counts only" in tree.said, name
+        assert tree.run(STEPS="hosts", SLACK="5") == []
+        assert tree.run(STEPS="hosts") == HOSTS
+        assert tree.run(STEPS="hosts", TERM="dumb", SLACK="") == []
+
+
+def test_eight_parts_count_as_the_whole_step():
+    with scratch_tree() as tree:
+        for number in range(1, 9):
+            assert tree.run(PART=f"{number}/8") == [f"{target} {number}/8" for target in HOSTS]
+        assert tree.run(STEPS="hosts") == tree.run(PART="3/8") == []
+
+
+def test_a_whole_run_does_only_the_parts_that_have_not_passed():
+    with scratch_tree() as tree:
+        tree.run(PART="3/8")
+        tree.write("build/system.sh", "false")
+        tree.run(PART="4/8", status=1)
+        tree.write("build/system.sh", "true")
+        assert tree.run(STEPS="hosts") == [f"{target} 1,2,4,5,6,7,8/8" for target in HOSTS] and "3/8 left out" in tree.said
+        assert tree.run(PART="4/8") == []
+
+
+def test_a_wrong_part_gets_one_line():
+    with scratch_tree() as tree:
+        for part in "0/8", "9/8", "3", "1/4", "x", "1,/8":
+            assert tree.run(PART=part, status=1) == [] and tree.said == f"error: invalid PART={part}: expected one of 1/8 to 8/8\n"
+        assert tree.run(PART="1/8", STEPS="link-time", status=1) == [] and tree.said.count("\n") == 1
+
+
+def booted_tests(*words, part=""):
+    program = "import run, sys; print(*(name for name, _ in run.tests(sys.argv[1:])), sep='\\n')"
+    return subprocess.check_output([sys.executable, "-c", program, *words], cwd=ROOT / "tests/system", env=os.environ | {"PART": part},
+                                   text=True, timeout=PATIENCE).splitlines()
+
+
+def test_ci_and_the_eight_parts_run_each_booted_test_once():
+    smoke = re.search(r"^SMOKE_TESTS := (.*)", (ROOT / "tests/system/system.mk").read_text(), re.M)[1].split()
+    eighths = [booted_tests(*(f"-{word}" for word in smoke), part=f"{number}/8") for number in range(1, 9)]
+    assert sorted(booted_tests(*smoke) + [name for eighth in eighths for name in eighth]) == sorted(booted_tests())
+    assert max(map(len, eighths)) - min(map(len, eighths)) <= 1
+
+
+def test_a_skipped_test_is_a_failure_unless_another_step_runs_it():
+    skip = "echo 'skipped  unit_a: b: it needs root'; echo 'unit_a: 2 passed, 0 failed, 1 skipped'"
+    with scratch_tree() as tree:
+        for target in "unit", "test", "newcomer", "lto":
+            tree.write(f"build/{target}.sh", skip)
+        tree.run("test", STEPS="unit tests")
+        assert "skipped  unit_a: b: it needs root\n" in tree.said and tree.said.endswith("\n2 passed, 0 failed, 1 skipped\n"), tree.said
+        tree.run("ci", STEPS="README")
+        assert tree.said.endswith("\n2 passed, 0 failed\n"), tree.said
+        tree.run("ci", STEPS="make test", status=1)
+        assert tree.said.endswith("  make test: skipped  unit_a: b: it needs root\n2 passed, 1 failed\n"), tree.said
+        assert tree.run(STEPS="link-time", status=1) == tree.run(STEPS="link-time", status=1) == ["lto"]
