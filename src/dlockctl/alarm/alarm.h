@@ -29,13 +29,9 @@
 
 /* --- look.c --- */
 
-enum alarm_role { ALARM_NO_NODE, ALARM_GUEST, ALARM_LEARNER, ALARM_VOTER };
-
 int alarm_look(struct tool *tool);
 /* The program has sent a test message. This ends its problem, and lets "join" name it to a new host. */
 void alarm_record_test(const struct tool *tool, const char *program);
-/* Finds the role of the node that answers. */
-enum alarm_role alarm_find_role(struct dlock *dlock);
 
 /* --- told.c --- */
 

@@ -22,26 +22,35 @@ static void relay_errors(int fd, const char *program)
                 bool is_named = strncmp(line, name, length) == 0 && strncmp(line + length, ": ", 2) == 0;
 
                 line[strcspn(line, "\n")] = 0;
-                (void)tool_fail(0, "%s", is_named ? line + length + 2 : line);
+                tool_warn("%s", is_named ? line + length + 2 : line);
         }
 }
 
-int program_run(char *const argv[], const char *input, char *output, size_t size)
+static const char *read_output(int fd)
+{
+        char *text = "", piece[4096];
+        ssize_t got;
+
+        for (off_t at = 0; (got = pread(fd, piece, sizeof(piece), at)) > 0; at += got)
+                phrase_add(&text, "%.*s", (int)got, piece);
+        return text;
+}
+
+int program_run(const char *const argv[], const char *input, const char **ret_output)
 {
         _cleanup_close_ int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
         int ends[2], status;
-        ssize_t got;
         pid_t pid;
 
+        if (ret_output)
+                *ret_output = "";
         if (in < 0 || out < 0 || (input && pwrite(in, input, strlen(input), 0) < 0) || pipe2(ends, O_CLOEXEC) < 0)
                 return -errno;
-        pid = child_start((const char *const *)argv, (int[]){ in, out, ends[1] }, 0);
+        pid = child_start(argv, (int[]){ in, out, ends[1] }, 0);
         (void)close(ends[1]);
         relay_errors(ends[0], argv[0]);
         status = child_wait(pid);
-        if (status >= 0 && output) {
-                got = pread(out, output, size - 1, 0);
-                output[got > 0 ? got : 0] = 0;
-        }
+        if (ret_output)
+                *ret_output = read_output(out);
         return status;
 }

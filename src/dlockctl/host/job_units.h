@@ -1,0 +1,13 @@
+/* job_units.h - the timer and the service that "job add" writes for a job. The names and paths are phrases. */
+#pragma once
+
+#include <stdbool.h>
+
+#define JOB_UNIT_PREFIX "dlock-job-"
+#define JOB_ESCAPED_BYTES_MAX 200
+
+/* kind: "timer" or "service". NULL: the name would be too long. */
+const char *job_unit(const char *name, const char *kind);
+const char *job_unit_path(const char *name, const char *kind);
+/* "job add" has written the units of this job on this host. */
+bool job_has_units(const char *name);
