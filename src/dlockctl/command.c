@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "options.h"
 #include "suggest.h"
-#include "tool.h"
 
 const struct command *const commands[] = {
         &lock_command,
@@ -115,6 +115,35 @@ int command_refuse_unknown(const char *name)
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);
         return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl help --all lists the commands", name);
+}
+
+const struct command_verb *command_find_verb(const struct command *command, char **operands)
+{
+        int count = -1;
+
+        while (operands[count + 1])
+                count++;
+        for (const struct command_verb *verb = command->verbs; *operands && verb->name; verb++)
+                if (strcmp(*operands, verb->name) == 0 && count >= verb->operands_min && count <= verb->operands_max)
+                        return verb;
+        return NULL;
+}
+
+void command_check_verb(const struct tool *tool, const char *name, const struct command_verb *verb)
+{
+        for (const struct command_verb *other = tool->command->verbs; other->name; other++) {
+                const char *const *names = other->options;
+                bool is_given = false;
+                char *list = "";
+
+                for (size_t i = 0; other != verb && names[i]; i++) {
+                        phrase_join(&list, names[i + 1] ? ", " : " and ", phrase("--%s", names[i]));
+                        is_given = is_given || options_is_given(tool, names[i]);
+                }
+                if (is_given)
+                        tool_die(EXIT_USAGE, "misplaced option: %s %s to %s %s", list, names[1] ? "belong" : "belongs",
+                                 name, other->name);
+        }
 }
 
 int command_execute(struct tool *tool, char **operands)

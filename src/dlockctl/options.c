@@ -106,6 +106,20 @@ const struct command_option *options_find_letter(const struct command *command, 
         return option;
 }
 
+/* 0: the row is not in the table of this command. */
+static uint64_t find_bit(const struct command *command, const struct command_option *option)
+{
+        for (size_t i = 0; command && i < command->option_count; i++)
+                if (&command->options[i] == option)
+                        return UINT64_C(1) << i;
+        return 0;
+}
+
+bool options_is_given(const struct tool *tool, const char *name)
+{
+        return tool->given & find_bit(tool->command, options_find(tool->command, name, &(bool){ false }));
+}
+
 /* typed: "-q" or "--quiet". */
 static bool has_option(const struct command *command, const char *typed)
 {
@@ -253,6 +267,7 @@ static int take_option(struct command_line *line, const struct command_option *o
         /* As in "sh -c" and "df -h". */
         if (may_be_for_program(line) && option->letter && strchr("chVj", option->letter))
                 return refuse_missing_name(line);
+        line->tool.given |= find_bit(line->tool.command, option);
         if (option->take)
                 return option->take(line, option, text);
         return options_take_value(line, option, text);
