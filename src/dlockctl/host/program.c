@@ -54,3 +54,33 @@ int program_run(const char *const argv[], const char *input, const char **ret_ou
                 *ret_output = read_output(out);
         return status;
 }
+
+int program_status_of(int problem)
+{
+        return problem == ENOENT ? PROGRAM_EXIT_NOT_FOUND : PROGRAM_EXIT_NOT_RUN;
+}
+
+int program_refuse(const char *command, int problem)
+{
+        return tool_fail(program_status_of(problem), "%s cannot be run: %s%s", command, strerror(problem),
+                         problem == ENOENT && strchr(command, ' ')
+                                 ? "; expected the command without quotes, or after sh -c"
+                                 : "");
+}
+
+int program_check_interpreter(const char *program)
+{
+        _cleanup_fclose_ FILE *file = fopen(program, "re");
+        char line[256], *interpreter = line + strlen("#!");
+        int problem;
+
+        if (!file || !fgets(line, sizeof(line), file) || strncmp(line, "#!", strlen("#!")) != 0)
+                return 0;
+        interpreter += strspn(interpreter, " \t");
+        interpreter[strcspn(interpreter, " \t\n")] = 0;
+        if (!*interpreter || access(interpreter, X_OK) == 0)
+                return 0;
+        problem = errno;
+        return tool_fail(program_status_of(problem), "%s cannot be run: its interpreter %s: %s", program, interpreter,
+                         strerror(problem));
+}

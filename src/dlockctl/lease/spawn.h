@@ -35,8 +35,5 @@ int spawn_get_problem(const struct spawned *spawned);
 /* The program shall not begin. Accepts that there is no process. */
 void spawn_abandon(struct spawned *spawned);
 
-/* Looks for a program as spawn() does. 0; -ENOENT: there is none; -EACCES: it is no program, or this user may not run it. What a script names as its interpreter may still
- * be missing. */
-int spawn_look_up(const char *file, char ret_path[PATH_MAX]);
 /* Files 0 to count - 1 become /dev/null, so that whoever waits for the last one to close them waits for others only. */
 void spawn_leave_files(int count);
