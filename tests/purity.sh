@@ -32,6 +32,43 @@ for file in $(grep -rlE '#include "(config|dlockd|libdlock|lock|net|peer|raft|re
         failed=$((failed + 1))
 done
 
+# A folder of dlockctl may use only the folders in the lines below its own. "." has the files directly in src/dlockctl.
+layers='cluster run
+jobs
+alarm hold locks service top watch
+lease
+host
+.'
+# The list of commands, the default command, tool_request(), and the fork into the cgroup of a run.
+upwards='^(command.o [a-z_]+_command|options.o status_command|tool.o waiting_ask|lease/spawn.o cgroup_fork)$'
+objects=$(cd src/dlockctl && find . -name '*.c' | sed 's,^\./,,; s,c$,o,')
+symbols=$(cd "$build/obj/dlockctl" && nm -A -g -P $objects)
+echo "$symbols" | LAYERS=$layers awk -v upwards="$upwards" '
+        function folder(object) { return sub("/.*", "", object) ? object : "." }
+        function fail(text) { if (!said[text]++) print "purity: dlockctl/" text; status = 1 }
+        BEGIN {
+                for (line = split(ENVIRON["LAYERS"], lines, "\n"); line > 0; line--)
+                        for (i = split(lines[line], names, " "); i > 0; i--)
+                                depth[names[i]] = line
+        }
+        { sub(":$", "", $1) }
+        !(folder($1) in depth) { fail(folder($1) "/ is in no layer of tests/purity.sh"); next }
+        $3 == "U" { uses[$1 " " $2]; next }
+        { home[$2] = folder($1) }
+        END {
+                for (use in uses) {
+                        split(use, word, " ")
+                        from = folder(word[1])
+                        if (!(word[2] in home) || home[word[2]] == from || use ~ upwards)
+                                continue
+                        if (depth[home[word[2]]] <= depth[from])
+                                fail(word[1] " uses " word[2] " of " home[word[2]] "/, which is not below it")
+                        else if (from == "host" && word[2] ~ /^(commands?|options|help)(_|$)/)
+                                fail(word[1] " uses " word[2] ", but host/ knows no command")
+                }
+                exit status
+        }' || failed=$((failed + 1))
+
 while read -r header place; do
         for file in $(grep -rl "include <$header" src); do
                 case $file in
