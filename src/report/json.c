@@ -146,9 +146,10 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         struct json_object *object = json_object_new_object(), *warnings = json_object_new_array();
         uint64_t equal_index = maps_equal_index(members, status->node);
         int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
-        char text[MISSING_LINK_TEXT_BYTES];
+        const char *text;
+        PHRASE_SCOPE;
 
-        for (size_t at = 0; members_next_gap(members, &at, false, text);)
+        for (size_t at = 0; (text = members_next_gap(members, &at, false));)
                 (void)json_object_array_add(warnings, json_object_new_string(text));
         json_object_object_add(object, "node", tool_json_text(status->node));
         json_object_object_add(object, "role", tool_json_text(status->role));

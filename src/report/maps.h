@@ -3,9 +3,7 @@
 
 #include "report/members.h"
 
-#define MAPS_TEXT_BYTES 96
-
 /* The entry at which the voters were last seen to have the map of this node. 0: not seen yet. */
 uint64_t maps_equal_index(const struct members *members, const char *node);
-/* For people: "equal at entry 12 on 3 of 3 nodes". */
-const char *maps_describe(const struct members *members, const char *node, char text[MAPS_TEXT_BYTES]);
+/* A phrase: "equal at entry 12 on 3 of 3 nodes". */
+const char *maps_describe(const struct members *members, const char *node);

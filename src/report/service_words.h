@@ -5,23 +5,23 @@
 
 #define SERVICE_WORDS_BYTES 1024
 
+/* Its texts are phrases. */
 struct service_warning {
-        char fact[SERVICE_WORDS_BYTES]; /* without a full stop */
-        char command[SERVICE_WORDS_BYTES];
-        char text[3 * SERVICE_WORDS_BYTES]; /* the fact and the advice, as sentences */
-        bool is_of_stop;                    /* a unit has not stopped. Otherwise the setup is wrong */
-        bool is_local;                      /* only this host knows of it */
+        const char *fact; /* without a full stop */
+        const char *command;
+        const char *text; /* the fact and the advice, as sentences */
+        bool is_of_stop;  /* a unit has not stopped. Otherwise the setup is wrong */
+        bool is_local;    /* only this host knows of it */
 };
 
 /* Finds the next warning, worst first. *at begins with 0. False: there are no more. */
 bool service_next_warning(const struct service *service, size_t *at, struct service_warning *ret_warning);
 /* Describes one fault of a host. */
-void service_describe_fault(const char *service, const struct service_host *host, enum service_fault fault,
-                            struct service_warning *ret_warning);
+struct service_warning service_describe_fault(const char *service, const struct service_host *host,
+                                              enum service_fault fault);
 
-/* The command that takes the lock away from this holder. reason is one word. Returns command. */
-const char *service_break_command(const struct service *service, const struct service_host *holder, const char *reason,
-                                  char command[SERVICE_WORDS_BYTES]);
+/* A phrase: the command that takes the lock away from this holder. reason is one word. */
+const char *service_break_command(const struct service *service, const struct service_host *holder, const char *reason);
 /* The holder waits for a unit to stop, and a break is a safe way to go on. A mount would stay, and be on two hosts. */
 bool service_stop_can_break(const struct service_host *holder);
 #define SERVICE_BREAK_COSTS "A break kills its daemon, and unsaved data is lost"

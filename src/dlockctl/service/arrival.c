@@ -21,13 +21,13 @@ static bool has_lasted(uint64_t *since_ms, uint64_t ms)
 
 bool departure_has_failed(struct departure *departure, const struct service *service, const struct service_host *holder)
 {
-        char command[SERVICE_WORDS_BYTES], advice[2 * SERVICE_WORDS_BYTES] = "";
+        char advice[2 * SERVICE_WORDS_BYTES] = "";
         struct service_warning warning;
 
         if (holder->state.phase != SERVICE_STOPPING)
                 return false;
         if (*holder->state.faults[FAULT_STOP_FAILED]) {
-                service_describe_fault(service->name, holder, FAULT_STOP_FAILED, &warning);
+                warning = service_describe_fault(service->name, holder, FAULT_STOP_FAILED);
                 (void)snprintf(departure->problem, sizeof(departure->problem), "%s Until then, %s keeps the lock.",
                                warning.text, holder->name);
                 return true;
@@ -36,7 +36,7 @@ bool departure_has_failed(struct departure *departure, const struct service *ser
                 return false;
         if (service_stop_can_break(holder))
                 text_add(advice, sizeof(advice), ". If it hangs, run \"%s\". " SERVICE_BREAK_COSTS,
-                         service_break_command(service, holder, "hangs", command));
+                         service_break_command(service, holder, "hangs"));
         (void)tool_fail(0, "%s is still stopping on %s: %s%s", service->name, holder->name, holder->state.reason,
                         advice);
         departure->is_told = true;
