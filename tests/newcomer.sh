@@ -5,6 +5,8 @@
 set -eu
 cd "$(dirname "$0")/.."
 parts=${PARTS:-run test deb}
+# This Debian is thrown away, so dpkg need not wait for the disk.
+export DPKG_FORCE=unsafe-io
 
 for program in git unshare; do
         command -v $program >/dev/null || { echo "newcomer: $program is missing: apt-get install git util-linux"; exit 1; }
