@@ -12,7 +12,7 @@
  * loading takes longer than they run. */
 /* clang-format off */
 #define LIBSYSTEMD(DO) \
-        DO(sd_bus_call) DO(sd_bus_close_unref) DO(sd_bus_flush_close_unref) DO(sd_bus_get_fd) \
+        DO(sd_bus_call) DO(sd_bus_close_unref) DO(sd_bus_get_fd) \
         DO(sd_bus_is_open) DO(sd_bus_is_ready) DO(sd_bus_match_signal_async) DO(sd_bus_message_append) \
         DO(sd_bus_message_close_container) DO(sd_bus_message_enter_container) \
         DO(sd_bus_message_new_method_call) DO(sd_bus_message_open_container) DO(sd_bus_message_peek_type) \

@@ -8,6 +8,8 @@ extern struct systemd fake_systemd;
 /* A list has spaces between its items. A property that is not set is "". */
 void fake_set(const char *unit, const char *property, const char *value);
 void fake_set_time(const char *unit, const char *property, uint64_t ms);
+/* A question for this property gets no answer. */
+void fake_silence(const char *unit, const char *property, bool is_silent);
 /* Makes the unit one that is loaded from a file in /etc. */
 void fake_install(const char *unit);
 /* Its phase and job. A unit is inactive at first. */
