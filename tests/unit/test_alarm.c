@@ -1,8 +1,8 @@
 /* dlockctl/alarm/changes: what a message says. tests/cluster/test_alarm.py has the rest of the alarm. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/phrase.h"
 #include "dlockctl/alarm/changes.h"
 #include "unit/suite.h"
 
@@ -25,8 +25,7 @@ static struct told *tell(enum problem_topic topic, const char *subject)
 
         ARRAY_RESERVE(changes.told.all, changes.told.capacity, changes.told.count + 1);
         told = &changes.told.all[changes.told.count++];
-        *told = (struct told){ .topic = topic };
-        (void)snprintf(told->subject, sizeof(told->subject), "%s", subject);
+        *told = (struct told){ .topic = topic, .subject = subject };
         return told;
 }
 
@@ -43,7 +42,7 @@ static const char *subject(void)
         changes_find(&changes, false);
         if (!changes_exist(&changes))
                 return "";
-        changes_write(&changes, "web1", &message);
+        message = changes_write(&changes, "web1");
         return message.subject;
 }
 
@@ -65,7 +64,7 @@ TEST(told_problem_is_no_news_and_one_that_may_heal_waits)
         tell(TOPIC_JOB, "b");
         tell(TOPIC_SERVICE, "a");
         ck_assert_str_eq(subject(), "");
-        changes_write(&changes, "web1", &message);
+        message = changes_write(&changes, "web1");
         ck_assert_str_eq(message.subject, "Reminder: b (and 1 more problem)");
 }
 
@@ -114,17 +113,23 @@ TEST(reboot_loop_that_is_no_longer_reported_is_not_over)
 /* N3 */
 TEST(new_problems_of_a_user_follow_all_of_root)
 {
-        static char names[60][16];
-
         see(TOPIC_JOB, "repaired", VERDICT_WELL);
         tell(TOPIC_JOB, "repaired");
         LIST(TOPIC_JOB, "old");
         tell(TOPIC_JOB, "old");
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-                (void)snprintf(names[i], sizeof(names[i]), "job-%zu", i);
-                LIST(TOPIC_JOB, names[i])->is_of_user = true;
-        }
+        for (int i = 0; i < 60; i++)
+                LIST(TOPIC_JOB, phrase("job-%d", i))->is_of_user = true;
         ck_assert_str_eq(subject(), "job-0 (and 60 more changes)");
         ck_assert_ptr_eq(strstr(message.text, "Over: repaired is well again\nStill: old\n"), message.text);
         ck_assert_ptr_nonnull(strstr(message.text, "job-19\nAnd 40 more about jobs of users.\n"));
+}
+
+/* With a longer text, execve(2) would refuse to start the program. */
+TEST(longest_message_fits_into_a_variable)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(listed); i++)
+                LIST(TOPIC_JOB, phrase("%05000zu", i))->is_of_user = i % 2 == 0;
+        ck_assert_uint_lt(strlen(subject()), 1500);
+        ck_assert_uint_lt(strlen(message.text), 120000);
+        ck_assert_ptr_nonnull(strstr(message.text, "And 30 more about jobs of users.\n\nSent by web1."));
 }

@@ -8,17 +8,13 @@
  *   trial.c     passes a test message through the unit
  *
  * Only report/problems.h decides what a problem is. Functions that return an int return 0, or the exit status after a
- * message. */
+ * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
 #pragma once
-
-#include <dirent.h>
-#include <limits.h>
 
 #include "dlockctl/tool.h"
 #include "changes.h"
 #include "format/rule.h"
 
-#define ALARM_LOCK_BYTES (sizeof(RULE_ALARM) + NAME_MAX)
 #define ALARM_SERVICE "dlock-alarm.service"
 #define ALARM_TIMER "dlock-alarm.timer"
 /* Below /etc/dlock. A program gets the file of its name in the second directory as its standard input. */
@@ -49,21 +45,22 @@ int told_set_outage(const char *program, uint64_t wall_ms);
 
 struct delivery {
         const char *program;
-        const struct message *message;
+        struct message message;
         struct dlock *dlock;     /* its holds are renewed meanwhile; NULL: none */
         struct dlock_hold *hold; /* of the program's lock; NULL: the message needs no lock */
         uint64_t token;
         int output; /* gets what the program prints; 0: standard output and error do */
 };
 
-/* These return path. name NULL: the directory itself. */
-const char *alarm_config_path(const char *directory, const char *name, char path[PATH_MAX]);
-const char *alarm_state_path(const char *name, char path[PATH_MAX]);
+/* These return phrases. name NULL: the directory itself. */
+const char *alarm_config_path(const char *directory, const char *name);
+const char *alarm_state_path(const char *name);
+const char *alarm_host_name(void);
 /* Replaces a file that only root can read, and makes its directory. */
 int alarm_write_private(const char *directory, const char *name, const char *text);
-/* As scandir(3), but a missing directory is empty. -1: it cannot be read, after a message. */
-int alarm_list_programs(struct dirent ***ret_entries);
-void alarm_free_programs(struct dirent **entries, int count);
+/* Returns the number of programs, and their sorted names. The caller frees the array. A missing directory is empty.
+ * -1: it cannot be read, after a message. */
+int alarm_list_programs(const char ***ret_names);
 bool alarm_can_run(const char *program);
 /* Returns when the program and all its children have ended, with its exit status. 124: its time was over. */
 int alarm_deliver(const struct delivery *delivery);

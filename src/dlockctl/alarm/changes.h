@@ -7,21 +7,19 @@
 
 /* A message names at most this many problems of root, and as many of other users. */
 #define MESSAGE_NAMED_MAX 20
+/* A longer line is cut, because the kernel passes no variable of more than 128 KiB to a program. */
 #define MESSAGE_LINE_BYTES 1400
-/* The kernel passes no variable of more than 128 KiB to a program. */
-#define MESSAGE_TEXT_BYTES (120 * 1024)
 
-/* A problem whose beginning was told, and whose end was not. */
+/* A problem whose beginning was told, and whose end was not. The texts are phrases. */
 struct told {
         enum problem_topic topic;
-        char subject[DLOCK_NOTE_MAX + 1];
+        const char *subject;
         bool is_of_user;
         bool is_from_elsewhere; /* another host has told it */
         uint64_t wall_ms;       /* when it was first told */
 
         /* The hold that remembers it. */
-        char lock[DLOCK_NAME_MAX + 1];
-        char owner[DLOCK_CLIENT_MAX + 1];
+        const char *lock, *owner;
         uint64_t token;
 };
 
@@ -50,8 +48,7 @@ struct changes {
 };
 
 struct message {
-        char subject[MESSAGE_LINE_BYTES];
-        char text[MESSAGE_TEXT_BYTES];
+        const char *subject, *text; /* phrases */
 };
 
 /* Fills in the items from changes->problems and changes->told. With of_outage it looks only at the majority, and
@@ -62,6 +59,6 @@ bool changes_exist(const struct changes *changes);
 /* The time from a message to its reminder. told_for_ms: for how long its newest problem had been told by then. */
 uint64_t changes_reminder_ms(uint64_t told_for_ms);
 /* There must be an item. Without a change, the message is a reminder. host: the sender. */
-void changes_write(const struct changes *changes, const char *host, struct message *ret_message);
+struct message changes_write(const struct changes *changes, const char *host);
 void changes_done(struct changes *changes);
 #define _cleanup_changes_ _cleanup_(changes_done)
