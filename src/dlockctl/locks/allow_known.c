@@ -6,36 +6,36 @@
 
 #include "allow.h"
 #include "base/cleanup.h"
-#include "base/text.h"
 #include "dlockctl/suggest.h"
 #include "report/jobs.h"
 #include "report/rules.h"
 #include "report/services.h"
+#include "report/words.h"
 
 /* So many pages of held locks, and of the log, are read. A node keeps as many entries by default. */
 #define PAGES_MAX 100
-#define NAME_BYTES (LIMIT_LOCK_NAME_BYTES + 1)
 
 /* How far a name is from the rule. The values between these are numbers of wrong letters. */
 enum { MISS_PUNCTUATION = 0, MISS_PART = 3, MISS_MORE, MISS_FAR };
 
 struct search {
         const char *rule;
-        char plain[NAME_BYTES]; /* of the rule */
+        const char *plain; /* of the rule */
         bool is_covered;
         int miss;
-        char meant[NAME_BYTES]; /* the nearest name for the rule */
-        char known[NAME_BYTES]; /* a lock that it would cover */
+        char known[DLOCK_NAME_MAX + 1]; /* the lock that is nearest to the rule */
+        int meant_size;                 /* so many of its bytes are the name that was probably meant */
 };
 
 /* "/Redis-Server.service" becomes "redis/server". */
-static const char *make_plain(const char *name, char plain[NAME_BYTES])
+static const char *make_plain(const char *name)
 {
+        char *plain = phrase("%s", name);
         size_t size = 0, end = strlen(name), suffix = strlen(".service");
 
         if (end > suffix && strcmp(name + end - suffix, ".service") == 0)
                 end -= suffix;
-        for (size_t i = 0; i < end && size < NAME_BYTES - 1; i++)
+        for (size_t i = 0; i < end; i++)
                 if (!strchr("/\\-_.: ", name[i]))
                         plain[size++] = (char)tolower((unsigned char)name[i]);
                 else if (size > 0 && plain[size - 1] != '/')
@@ -47,9 +47,9 @@ static const char *make_plain(const char *name, char plain[NAME_BYTES])
 static int measure_miss(const struct search *search, const char *name)
 {
         struct suggest_guess guess = { .typed = search->plain };
-        char plain[NAME_BYTES];
+        const char *plain = make_plain(name);
 
-        suggest_compare(&guess, make_plain(name, plain));
+        suggest_compare(&guess, plain);
         /* A very short name is one typo away from too many others. */
         if (guess.word && (guess.typos == 0 || strlen(search->plain) > 2))
                 return guess.typos;
@@ -63,22 +63,21 @@ static int measure_miss(const struct search *search, const char *name)
 /* Compares the rule with the name, and with each of its beginnings that ends with "/". */
 static void compare_name(struct search *search, const char *lock)
 {
-        char name[NAME_BYTES];
+        PHRASE_SCOPE;
 
         if (!*lock || rule_is_reserved(lock))
                 return;
         search->is_covered |= rule_covers(search->rule, lock);
-        for (size_t size = 1; size < NAME_BYTES && lock[size - 1]; size++) {
+        for (int size = 1; lock[size - 1]; size++) {
                 int miss;
 
                 if (lock[size] && lock[size - 1] != '/')
                         continue;
-                (void)snprintf(name, sizeof(name), "%.*s", (int)size, lock);
-                miss = measure_miss(search, name);
+                miss = measure_miss(search, phrase("%.*s", size, lock));
                 if (miss >= search->miss)
                         continue;
                 search->miss = miss;
-                memcpy(search->meant, name, sizeof(name));
+                search->meant_size = size;
                 (void)snprintf(search->known, sizeof(search->known), "%s", lock);
         }
 }
@@ -92,17 +91,17 @@ static bool ask_node(struct dlock *dlock, const struct dlock_request *request, s
 
 static bool look_at_held(struct search *search, struct dlock *dlock, const char *prefix, unsigned pages)
 {
-        char after[NAME_BYTES] = "";
-        struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = prefix, .after = after };
+        struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = prefix, .after = "" };
         struct dlock_answer answer = { .more = true };
 
         while (pages-- > 0 && answer.more && !search->is_covered) {
                 if (!ask_node(dlock, &request, &answer))
                         return false;
-                for (size_t i = 0; i < answer.count; i++) {
+                for (size_t i = 0; i < answer.count; i++)
                         compare_name(search, answer.rows[i].lock);
-                        (void)snprintf(after, sizeof(after), "%s", answer.rows[i].lock);
-                        request.after_token = answer.rows[i].token;
+                if (answer.count > 0) {
+                        request.after = phrase("%s", answer.rows[answer.count - 1].lock);
+                        request.after_token = answer.rows[answer.count - 1].token;
                 }
         }
         return true;
@@ -137,7 +136,7 @@ static bool look_at_services(struct search *search, struct dlock *dlock)
 /* The detail of a request for several locks is "with b, c". */
 static void look_at_event(struct search *search, const struct dlock_event *event)
 {
-        char name[NAME_BYTES];
+        PHRASE_SCOPE;
 
         if (strcmp(event->kind, "preempt") != 0 && strcmp(event->kind, "wait") != 0)
                 return;
@@ -147,8 +146,7 @@ static void look_at_event(struct search *search, const struct dlock_event *event
         for (const char *rest = event->detail + strlen("with"); *rest; rest += *rest == ',') {
                 size_t size = strcspn(++rest, ",");
 
-                (void)snprintf(name, sizeof(name), "%.*s", (int)size, rest);
-                compare_name(search, name);
+                compare_name(search, phrase("%.*s", (int)size, rest));
                 rest += size;
         }
 }
@@ -178,9 +176,7 @@ static bool look_at_log(struct search *search, struct dlock *dlock)
 
 static bool is_among(const char *word, const char *spaced_words)
 {
-        char spaced[NAME_BYTES + 2] = "";
-
-        return strcasestr(spaced_words, text_add(spaced, sizeof(spaced), " %s ", word));
+        return strcasestr(spaced_words, phrase(" %s ", word));
 }
 
 const char *allow_verb_hint(const char *word)
@@ -192,29 +188,28 @@ const char *allow_verb_hint(const char *word)
         return is_among(word, " list ls show add set ") ? "dlockctl allow" : NULL;
 }
 
-/* The command with another name. */
-static void add_command(char *text, size_t size, const char *name, const char *who)
+static const char *quote_name(const char *name)
 {
-        char word[LIMIT_RULE_BYTES + 1];
+        return phrase("%s%s", *name == '-' ? "-- " : "", words_quote(name));
+}
 
-        suggest_add_word(text_add(text, size, "dlockctl allow%s", *name == '-' ? " --" : ""), size, name);
-        while (*who) {
-                size_t length = strcspn(who, " ");
+/* The command with another name. */
+static const char *write_command(const char *name, const char *who)
+{
+        char *text = phrase("dlockctl allow %s", quote_name(name));
 
-                (void)snprintf(word, sizeof(word), "%.*s", (int)length, who);
-                suggest_add_word(text, size, word);
-                who += length + (who[length] == ' ');
-        }
+        for (char *rest = phrase("%s", who); rest;)
+                phrase_add(&text, " %s", words_quote(strsep(&rest, " ")));
+        return text;
 }
 
 bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who)
 {
-        struct search search = { .rule = name, .miss = MISS_FAR };
+        struct search search = { .rule = name, .plain = make_plain(name), .miss = MISS_FAR };
         const char *verb = strpbrk(who, " @") ? NULL : allow_verb_hint(name);
-        char meant[1024] = "", undo[1024] = "";
+        const char *meant = NULL;
         bool is_root = strcmp(name, "/") == 0;
 
-        (void)make_plain(name, search.plain);
         /* The manuals of dlock-redis and dlock-reboot set their rules before the first lock. */
         if (strcmp(name, RULE_ALL) == 0 || strcmp(name, RULE_REDIS) == 0 || strcmp(name, "reboot") == 0)
                 return false;
@@ -223,20 +218,16 @@ bool allow_warn_of_name(const struct tool *tool, const char *name, const char *w
              !look_at_services(&search, tool->dlock) || !look_at_held(&search, tool->dlock, NULL, PAGES_MAX) ||
              (!search.is_covered && !look_at_log(&search, tool->dlock)) || search.is_covered))
                 return false;
-        suggest_add_word(text_add(undo, sizeof(undo), "dlockctl allow --remove%s", *name == '-' ? " --" : ""),
-                         sizeof(undo), name);
-        if (is_root || is_among(name, " all any everything default . ./ .. // ")) {
-                add_command(text_add(meant, sizeof(meant), "For all names, run: "), sizeof(meant), RULE_ALL, who);
-        } else if (verb) {
-                suggest_add_word(text_add(meant, sizeof(meant), "It is no verb here. You may have meant: %s", verb),
-                                 sizeof(meant), who);
-        } else if (search.miss < MISS_FAR) {
-                text_add(meant, sizeof(meant), "For the lock %s, run: ", search.known);
-                add_command(meant, sizeof(meant), search.meant, who);
-        }
-        (void)tool_fail(0, "warning: the rule %s covers %s. %s%s%s", name,
-                        is_root ? "only names that begin with /" : "no known lock, job or service",
-                        *meant ? meant : "\"dlockctl list\", \"jobs\" and \"service\" show the names in use",
-                        *meant ? "; " : "", *meant ? undo : "");
+        if (is_root || is_among(name, " all any everything default . ./ .. // "))
+                meant = phrase("For all names, run: %s", write_command(RULE_ALL, who));
+        else if (verb)
+                meant = phrase("It is no verb here. You may have meant: %s %s", verb, words_quote(who));
+        else if (search.miss < MISS_FAR)
+                meant = phrase("For the lock %s, run: %s", search.known,
+                               write_command(phrase("%.*s", search.meant_size, search.known), who));
+        tool_warn("warning: the rule %s covers %s. %s", name,
+                  is_root ? "only names that begin with /" : "no known lock, job or service",
+                  meant ? phrase("%s; dlockctl allow --remove %s", meant, quote_name(name))
+                        : "\"dlockctl list\", \"jobs\" and \"service\" show the names in use");
         return verb != NULL;
 }

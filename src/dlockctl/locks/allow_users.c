@@ -5,31 +5,23 @@
 #include <strings.h>
 
 #include "allow.h"
-#include "base/text.h"
 #include "dlockctl/suggest.h"
 #include "format/rule.h"
 
 /* A directory service can list very many. */
 #define USERS_COMPARED 10000
-#define USER_BYTES (LIMIT_CLIENT_ID_BYTES + 1)
 
-static void add_near_user(char *text, size_t size, const char *user)
+/* NULL: no user has a similar name. */
+static const char *find_near_user(const char *user)
 {
         struct suggest_guess guess = { .typed = user };
-        char nearest[USER_BYTES] = "";
         const struct passwd *other;
 
         setpwent();
-        for (unsigned i = 0; i < USERS_COMPARED && (other = getpwent()); i++) {
-                suggest_compare(&guess, other->pw_name);
-                if (guess.word && guess.word != nearest) {
-                        (void)snprintf(nearest, sizeof(nearest), "%s", guess.word);
-                        guess.word = nearest;
-                }
-        }
+        for (unsigned i = 0; i < USERS_COMPARED && (other = getpwent()); i++)
+                suggest_compare(&guess, phrase("%s", other->pw_name));
         endpwent();
-        if (*nearest)
-                text_add(text, size, ": did you mean %s?", nearest);
+        return guess.word;
 }
 
 static bool is_member(const struct tool *tool, const char *name)
@@ -44,33 +36,33 @@ static bool is_member(const struct tool *tool, const char *name)
         return false;
 }
 
-static void warn_of_user(const struct tool *tool, const char *user)
+static const char *find_hint(const struct tool *tool, const char *user)
 {
-        char hint[256] = "";
+        const char *nearest;
 
         if (*user == '!' || *user == '~' || *user == '-')
-                text_add(hint, sizeof(hint), ": a rule cannot exclude a user, so name those who may take the locks");
-        else if (strcasecmp(user, "all") == 0 || strcasecmp(user, "any") == 0 || strcasecmp(user, "everyone") == 0)
-                text_add(hint, sizeof(hint), ": write '@*' for all users of all hosts");
-        else if (getgrnam(user))
-                text_add(hint, sizeof(hint), ": that is a group, and rules have no groups, so name its users");
-        else if (is_member(tool, user))
-                text_add(hint, sizeof(hint), ": write @%s for all users of that host", user);
-        else
-                add_near_user(hint, sizeof(hint), user);
-        (void)tool_fail(0, "warning: no user is called %s on this host%s", user, hint);
+                return ": a rule cannot exclude a user, so name those who may take the locks";
+        if (strcasecmp(user, "all") == 0 || strcasecmp(user, "any") == 0 || strcasecmp(user, "everyone") == 0)
+                return ": write '@*' for all users of all hosts";
+        if (getgrnam(user))
+                return ": that is a group, and rules have no groups, so name its users";
+        if (is_member(tool, user))
+                return phrase(": write @%s for all users of that host", user);
+        nearest = find_near_user(user);
+        return nearest ? phrase(": did you mean %s?", nearest) : "";
 }
 
 void allow_warn_of_users(const struct tool *tool, const char *who)
 {
         struct rule_word word;
-        char user[USER_BYTES];
 
         while (rule_take_word(&who, &word)) {
-                (void)snprintf(user, sizeof(user), "%.*s", (int)word.user_size, word.user);
+                PHRASE_SCOPE;
+                const char *user = phrase("%.*s", (int)word.user_size, word.user);
+
                 /* The manual names these, and only hosts with their packages have them. */
                 if (*user && strcmp(user, "dlock-hold") != 0 && strcmp(user, "dlock-web") != 0 &&
                     strcmp(user, "dlock-redis") != 0 && !getpwnam(user))
-                        warn_of_user(tool, user);
+                        tool_warn("warning: no user is called %s on this host%s", user, find_hint(tool, user));
         }
 }
