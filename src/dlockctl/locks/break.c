@@ -8,6 +8,7 @@
 #include "locks.h"
 #include "report/requests.h"
 #include "report/services.h"
+#include "report/words.h"
 
 struct options {
         const char *reason;
@@ -23,19 +24,15 @@ static uint64_t free_in_ms(const struct dlock_row *hold)
 
 void break_print_when(const struct dlock_row *hold)
 {
-        char left[48];
-
         (void)printf("in %s%s, or earlier if its holder releases it", hold->expires_ms < 0 ? "up to " : "",
-                     tool_duration(free_in_ms(hold), left));
+                     words_duration(free_in_ms(hold)));
 }
 
 void break_print_command(const struct tool *tool, const struct dlock_row *hold, const char *reason, const char *indent)
 {
-        char delay[48];
-
         (void)printf("%sIf the holder is dead, free it now", indent);
         if (hold->lock_delay_ms > 0)
-                (void)printf(" (a lock-delay of %s follows)", tool_duration(hold->lock_delay_ms, delay));
+                (void)printf(" (a lock-delay of %s follows)", words_duration(hold->lock_delay_ms));
         (void)printf(":\n%s  dlockctl break --now --token %" PRIu64, indent, hold->token);
         suggest_print_arguments(tool->servers, (const char *[]){ "--reason", reason, NULL }, hold->lock);
 }
@@ -84,9 +81,8 @@ static void print_broken(const struct tool *tool, uint64_t token, const char *lo
                 (void)printf("\n");
                 break_print_command(tool, result.hold, options->reason, "");
         } else if (result.is_known) {
-                (void)printf("now ");
-                tool_print(stdout, result.answer.rows->owner);
-                (void)printf("%s\n", result.answer.rows->holders > 1 ? " and others hold it" : " holds it");
+                tool_say("now %s %s", result.answer.rows->owner,
+                         result.answer.rows->holders > 1 ? "and others hold it" : "holds it");
         } else {
                 (void)printf("dlockctl show tells when it is free\n");
         }
@@ -155,14 +151,12 @@ static int command_break(struct tool *tool, char **operands)
         int code;
 
         if (!options->reason)
-                return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
-        code = request.token == 0 ? tool_find_holds(tool, request.lock, NULL, &holds) : EXIT_YES;
-        if (code)
-                return code;
+                tool_die(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
+        if (request.token == 0)
+                tool_require(tool_find_holds(tool, request.lock, NULL, &holds));
         if (holds.count > 1)
-                return tool_fail(EXIT_USAGE,
-                                 "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN",
-                                 request.lock, holds.count, holds.text);
+                tool_die(EXIT_USAGE, "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN",
+                         request.lock, holds.count, holds.text);
         request.token = holds.first;
         code = request.token != 0 ? tool_request(tool, &request, &answer) : EXIT_NO;
         if (tool_wants_json(tool, code, &answer))

@@ -1,53 +1,41 @@
 #include <inttypes.h>
-#include <string.h>
 
 #include "dlockctl/table.h"
-#include "dlockctl/user_text.h"
+#include "holder.h"
 #include "locks.h"
+#include "report/words.h"
 
 struct options {
         bool wide;
 };
 
 /* "1": exclusive; "4 shared"; "2 of 3". */
-static const char *format_holders(const struct dlock_row *row, char buffer[32])
+static const char *format_holders(const struct dlock_row *row)
 {
         if (row->slots == DLOCK_SHARED)
-                (void)snprintf(buffer, 32, "%" PRIu32 " shared", row->holders);
-        else if (row->slots > 1)
-                (void)snprintf(buffer, 32, "%" PRIu32 " of %" PRIu32, row->holders, row->slots);
-        else
-                (void)strcpy(buffer, "1");
-        return buffer;
+                return phrase("%" PRIu32 " shared", row->holders);
+        return row->slots > 1 ? phrase("%" PRIu32 " of %" PRIu32, row->holders, row->slots) : "1";
 }
 
-/* Prints the session or lease. The id of a lease is its token. */
-static void print_session(const struct dlock_row *row)
+/* The id of a lease is its token, which has a column of its own. */
+static const char *format_session(const struct dlock_row *row)
 {
-        char session[24] = "-", ttl[48] = "-", left[48] = "-", holders[32];
-
         if (row->lease)
-                (void)strcpy(session, "lease");
-        else if (row->session != 0)
-                (void)snprintf(session, sizeof(session), "%" PRIu64, row->session);
-        if (row->session != 0)
-                (void)tool_duration(row->ttl_ms, ttl);
-        if (row->session != 0 && row->expires_ms >= 0)
-                (void)tool_duration((uint64_t)row->expires_ms, left);
-        (void)printf("  %10s  %12s  %12s  %7" PRIu32 "  %12s\n", session, ttl, left, row->waiting,
-                     format_holders(row, holders));
+                return "lease";
+        return row->session != 0 ? phrase("%" PRIu64, row->session) : "-";
 }
 
 static void print_row(const struct dlock_row *row)
 {
-        char held[48], since[48];
+        const char *ttl = row->session != 0 ? words_duration(row->ttl_ms) : "-";
+        const char *left = row->session != 0 && row->expires_ms >= 0 ? words_duration((uint64_t)row->expires_ms) : "-";
 
         tool_print_column(row->lock, 32);
         (void)printf("  ");
         tool_print_column(row->owner, 36);
-        (void)printf("  %10" PRIu64 "  %12s  %-19s", row->token, tool_duration(row->held_ms, held),
-                     tool_time(row->since_wall_ms, since));
-        print_session(row);
+        (void)printf("  %10" PRIu64 "  %12s  %-19s  %10s  %12s  %12s  %7" PRIu32 "  %12s\n", row->token,
+                     words_duration(row->held_ms), words_time(row->since_wall_ms), format_session(row), ttl, left,
+                     row->waiting, format_holders(row));
 }
 
 /* Scripts read these columns: they stay as they are. */
@@ -65,17 +53,13 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
         const struct options *options = tool->options;
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 3 };
-        char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE], since[48], waiting[16];
 
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
+                const char *since = phrase("%.16s", words_time(row->since_wall_ms)); /* without the seconds */
 
-                (void)tool_time(row->since_wall_ms, since);
-                since[sizeof("2026-12-19 18:00") - 1] = 0; /* seconds do not matter here */
-                (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
-                (void)user_text_add_client(who, row->owner);
-                (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
-                table_add(&table, (const char *const[]){ row->lock, who, since, waiting, row->note });
+                table_add(&table, (const char *const[]){ row->lock, holder_name(row, row->owner), since,
+                                                         phrase("%" PRIu32, row->waiting), row->note });
         }
         table_print(&table, options->wide ? 0 : table_terminal_columns());
 }
@@ -85,13 +69,10 @@ static void print_end(struct tool *tool, const char *prefix, bool is_empty)
 {
         struct dlock_answer answer;
 
-        if (is_empty && prefix) {
-                (void)printf("No lock that begins with ");
-                tool_print(stdout, prefix);
-                (void)printf(" is held.\n");
-        } else if (is_empty) {
-                (void)printf("No locks are held.\n");
-        }
+        if (is_empty && prefix)
+                tool_say("No lock that begins with %s is held.", prefix);
+        else if (is_empty)
+                tool_say("No locks are held.");
         if (dlock_status(tool->dlock, &answer) == 0 && answer.outcome == DLOCK_YES && !*answer.status->leader)
                 (void)printf("No majority: this list may be old, and no lock can change hands now.\n");
 }
@@ -111,12 +92,11 @@ static int command_list(struct tool *tool, char **operands)
         char after[DLOCK_NAME_MAX + 1] = "";
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = operands[0], .after = after };
         struct dlock_answer answer;
-        int code;
 
         do {
-                code = tool_request(tool, &request, &answer);
-                if (code)
-                        return code;
+                PHRASE_SCOPE;
+
+                tool_require(tool_request(tool, &request, &answer));
                 for (size_t i = 0; tool->json && i < answer.count; i++)
                         put_row(&answer.rows[i]);
                 if (is_for_people)
