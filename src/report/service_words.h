@@ -3,8 +3,6 @@
 
 #include "report/services.h"
 
-#define SERVICE_WORDS_BYTES 1024
-
 /* Its texts are phrases. */
 struct service_warning {
         const char *fact; /* without a full stop */

@@ -1,7 +1,6 @@
 /* arrival.c - the end of a drain or a move. It counts only if the service runs on its new host. */
 
 #include "base/os/clock.h"
-#include "base/text.h"
 #include "service.h"
 
 /* A host that cannot start the service passes it on after its third failure, and the next one may succeed. */
@@ -19,28 +18,24 @@ static bool has_lasted(uint64_t *since_ms, uint64_t ms)
         return now_ms - *since_ms >= ms;
 }
 
-bool departure_has_failed(struct departure *departure, const struct service *service, const struct service_host *holder)
+const char *departure_find_failure(struct departure *departure, const struct service *service,
+                                   const struct service_host *holder)
 {
-        char advice[2 * SERVICE_WORDS_BYTES] = "";
-        struct service_warning warning;
+        const char *advice = "";
 
         if (holder->state.phase != SERVICE_STOPPING)
-                return false;
-        if (*holder->state.faults[FAULT_STOP_FAILED]) {
-                warning = service_describe_fault(service->name, holder, FAULT_STOP_FAILED);
-                (void)snprintf(departure->problem, sizeof(departure->problem), "%s Until then, %s keeps the lock.",
-                               warning.text, holder->name);
-                return true;
-        }
+                return NULL;
+        if (*holder->state.faults[FAULT_STOP_FAILED])
+                return phrase("%s Until then, %s keeps the lock.",
+                              service_describe_fault(service->name, holder, FAULT_STOP_FAILED).text, holder->name);
         if (departure->is_told || !has_lasted(&departure->since_ms, SLOW_STOP_MS))
-                return false;
+                return NULL;
         if (service_stop_can_break(holder))
-                text_add(advice, sizeof(advice), ". If it hangs, run \"%s\". " SERVICE_BREAK_COSTS,
-                         service_break_command(service, holder, "hangs"));
-        (void)tool_fail(0, "%s is still stopping on %s: %s%s", service->name, holder->name, holder->state.reason,
-                        advice);
+                advice = phrase(". If it hangs, run \"%s\". " SERVICE_BREAK_COSTS,
+                                service_break_command(service, holder, "hangs"));
+        tool_warn("%s is still stopping on %s: %s%s", service->name, holder->name, holder->state.reason, advice);
         departure->is_told = true;
-        return false;
+        return NULL;
 }
 
 bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
@@ -60,7 +55,6 @@ int arrival_tell(const struct tool *tool, const char *name, const struct service
 {
         bool has_moved = !problem && holder && service_phase_serves(holder->state.phase);
         uint64_t after_ms = clock_boottime_ms() - begin_ms;
-        char line[SERVICE_TEXT_BYTES] = "", after[48];
 
         if (tool->json) {
                 tool_put_json(JSON_OBJECT(
@@ -68,15 +62,13 @@ int arrival_tell(const struct tool *tool, const char *name, const struct service
                         { "host", tool_json_text(holder ? holder->name : NULL) }, JSON_NUMBER("after_ms", after_ms),
                         { "state", tool_json_text(holder ? service_phase_name(holder->state.phase) : NULL) }));
         } else if (problem || !holder) {
-                tool_print_line(text_add(line, sizeof(line), "%s: %s", name,
-                                         problem ? problem : "was stopped, but no other host has it yet"));
+                tool_say("%s: %s", name, problem ? problem : "was stopped, but no other host has it yet");
         } else if (has_moved) {
-                tool_print_line(text_add(line, sizeof(line), "%s: %s has it after %s", name, holder->name,
-                                         tool_duration(after_ms, after)));
+                tool_say("%s: %s has it after %s", name, holder->name, words_duration(after_ms));
         } else {
-                tool_print_line(text_add(line, sizeof(line), "%s: went to %s, but is %s there%s%s", name, holder->name,
-                                         service_phase_name(holder->state.phase), *holder->state.reason ? ": " : "",
-                                         holder->state.reason));
+                tool_say("%s: went to %s, but is %s there%s%s", name, holder->name,
+                         service_phase_name(holder->state.phase), *holder->state.reason ? ": " : "",
+                         holder->state.reason);
         }
         (void)fflush(stdout);
         return has_moved ? EXIT_YES : EXIT_NO;

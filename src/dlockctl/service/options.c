@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/text.h"
 #include "dlockctl/lease/lease.h"
 #include "service.h"
 
@@ -38,37 +37,30 @@ static const char *find_options(char *environment)
         return "";
 }
 
-int service_check_options(const struct tool *tool, const struct setup *setup, uint32_t ttl_ms,
-                          struct lease_times *ret_times)
+struct lease_times service_check_options(const struct tool *tool, const struct setup *setup, uint32_t ttl_ms)
 {
         const struct service_options *options = tool->options;
-
+        const char *unit = setup->units[PART_HOLD];
+        const char *times = times_write_service(ttl_ms, (char[TIMES_TEXT_BYTES]){ 0 });
+        const char *extra = systemd_runs() ? find_options(phrase("%s", systemctl_get(unit, "Environment"))) : "";
+        char *rest = phrase("dlockctl hold %s %s -- lock", times, extra), *words[WORDS_MAX + 1] = { NULL };
         _cleanup_(options_done) struct command_line hold = { .count = 0 };
-        char environment[SERVICE_TEXT_BYTES], line[2 * SERVICE_TEXT_BYTES] = "", *rest = line;
-        char *words[WORDS_MAX + 1] = { NULL };
-        char times[TIMES_TEXT_BYTES];
-        const char *extra;
+        struct lease_times planned;
         int count = 0;
 
-        (void)snprintf(environment, sizeof(environment), "%s",
-                       systemd_runs() ? systemctl_get(setup->units[PART_HOLD], "Environment") : "");
-        extra = find_options(environment);
-        text_add(line, sizeof(line), "dlockctl hold %s %s -- lock", times_write_service(ttl_ms, times), extra);
         while (count < WORDS_MAX && (words[count] = take_word(&rest)))
                 count++;
-        if (options_read(&hold, count, words) >= 0 || times_plan_service(hold.options, times, ret_times) != 0)
-                return tool_fail(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after %s",
-                                 setup->units[PART_HOLD], extra, times);
-        if (options->ttl_ms != 0 && ret_times->ttl_ms != ttl_ms)
-                return tool_fail(EXIT_USAGE, "--ttl would have no effect, because %s has OPTIONS=%s",
-                                 setup->units[PART_HOLD], extra);
+        if (options_read(&hold, count, words) >= 0 || times_plan_service(hold.options, times, &planned) != 0)
+                tool_die(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after %s", unit, extra, times);
+        if (options->ttl_ms != 0 && planned.ttl_ms != ttl_ms)
+                tool_die(EXIT_USAGE, "--ttl would have no effect, because %s has OPTIONS=%s", unit, extra);
         if (options->address_count > 0 && ttl_ms < ADDRESS_TTL_MS_MIN)
-                return tool_fail(EXIT_USAGE, "--address needs a --ttl of 4s or more");
+                tool_die(EXIT_USAGE, "--address needs a --ttl of 4s or more");
         if (options->address_count > 0 &&
-            (((const struct terms *)hold.options)->slots > 1 || ret_times->ttl_ms < ADDRESS_TTL_MS_MIN))
-                return tool_fail(EXIT_USAGE,
-                                 "--address does not fit OPTIONS=%s of %s: expected one holder, "
-                                 "and a --ttl of 4s or more",
-                                 extra, setup->units[PART_HOLD]);
-        return EXIT_YES;
+            (((const struct terms *)hold.options)->slots > 1 || planned.ttl_ms < ADDRESS_TTL_MS_MIN))
+                tool_die(EXIT_USAGE,
+                         "--address does not fit OPTIONS=%s of %s: expected one holder, "
+                         "and a --ttl of 4s or more",
+                         extra, unit);
+        return planned;
 }
