@@ -23,5 +23,7 @@ const char *job_unit_path(const char *name, const char *kind)
 
 bool job_has_units(const char *name)
 {
+        PHRASE_SCOPE;
+
         return job_unit(name, "service") && access(job_unit_path(name, "service"), F_OK) == 0;
 }

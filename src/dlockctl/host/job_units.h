@@ -8,6 +8,7 @@
 
 /* kind: "timer" or "service". NULL: the name would be too long. */
 const char *job_unit(const char *name, const char *kind);
+/* Only for a name that job_unit accepts. */
 const char *job_unit_path(const char *name, const char *kind);
 /* "job add" has written the units of this job on this host. */
 bool job_has_units(const char *name);
