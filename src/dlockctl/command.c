@@ -98,19 +98,17 @@ const struct command *command_find(const char *name)
 
 int command_refuse_unknown(const char *name)
 {
-        char typed[32], spaced[34];
+        char *typed = phrase("%s", name);
         struct suggest_guess guess = { .typed = typed };
 
-        (void)snprintf(typed, sizeof(typed), "%s", name);
         for (char *letter = typed; *letter; letter++)
                 *letter = (char)(*letter == '_' ? '-' : tolower((unsigned char)*letter));
-        (void)snprintf(spaced, sizeof(spaced), " %s ", typed);
         for (size_t at = 0; commands[at]; at++) {
                 suggest_compare(&guess, commands[at]->name);
                 suggest_compare(&guess, commands[at]->other_name);
         }
         for (size_t i = 0; i < ARRAY_SIZE(words_elsewhere); i++)
-                if (strstr(words_elsewhere[i].typed, spaced))
+                if (strstr(words_elsewhere[i].typed, phrase(" %s ", typed)))
                         guess.word = words_elsewhere[i].meant;
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);

@@ -29,9 +29,8 @@ struct completion {
 /* word: "--ttl" or "--ttl=5s". */
 static const struct command_option *find_option(const struct completion *line, const char *word)
 {
-        char name[64];
+        const char *name = phrase("%.*s", (int)strcspn(word + 2, "="), word + 2);
 
-        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(word + 2, "="), word + 2);
         return options_find(line->command, name, &(bool){ false });
 }
 
@@ -218,11 +217,11 @@ static void offer_options(struct completion *line)
         const struct command_option *option;
 
         for (size_t i = 0; (option = options_at(line->command, i)); i++) {
-                char name[64] = "", about[512] = "";
+                char *about = phrase("%s", option->help);
 
-                for (char *end = text_add(about, sizeof(about), "%s", option->help); (end = strchr(end, '\n'));)
+                for (char *end = about; (end = strchr(end, '\n'));)
                         *end = ' ';
-                complete_offer(line, text_add(name, sizeof(name), "--%s", option->value.name), about);
+                complete_offer(line, phrase("--%s", option->value.name), about);
         }
 }
 

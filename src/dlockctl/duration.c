@@ -6,10 +6,8 @@
 
 #include "base/cleanup.h"
 #include "base/parse.h"
-#include "base/text.h"
 #include "format/calendar.h"
 
-#define WORD_BYTES 64
 #define DIGITS "0123456789"
 /* Cron starts nothing more often than this. */
 #define MINUTE_MS 60000
@@ -34,9 +32,8 @@ static const struct span {
 
 static const struct span *find_span(const char *word)
 {
-        char spaced[WORD_BYTES + 2] = "";
+        const char *spaced = phrase(" %s ", word + strspn(word, " @"));
 
-        text_add(spaced, sizeof(spaced), " %s ", word + strspn(word, " @"));
         for (size_t i = 0; i < ARRAY_SIZE(spans); i++)
                 if (strstr(spans[i].words, spaced))
                         return &spans[i];
@@ -50,67 +47,58 @@ static bool fits(const struct value *value, const char *text)
         return parse_duration_ms(text, &ms) && ms >= value->min && ms <= value->max;
 }
 
-/* Writes a duration that the text may stand for. Returns the schedule that means the same, or NULL. */
-static const char *guess(const struct value *value, const char *text, char meant[WORD_BYTES])
+struct guess {
+        const char *duration; /* that the text may stand for */
+        const char *schedule; /* that means the same; NULL: none does */
+};
+
+static struct guess guess_duration(const struct value *value, const char *text)
 {
         size_t digits = strspn(text, DIGITS);
         unsigned long count = digits > 0 && digits < 6 ? strtoul(text, NULL, 10) : digits == 0;
+        char *plain = phrase("%s", text);
         const struct span *span;
 
-        (void)snprintf(meant, WORD_BYTES, "%s", text);
-        for (char *letter = meant; *letter; letter++)
+        if (!text[digits])
+                return (struct guess){ .duration = phrase("%sms", text) };
+        for (char *letter = plain; *letter; letter++)
                 *letter = (char)(*letter == ',' ? '.' : tolower((unsigned char)*letter));
-        if (digits >= strlen(meant)) {
-                text_add(meant, WORD_BYTES, "ms");
-                return NULL;
-        }
         /* For systemd, "M" is a month. */
-        span = find_span(strcmp(text + digits, "M") == 0 && value->max >= WEEK_MS ? "month" : meant + digits);
+        span = find_span(strcmp(text + digits, "M") == 0 && value->max >= WEEK_MS ? "month" : plain + digits);
         if (!span)
-                return NULL;
-        (void)snprintf(meant, WORD_BYTES, "%lu%s", count * span->count, span->unit);
-        return count == 1 ? span->schedule : NULL;
+                return (struct guess){ .duration = plain };
+        return (struct guess){ phrase("%lu%s", count * span->count, span->unit), count == 1 ? span->schedule : NULL };
 }
 
-const char *duration_hint(const struct command_option *option, const char *text, char hint[DURATION_HINT_BYTES])
+const char *duration_hint(const struct command_option *option, const char *text)
 {
         const struct value *value = &option->value;
-        char meant[WORD_BYTES], problem[CALENDAR_PROBLEM_BYTES];
-        const char *schedule = guess(value, text, meant);
+        const struct guess meant = guess_duration(value, text);
+        char problem[CALENDAR_PROBLEM_BYTES];
         struct calendar calendar;
 
-        hint[0] = 0;
-        if (fits(value, meant) && !strchr(meant, ' '))
-                text_add(hint, DURATION_HINT_BYTES, "; did you mean --%s%s%s", value->name,
-                         option->may_lack_value ? "=" : " ", meant);
-        if (option->suggests_at && schedule && *hint)
-                text_add(hint, DURATION_HINT_BYTES, ", or --at %s", schedule);
-        else if (option->suggests_at && !*hint && calendar_parse(text, &calendar, problem))
-                text_add(hint, DURATION_HINT_BYTES, "; did you mean --at '%s'", calendar.text);
-        return text_add(hint, DURATION_HINT_BYTES, "%s", *hint ? "?" : "");
+        if (fits(value, meant.duration) && !strchr(meant.duration, ' '))
+                return phrase("; did you mean --%s%s%s%s?", value->name, option->may_lack_value ? "=" : " ",
+                              meant.duration,
+                              option->suggests_at && meant.schedule ? phrase(", or --at %s", meant.schedule) : "");
+        if (option->suggests_at && calendar_parse(text, &calendar, problem))
+                return phrase("; did you mean --at '%s'?", calendar.text);
+        return "";
 }
 
-void duration_doubt(const struct value *value, const char *text, const char *next, struct duration_doubt *doubt)
+const char *duration_doubt(const struct value *value, const char *text, const char *next)
 {
-        char both[WORD_BYTES] = "", meant[WORD_BYTES] = "";
+        const char *meant = "";
         uint64_t ms;
 
         if (value->min == 0 || value->max < WEEK_MS || text[strspn(text, DIGITS ". ")] || !parse_duration_ms(text, &ms))
-                return;
+                return NULL;
         /* In "--every 1 month backup", the lock is called month. */
         if (ms < MINUTE_MS && next && isalpha((unsigned char)*next))
-                (void)guess(value, text_add(both, sizeof(both), "%s%s", text, next), meant);
+                meant = guess_duration(value, phrase("%s%s", text, next)).duration;
         if (!fits(value, meant))
-                (void)snprintf(meant, sizeof(meant), "%s%s", text, ms <= 48000 ? "h" : "min");
-        doubt->text[0] = 0;
-        text_add(doubt->text, sizeof(doubt->text), "warning: --%s %s means %s second%s; write --%s %ss for that",
-                 value->name, text, text, ms == 1000 ? "" : "s", value->name, text);
-        if (fits(value, meant) && ms < 3600000)
-                text_add(doubt->text, sizeof(doubt->text), ". Did you mean --%s %s?", value->name, meant);
-}
-
-void duration_warn(const struct duration_doubt *doubt)
-{
-        if (*doubt->text)
-                (void)tool_fail(0, "%s", doubt->text);
+                meant = phrase("%s%s", text, ms <= 48000 ? "h" : "min");
+        return phrase("warning: --%s %s means %s second%s; write --%s %ss for that%s", value->name, text, text,
+                      ms == 1000 ? "" : "s", value->name, text,
+                      fits(value, meant) && ms < 3600000 ? phrase(". Did you mean --%s %s?", value->name, meant) : "");
 }

@@ -6,10 +6,9 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "duration.h"
 #include "help.h"
 #include "suggest.h"
-
-#define NAME_BYTES 32
 
 /* --- the options of all commands --- */
 
@@ -49,7 +48,8 @@ static const struct command_option common_options[] = {
                "$DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
                .letter = 's', .is_in_tool = true, .complete = complete_servers),
         OPTION(TOOL_VALUE("client", VALUE_POINTER, client), .letter = 'c', .word = "ID",
-               "act as this client; '' gets a new id from the leader (default: $DLOCK_CLIENT, else an id kept for you)"),
+               "act as this client; '' gets a new id from the leader (default: "
+               "$DLOCK_CLIENT, else an id kept for you)"),
         OPTION(TOOL_TIMEOUT, .help = "how long to wait for an answer (default: 10s)"),
         OPTION(TOOL_VALUE("json", VALUE_FLAG, json), .letter = 'j', .help = "print JSON, one object on a line"),
         OPTION({ "help", .kind = VALUE_FLAG }, .help = "show this help, or that of a command", 'h',
@@ -135,16 +135,15 @@ static bool has_option(const struct command *command, const char *typed)
 
 static const char *insert_name(const struct command_line *line)
 {
-        static char text[1024];
         const char *name = line->tool.command->operands;
+        char *text = phrase("dlockctl");
 
-        (void)strcpy(text, "dlockctl");
         for (char **word = line->words; *word; word++) {
                 if (name && strcmp(*word, "--") == 0) {
-                        text_add(text, sizeof(text), " %.*s", (int)strcspn(name, " "), name);
+                        phrase_add(&text, " %.*s", (int)strcspn(name, " "), name);
                         name = NULL;
                 }
-                suggest_add_word(text, sizeof(text), *word);
+                phrase_add(&text, " %s", words_quote(*word));
         }
         return text;
 }
@@ -174,25 +173,22 @@ const char *options_doubt_name(const struct command_line *line)
 /* The arguments that show all options of this command. */
 static const char *name_help(const struct command *command)
 {
-        static char text[NAME_BYTES];
-
         if (!command)
                 return "--help";
-        (void)snprintf(text, sizeof(text), command->short_help ? "help --all %s" : "%s --help", command->name);
-        return text;
+        return phrase(command->short_help ? "help --all %s" : "%s --help", command->name);
 }
 
 /* Names the commands that have the option. */
 static int refuse_option(const struct command_line *line, const char *typed)
 {
         const char *last = NULL;
-        char others[256] = "";
+        char *others = "";
 
         for (size_t at = 0; commands[at]; at++) {
                 if (!has_option(commands[at], typed))
                         continue;
                 if (last)
-                        text_add(others, sizeof(others), "%s%s", *others ? ", " : "", last);
+                        phrase_join(&others, ", ", last);
                 last = commands[at]->name;
         }
         if (!last)
@@ -208,7 +204,6 @@ static int refuse_name(const struct command_line *line, const char *name)
         const struct command_option *option;
         struct suggest_guess guess = { .typed = name };
         const char *elsewhere = NULL;
-        char typed[NAME_BYTES + 2] = "";
 
         for (size_t at = 0; commands[at]; at++)
                 for (size_t i = 0; (option = options_at(commands[at], i)); i++)
@@ -220,7 +215,7 @@ static int refuse_name(const struct command_line *line, const char *name)
                 suggest_compare(&guess, option->value.name);
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", name, guess.word);
-        return refuse_option(line, text_add(typed, sizeof(typed), "--%s", elsewhere ? elsewhere : name));
+        return refuse_option(line, phrase("--%s", elsewhere ? elsewhere : name));
 }
 
 /* --- options and their values --- */
@@ -234,7 +229,7 @@ int options_take_value(struct command_line *line, const struct command_option *o
 {
         const struct value *value = &option->value;
         const char *next = *line->next;
-        char both[64], expected[VALUE_EXPECTED_BYTES], hint[DURATION_HINT_BYTES] = "";
+        char both[64], expected[VALUE_EXPECTED_BYTES];
         bool is_duration = value->kind == VALUE_DURATION;
 
         if (!text)
@@ -250,16 +245,16 @@ int options_take_value(struct command_line *line, const struct command_option *o
                 return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name,
                                  value->expected);
         if (value_parse(value, text, option->is_in_tool ? &line->tool : line->options)) {
-                if (is_duration)
-                        duration_doubt(value, text, next, &line->doubt);
+                const char *doubt = is_duration ? duration_doubt(value, text, next) : NULL;
+
+                if (doubt)
+                        line->doubt = doubt;
                 return -1;
         }
         if (may_be_for_program(line))
                 return refuse_missing_name(line);
-        if (is_duration)
-                (void)duration_hint(option, text, hint);
         return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, *text ? text : "''",
-                         value_describe(value, expected), hint);
+                         value_describe(value, expected), is_duration ? duration_hint(option, text) : "");
 }
 
 static int take_option(struct command_line *line, const struct command_option *option, const char *text)
@@ -286,12 +281,10 @@ static int take_next_word(struct command_line *line, const struct command_option
 /* word: "ttl" or "ttl=5s". */
 static int read_name(struct command_line *line, const char *word)
 {
-        const char *equals = strchr(word, '=');
+        const char *equals = strchr(word, '='), *name = phrase("%.*s", (int)strcspn(word, "="), word);
         const struct command_option *option;
-        char name[NAME_BYTES];
         bool is_ambiguous;
 
-        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
         option = options_find(line->tool.command, name, &is_ambiguous);
         if (line->program && (!option || (equals && !option->word)))
                 return refuse_missing_name(line);
@@ -302,8 +295,8 @@ static int read_name(struct command_line *line, const char *word)
                 return refuse_name(line, name);
         if (equals && !option->word)
                 return tool_fail(EXIT_USAGE, "option --%s takes no value", option->value.name);
-        if (option->may_precede && (!*line->early || !option->is_in_tool))
-                (void)snprintf(line->early, sizeof(line->early), "--%s", option->value.name);
+        if (option->may_precede && (!line->early || !option->is_in_tool))
+                line->early = phrase("--%s", option->value.name);
         if (!equals && option->word && !option->may_lack_value)
                 return take_next_word(line, option);
         return take_option(line, option, equals ? equals + 1 : NULL);
@@ -320,7 +313,7 @@ static int read_letters(struct command_line *line, const char *letters)
                 if (!option && line->program)
                         return refuse_missing_name(line);
                 if (!option)
-                        return refuse_option(line, (const char[]){ '-', *letters, 0 });
+                        return refuse_option(line, phrase("-%c", *letters));
                 if (option->word)
                         return letters[1] ? take_option(line, option, letters + 1) : take_next_word(line, option);
                 code = take_option(line, option, NULL);
@@ -361,7 +354,7 @@ static int read_command(struct command_line *line, const char *name)
                 line->tool.command = &help_command;
                 return command_refuse_unknown(name);
         }
-        if (*line->early && !has_option(line->tool.command, line->early))
+        if (line->early && !has_option(line->tool.command, line->early))
                 return refuse_option(line, line->early);
         if (line->tool.command != &status_command)
                 set_defaults(line, line->tool.command);
@@ -433,8 +426,8 @@ int options_read(struct command_line *line, int argc, char **argv)
                 line->tool.command = &status_command;
         if (code < 0)
                 code = check_line(line);
-        if (code < 0)
-                duration_warn(&line->doubt);
+        if (code < 0 && line->doubt)
+                tool_warn("%s", line->doubt);
         command = guess_command(line);
         return code == EXIT_USAGE && command && command->usage_status ? command->usage_status : code;
 }

@@ -71,12 +71,10 @@ void table_print_wrapped(const char *text)
         for (int indent = 0; *text; indent = 2) {
                 size_t bytes = fit_text(text, MAX(width - indent, NARROWEST), &columns);
                 const char *space = text[bytes] ? memrchr(text + 1, ' ', bytes) : NULL;
-                char line[2048];
 
                 if (space)
                         bytes = (size_t)(space - text);
-                (void)snprintf(line, sizeof(line), "%*s%.*s", indent, "", (int)bytes, text);
-                tool_print_line(line);
+                tool_say("%*s%.*s", indent, "", (int)bytes, text);
                 text += bytes + (space != NULL);
         }
 }
@@ -84,15 +82,14 @@ void table_print_wrapped(const char *text)
 /* Cuts the text to width. Returns the columns that it takes. */
 static int print_cell(const struct table_cell *cell, int width)
 {
+        PHRASE_SCOPE;
         const char *text = cell->text;
-        char part[2048];
         int columns;
         size_t bytes = fit_text(text, width, &columns);
 
         if (text[bytes]) {
                 bytes = fit_text(text, width - (int)strlen(CUT), &columns);
-                (void)snprintf(part, sizeof(part), "%.*s%s", (int)bytes, text, CUT);
-                text = part;
+                text = phrase("%.*s%s", (int)bytes, text, CUT);
         }
         if (cell->is_bad)
                 color_print_bad(text);
