@@ -91,13 +91,11 @@ uint64_t times_takeover_ms(const struct lease_times *times)
 
 void times_tell(const struct lease_times *times, const char *subject)
 {
+        PHRASE_SCOPE;
         uint64_t silence_ms = times_silence_ms(times);
-        char ttl[48], duration[48], survives[96] = "may stop at any silence of the cluster";
+        const char *survives = silence_ms > 0 ? phrase("survives a silence of %s", words_duration(silence_ms))
+                                              : "may stop at any silence of the cluster";
 
-        if (silence_ms > 0)
-                (void)snprintf(survives, sizeof(survives), "survives a silence of %s",
-                               tool_duration(silence_ms, duration));
-        (void)tool_fail(0, "with a lease of %s, %s %s; if its host fails, another can take over within %s",
-                        tool_duration(times->ttl_ms, ttl), subject, survives,
-                        tool_duration(times_takeover_ms(times), duration));
+        tool_warn("with a lease of %s, %s %s; if its host fails, another can take over within %s",
+                  words_duration(times->ttl_ms), subject, survives, words_duration(times_takeover_ms(times)));
 }

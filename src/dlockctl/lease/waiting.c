@@ -38,7 +38,7 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
             answer.count == 0)
                 return;
         lease_tell_holder(lock, answer.rows, 0, text, sizeof(text));
-        (void)tool_fail(0, "%s", text);
+        tool_warn("%s", text);
 }
 
 bool waiting_is_news(struct waiting *waiting, const char *text)
@@ -53,18 +53,17 @@ bool waiting_is_news(struct waiting *waiting, const char *text)
 static void print_reason(struct waiting *waiting, const char *text)
 {
         if (waiting_is_news(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->terms))
-                (void)tool_fail(0, "waiting: %s", text);
+                tool_warn("waiting: %s", text);
 }
 
 /* The holder is another run of this job, or this run, whose grant is on its way. */
 static void tell_run(struct waiting *waiting, const struct dlock_row *row)
 {
-        char duration[48];
+        PHRASE_SCOPE;
 
         if (strcmp(row->owner, dlock_get_client(waiting->dlock)) != 0 && waiting_is_news(waiting, row->owner) &&
             !waiting->tool->quiet)
-                (void)tool_fail(0, "%s: %s runs it for %s; waiting", row->lock, row->host,
-                                tool_duration(row->held_ms, duration));
+                tool_warn("%s: %s runs it for %s; waiting", row->lock, row->host, words_duration(row->held_ms));
 }
 
 /* Asks for one lock after the other, until one is not free. */

@@ -1,7 +1,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "dlockctl/color.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
@@ -13,13 +12,9 @@
 #define COLUMNS_OF_MOST 48
 
 /* "-": not known. */
-static const char *format_number(double value, char buffer[32])
+static const char *format_number(double value)
 {
-        if (value < 0)
-                (void)snprintf(buffer, 32, "-");
-        else
-                (void)snprintf(buffer, 32, "%.*f", value < 10 ? 1 : 0, value);
-        return buffer;
+        return value < 0 ? "-" : phrase("%.*f", value < 10 ? 1 : 0, value);
 }
 
 static const char *or_dash(const char *text)
@@ -40,8 +35,6 @@ static void print_leader(const struct top *top, int columns)
 
 static void print_summary(const struct top *top, int columns)
 {
-        char changes[32];
-
         if (*top->trouble) {
                 color_print_bad("no answer: ");
                 tool_print(stdout, top->trouble);
@@ -50,7 +43,7 @@ static void print_summary(const struct top *top, int columns)
         } else {
                 print_leader(top, columns);
                 (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
-                             top->locks == 1 ? "" : "s", format_number(top->changes, changes));
+                             top->locks == 1 ? "" : "s", format_number(top->changes));
         }
         if (!top->passed && top->read > 0)
                 (void)printf(", %" PRIu64 " read so far", top->read);
@@ -58,25 +51,21 @@ static void print_summary(const struct top *top, int columns)
 }
 
 /* "0.25/2.5": the median and 99 %. */
-static const char *format_times(const struct top_times *times, char buffer[32])
+static const char *format_times(const struct top_times *times)
 {
-        (void)snprintf(buffer, 32, "-");
-        if (times->median_ms >= 0)
-                (void)snprintf(buffer, 32, "%g/%g", times->median_ms, times->p99_ms);
-        return buffer;
+        return times->median_ms >= 0 ? phrase("%g/%g", times->median_ms, times->p99_ms) : "-";
 }
 
 static void print_hidden(const struct top *top, int columns, size_t shown)
 {
-        char line[96];
+        char *line = phrase("%zu more nodes are not shown", top->node_count - shown);
         size_t lost = 0;
 
-        (void)snprintf(line, sizeof(line), "%zu more nodes are not shown", top->node_count - shown);
         for (size_t i = shown; i < top->node_count; i++)
                 lost += !top->nodes[i].linked && !top->nodes[i].away;
         if (lost > 0 && !*top->trouble)
-                text_add(line, sizeof(line), ", %zu of them without a link", lost);
-        (void)printf("%.*s\n", columns > 0 ? columns : (int)sizeof(line), line);
+                phrase_add(&line, ", %zu of them without a link", lost);
+        (void)printf("%.*s\n", columns > 0 ? columns : (int)strlen(line), line);
 }
 
 /* If not all nodes fit, the last of the rows says so.
@@ -96,17 +85,13 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                 const struct top_node *node = &top->nodes[i];
                 const char *state = node->linked || node->away ? node->state : "no link";
                 const char *host = columns > 0 && *node->host_text ? node->host_text : node->host;
-                char behind[32], answer[32], requests[32], sync[32], commit[32];
+                const char *behind = node->behind_known && !*top->trouble ? phrase("%" PRIu64, node->behind) : "-";
 
-                (void)snprintf(behind, sizeof(behind), "-");
-                if (node->behind_known && !*top->trouble)
-                        (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
                 table_add(&table,
                           (const char *const[]){ node->name, or_dash(host), *top->trouble ? "-" : state, behind,
-                                                 format_number(node->load->answer_ms, answer),
-                                                 format_number(node->load->requests, requests),
-                                                 format_times(&node->load->sync, sync),
-                                                 format_times(&node->load->commit, commit), or_dash(node->host_text) });
+                                                 format_number(node->load->answer_ms),
+                                                 format_number(node->load->requests), format_times(&node->load->sync),
+                                                 format_times(&node->load->commit), or_dash(node->host_text) });
                 if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, 3);
         }
@@ -126,10 +111,9 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
                 titles[3] = NULL;
         for (size_t i = 0; i < ranking->count && i < most; i++) {
                 const struct dlock_row *row = &ranking->holds[i]->row;
-                char waiting[16], held[48], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
+                const char *waiting = phrase("%" PRIu32, row->waiting), *held = words_duration(row->held_ms);
+                char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
-                (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
-                (void)tool_duration(row->held_ms, held);
                 (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
                 table_add(&table, (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, who,
                                                          ranking->by_waiters ? held : waiting, row->note });
@@ -143,6 +127,7 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
  * tables, so that each has two rows. */
 void top_show(const struct top *top, int columns, int lines)
 {
+        PHRASE_SCOPE;
         size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited;
 
         if (lines != 0) {

@@ -94,7 +94,7 @@ static bool run_with_retries(const struct hook *hook, int *ret_status)
 
         while ((r = run_shell(hook, ret_status)) < 0 && !follow_must_end()) {
                 if (!told)
-                        (void)tool_fail(0, "cannot run the command: %s; trying again", strerror(-r));
+                        tool_warn("cannot run the command: %s; trying again", strerror(-r));
                 told = true;
                 (void)poll(NULL, 0, PAUSE_MS);
         }

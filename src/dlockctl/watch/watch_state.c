@@ -43,8 +43,7 @@ static size_t format_state(const struct watch_state *state, char line[LINE_BYTES
 static void report_write_error(struct watch_state *state)
 {
         if (!state->fails)
-                (void)tool_fail(0, "cannot write %s: %s; no command runs until this works", state->path,
-                                strerror(errno));
+                tool_warn("cannot write %s: %s; no command runs until this works", state->path, strerror(errno));
         state->fails = true;
 }
 
@@ -65,7 +64,7 @@ static void write_state(struct watch_state *state)
         if (!done)
                 report_write_error(state);
         else if (state->fails)
-                (void)tool_fail(0, "%s can be written again", state->path);
+                tool_warn("%s can be written again", state->path);
         state->fails = !done;
 }
 
