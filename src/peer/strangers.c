@@ -184,7 +184,8 @@ static void accept_stranger(struct peer_hub *hub, int fd)
                 return;
         if (hub->now >= hub->crowded_again) {
                 diag_notice(
-                        "closed a connection from %s, and will close further ones: too many have not proved to be a node",
+                        "closed a connection from %s, and will close further ones: "
+                        "too many have not proved to be a node",
                         link->host[0] ? link->host : "somebody");
                 hub->crowded_again = hub->now + CROWDED_MS;
         }

@@ -17,8 +17,9 @@
 /* A member is dialled every second. */
 #define WARN_AGAIN_MS 60000
 
-#define NO_TLS \
-        "it does not answer with TLS: another program has this address, or something between the two hosts removes the encryption"
+#define NO_TLS                                                            \
+        "it does not answer with TLS: another program has this address, " \
+        "or something between the two hosts removes the encryption"
 
 /* --- dialled links --- */
 

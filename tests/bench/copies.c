@@ -61,7 +61,8 @@ static sqlite3_stmt *open_log(const char *file)
         must(sqlite3_open(file, &database) == SQLITE_OK &&
                      sqlite3_exec(
                              database,
-                             "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 8000; CREATE TABLE log (number INTEGER PRIMARY KEY, bytes BLOB)",
+                             "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 8000; "
+                             "CREATE TABLE log (number INTEGER PRIMARY KEY, bytes BLOB)",
                              NULL, NULL, NULL) == SQLITE_OK &&
                      sqlite3_prepare_v2(database, "INSERT OR REPLACE INTO log VALUES (? % 512, ?)", -1, &insert,
                                         NULL) == SQLITE_OK,

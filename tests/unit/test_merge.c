@@ -29,8 +29,10 @@ FIXTURE(set_up, tear_down)
 TEST(samples_of_a_metric_stand_together)
 {
         static const char *const texts[] = {
-                "# HELP a_total A.\n# TYPE a_total counter\na_total{node=\"x\"} 1\n# HELP b B.\n# TYPE b gauge\nb{node=\"x\"} 2\nb{node=\"x\",c=\"d\"} 3\n",
-                "# HELP b B.\n# TYPE b gauge\nb{node=\"y\"} 4\n# HELP a_total A.\n# TYPE a_total counter\na_total{node=\"y\"} 5\n",
+                "# HELP a_total A.\n# TYPE a_total counter\na_total{node=\"x\"} 1\n"
+                "# HELP b B.\n# TYPE b gauge\nb{node=\"x\"} 2\nb{node=\"x\",c=\"d\"} 3\n",
+                "# HELP b B.\n# TYPE b gauge\nb{node=\"y\"} 4\n"
+                "# HELP a_total A.\n# TYPE a_total counter\na_total{node=\"y\"} 5\n",
         };
 
         merge_texts(&out, texts, 2);
@@ -52,7 +54,8 @@ TEST(metric_that_only_some_nodes_have_is_kept)
 
         merge_texts(&out, texts, 4);
         expect_text(
-                "# HELP a A.\n# TYPE a gauge\na 2\n# HELP a_b A.\n# TYPE a_b gauge\na_b 1\n# HELP new C.\n# TYPE new gauge\nnew 3\nnew 4\n");
+                "# HELP a A.\n# TYPE a gauge\na 2\n# HELP a_b A.\n# TYPE a_b gauge\na_b 1\n"
+                "# HELP new C.\n# TYPE new gauge\nnew 3\nnew 4\n");
 }
 
 TEST(name_cannot_leave_its_quotes)
@@ -76,9 +79,9 @@ TEST(lock_has_one_sample_of_each_metric)
         merge_put_locks(&out, &locks);
         merge_free_locks(&locks);
         bytes_put_u8(&out, 0);
-        ck_assert_ptr_nonnull(strstr(
-                (const char *)out.data,
-                " gauge\ndlock_lock_held_seconds{lock=\"a\\\"b\"} 90.050\ndlock_lock_held_seconds{lock=\"c\"} 0.007\n# HELP"));
+        ck_assert_ptr_nonnull(strstr((const char *)out.data,
+                                     " gauge\ndlock_lock_held_seconds{lock=\"a\\\"b\"} 90.050\n"
+                                     "dlock_lock_held_seconds{lock=\"c\"} 0.007\n# HELP"));
         ck_assert_ptr_nonnull(
                 strstr((const char *)out.data,
                        " gauge\ndlock_lock_holders{lock=\"a\\\"b\"} 2\ndlock_lock_holders{lock=\"c\"} 1\n# HELP"));

@@ -646,7 +646,8 @@ TEST(a_changed_voucher_is_refused)
 static void start_with_settings(void)
 {
         static const char settings[] =
-                "[overrides]\ndisabled-version = TLS1.3\ntls-disabled-cipher = AES-256-GCM\ninsecure-sig = EdDSA-Ed25519\n";
+                "[overrides]\ndisabled-version = TLS1.3\n"
+                "tls-disabled-cipher = AES-256-GCM\ninsecure-sig = EdDSA-Ed25519\n";
         int fd = memfd_create("settings", 0);
         char path[64];
 

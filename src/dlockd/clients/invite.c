@@ -74,11 +74,11 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
         }
         if (config->role == CONFIG_FOLLOWER)
                 (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
-        (void)snprintf(
-                words, LIMIT_REASON_BYTES + 1,
-                "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: \"dlockctl help invite\" shows how",
-                config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
-                example_address(example), daemon->config_directory, file);
+        (void)snprintf(words, LIMIT_REASON_BYTES + 1,
+                       "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: "
+                       "\"dlockctl help invite\" shows how",
+                       config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
+                       example_address(example), daemon->config_directory, file);
         return words;
 }
 

@@ -26,7 +26,8 @@ static const struct reply changes[] = {
         [LOCK_WAITING] = { WIRE_WAITING, DLOCK_CAUSE_NONE, "" },
         [LOCK_REENTERED] = { WIRE_REENTERED, DLOCK_CAUSE_NONE, "" },
         [LOCK_NOT_ALONE] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
-                             "this lock shares a session or lease with others, so it can only be broken at once (--now)" },
+                             "this lock shares a session or lease with others, "
+                             "so it can only be broken at once (--now)" },
         [LOCK_DELAYED] = { WIRE_NO, DLOCK_CAUSE_LOCK_DELAY, "" },
         [LOCK_OTHER_TTL] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID, "" },
         [LOCK_ENDED] = { WIRE_NO, DLOCK_CAUSE_ENDED, "the session or lease has ended" },
@@ -50,26 +51,32 @@ static const struct reply admins[] = {
                                  "no member has this name; \"dlockctl members\" lists the members" },
         [ADMIN_NOT_A_VOTER] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID, "this node does not vote, so it cannot lead" },
         [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
-                                  "this node was not connected to the leader, or not up to date, in time; the request may still take effect" },
+                                  "this node was not connected to the leader, or not up to date, in time; "
+                                  "the request may still take effect" },
         [ADMIN_LAST_VOTER] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                                "this is the only voter that serves clients: let another host join first" },
         [ADMIN_NO_MAJORITY_LEFT] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_READY,
                                      "too few of the other voters are connected to continue without this one" },
         [ADMIN_LATER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
-                          "no leader with a majority in time, or another change was in progress; the request may still take effect" },
+                          "no leader with a majority in time, or another change was in progress; "
+                          "the request may still take effect" },
         [ADMIN_WITNESS] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
-                            "this node is a witness, which leads only while no other node can: expected a node that serves clients" },
+                            "this node is a witness, which leads only while no other node can: "
+                            "expected a node that serves clients" },
         [ADMIN_HAD_NOTHING] = { WIRE_NO, DLOCK_CAUSE_NOT_FOUND, "" },
         [ADMIN_GOES_ON] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                             "not everything has ended in time, but the rest will; repeat the command to wait for it" },
         [ADMIN_OLD_MEMBER] = { WIRE_REJECTED, DLOCK_CAUSE_OLD_VERSION,
-                               "a member of the cluster runs an older version that cannot do this: upgrade it first; \"dlockctl members\" lists the members" },
+                               "a member of the cluster runs an older version that cannot do this: "
+                               "upgrade it first; \"dlockctl members\" lists the members" },
         [ADMIN_FOREIGN_GRANT] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
-                                  "only root, the user of the nodes and the user who acquired the lock can do this, through the Unix socket of a node" },
+                                  "only root, the user of the nodes and the user who acquired the lock can do this, "
+                                  "through the Unix socket of a node" },
         [ADMIN_GUEST] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
                           "this host is a guest of the cluster: run the command on a host whose node votes" },
         [ADMIN_TOO_MANY_INVITES] = { WIRE_REJECTED, DLOCK_CAUSE_LIMIT,
-                                     "16 codes are open, which is the limit: \"dlockctl invite --list\" shows them, and \"dlockctl invite --cancel\" cancels one" },
+                                     "16 codes are open, which is the limit: \"dlockctl invite --list\" shows them, "
+                                     "and \"dlockctl invite --cancel\" cancels one" },
         [ADMIN_NO_SUCH_INVITE] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_FOUND,
                                    "no open code has this id; \"dlockctl invite --list\" lists them" },
         [ADMIN_CONNECTED] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,

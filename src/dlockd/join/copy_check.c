@@ -69,12 +69,12 @@ void copy_check_start(struct daemon *daemon)
         }
         raft_doubt_log(raft);
         if (raft_configuration_votes(configuration, raft_id(raft)))
-                diag_explained(
-                        DIAG_WARNING, MESSAGE_SET_BACK,
-                        "the database is a copy, and an older copy would lack acknowledged changes: this node votes when it "
-                        "has heard a leader or all other voters; if you know that the copy is the newest, remove "
-                        "%s/" FILE_NAME " and restart this node",
-                        daemon->config.directory);
+                diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
+                               "the database is a copy, and an older copy would lack acknowledged changes: "
+                               "this node votes when it has heard a leader or all other voters; "
+                               "if you know that the copy is the newest, remove "
+                               "%s/" FILE_NAME " and restart this node",
+                               daemon->config.directory);
 }
 
 void copy_check_iterate(struct daemon *daemon)

@@ -167,11 +167,11 @@ bool neighbour_is_there(const char *config_directory, const struct address *addr
         if (r != -EADDRINUSE)
                 return false;
         if (find_config(config_directory, address, ret_config)) {
-                (void)snprintf(
-                        problem, 512,
-                        "%.64s of this host already listens on %.100s; run \"%.160s\", or set another [listen] peers in its file in %.60s",
-                        ret_config->name, address_format(address, text), neighbour_end_command(ret_config, command),
-                        config_directory);
+                (void)snprintf(problem, 512,
+                               "%.64s of this host already listens on %.100s; "
+                               "run \"%.160s\", or set another [listen] peers in its file in %.60s",
+                               ret_config->name, address_format(address, text),
+                               neighbour_end_command(ret_config, command), config_directory);
         } else {
                 ret_config->name[0] = 0;
                 (void)snprintf(problem, 512,

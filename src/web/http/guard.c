@@ -53,7 +53,8 @@ const char *guard_refuses(const struct guard_headers *headers, const struct web_
         const char *site = headers->fetch_site;
 
         if (headers->host && !headers->is_local && !is_this_host(headers->host, settings))
-                return "The address has a name that this program does not know. Use localhost or an IP address, or add the name to hosts in /etc/dlock/web.ini.";
+                return "The address has a name that this program does not know. "
+                       "Use localhost or an IP address, or add the name to hosts in /etc/dlock/web.ini.";
         if (headers->origin && !is_own_origin(headers->origin, headers->host))
                 return "A page of another site sent this request.";
         if (site && strcmp(site, "same-origin") != 0 && strcmp(site, "none") != 0 && !is_followed_link(headers))
