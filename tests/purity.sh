@@ -10,7 +10,7 @@ failed=0
 
 # What the rooms define themselves; of base only what is as pure as they are.
 own=$(nm --defined-only -g "$build"/lib/lock.a "$build"/lib/raft.a "$build"/lib/replica.a | awk 'NF == 3 { print $3 }')
-base=$(for file in alloc bytes codec digest due fields hash holder id128 name parse principal requester rule spares voucher; do
+base=$(for file in alloc bytes codec digest due event_detail fields hash holder id128 name parse principal requester rule spares voucher; do
         nm --defined-only -g "$build/obj/base/$file.o" "$build/obj/format/$file.o" 2>/dev/null || true
 done | awk 'NF == 3 { print $3 }')
 for room in lock raft replica; do
@@ -99,6 +99,7 @@ client_id.c ["'`^](reboot|ill|web|redis)-(node-|[^a-z])
 principal.h ["'`^](uid:|tcp["'@])
 rule.h ["'`^](dlock|redis-key)/
 note.c patience_ms=
+event_detail.c "with ?"|", stopped"
 status_line.c joining a cluster|"(leader|follower|learner), |", (term|commit|leader) [^a-z]
 END
 for file in $(grep -rl '#include "format/' src/base); do

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "format/event_detail.h"
 #include "format/note.h"
 #include "format/principal.h"
 #include "format/requester.h"
@@ -126,4 +127,32 @@ TEST(a_requester_is_read_back)
         ck_assert(requester_parse(text + 9, &who) && strcmp(who.user, "uid:7") == 0 && strcmp(who.note, "a: b") == 0);
         requester_add(bare, sizeof(bare), "tcp@192.0.2.7", &(struct holder){ .note = "go on now" }, true);
         ck_assert(requester_parse(bare, &who) && !*who.host && strcmp(who.note, "go on now") == 0);
+}
+
+TEST(a_detail_lists_the_other_locks_of_a_request)
+{
+        char detail[EVENT_DETAIL_BYTES] = "", lock[LIMIT_LOCK_NAME_BYTES + 1];
+        const char *rest = detail;
+
+        event_detail_add_lock(detail, "a,b");
+        event_detail_add_lock(detail, "with c");
+        ck_assert_str_eq(detail, "with a,b, with c");
+        ck_assert(event_detail_next_lock(&rest, lock) && strcmp(lock, "a,b") == 0);
+        ck_assert(event_detail_next_lock(&rest, lock) && strcmp(lock, "with c") == 0);
+        ck_assert(!event_detail_next_lock(&rest, lock));
+        rest = "uid:0 on web1: with care";
+        ck_assert(!event_detail_next_lock(&rest, lock));
+}
+
+TEST(the_detail_of_an_address_begins_with_its_node)
+{
+        char detail[EVENT_DETAIL_BYTES], node[LIMIT_NODE_NAME_BYTES + 1], too_long[EVENT_DETAIL_BYTES] = "";
+
+        event_detail_format_address("web1", "10.0.0.1:7310", false, detail);
+        ck_assert_str_eq(detail, "web1 at 10.0.0.1:7310");
+        ck_assert_str_eq(event_detail_parse_node(detail, node), " at 10.0.0.1:7310");
+        memset(too_long, 'a', sizeof(too_long) - 1);
+        event_detail_format_address("web2", too_long, true, detail);
+        ck_assert_str_eq(event_detail_parse_node(detail, node), ", stopped");
+        ck_assert_str_eq(node, "web2");
 }

@@ -7,6 +7,7 @@
 #include "allow.h"
 #include "base/cleanup.h"
 #include "dlockctl/suggest.h"
+#include "format/event_detail.h"
 #include "report/jobs.h"
 #include "report/rules.h"
 #include "report/services.h"
@@ -133,22 +134,16 @@ static bool look_at_services(struct search *search, struct dlock *dlock)
         return true;
 }
 
-/* The detail of a request for several locks is "with b, c". */
 static void look_at_event(struct search *search, const struct dlock_event *event)
 {
         PHRASE_SCOPE;
+        char name[LIMIT_LOCK_NAME_BYTES + 1];
 
         if (strcmp(event->kind, "preempt") != 0 && strcmp(event->kind, "wait") != 0)
                 return;
         compare_name(search, event->lock);
-        if (strncmp(event->detail, "with ", strlen("with ")) != 0)
-                return;
-        for (const char *rest = event->detail + strlen("with"); *rest; rest += *rest == ',') {
-                size_t size = strcspn(++rest, ",");
-
-                compare_name(search, phrase("%.*s", (int)size, rest));
-                rest += size;
-        }
+        for (const char *rest = event->detail; event_detail_next_lock(&rest, name);)
+                compare_name(search, name);
 }
 
 static bool look_at_log(struct search *search, struct dlock *dlock)
