@@ -99,6 +99,10 @@ client_id.c ["'`^](reboot|ill|web|redis)-(node-|[^a-z])
 principal.h ["'`^](uid:|tcp["'@])
 rule.h ["'`^](dlock|redis-key)/
 note.c patience_ms=
+hold_unit.h dlock-hold@[^ ]|"/run/dlock-hold["/]
+hold_record.c [+](by-command|no-daemon)
+mark.h "/run/dlock-check|("|%s)[.](state|tried)"
+mark.c ("|\\n)(down|part)\\n"
 event_detail.c "with ?"|", stopped"
 status_line.c joining a cluster|"(leader|follower|learner), |", (term|commit|leader) [^a-z]
 END

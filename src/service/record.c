@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
-#include "base/parse.h"
 #include "base/text.h"
 
 /* The directory belongs to the user of the hold. So this follows no link, and waits for no pipe. */
@@ -13,14 +12,15 @@ FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
 {
         int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
         _cleanup_fclose_ FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
-        char text[24];
+        struct hold_record record;
 
         if (!file)
                 cleanup_close(&fd);
-        if (file && fscanf(file, "%*[^\n] %*s %*s %23s%*[^\n]", text) == 1 && parse_u64(text, ret_deadline_ms))
-                return TAKE_POINTER(file);
         *ret_deadline_ms = 0;
-        return NULL;
+        if (!file || !hold_record_read(file, &record))
+                return NULL;
+        *ret_deadline_ms = record.deadline_ms;
+        return TAKE_POINTER(file);
 }
 
 /* This follows no link either. */
@@ -34,13 +34,14 @@ bool record_has_gate(const char *path, const char *gate)
 /* A stop command is spared (V9), and the kernel deletes the addresses. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])
 {
-        char line[2 * PATH_MAX];
+        struct hold_record_unit unit;
 
-        while (fgets(line, sizeof(line), record)) {
-                if (strstr(line, RECORD_NO_DAEMON) || text_after(line, "dlock-address@"))
+        while (hold_record_read_unit(record, &unit)) {
+                if (unit.no_daemon || text_after(unit.name, "dlock-address@") || unit.cgroup[0] != '/' ||
+                    !unit.cgroup[1])
                         continue;
-                if (sscanf(line, "%*s %4095s", ret_cgroup) == 1 && ret_cgroup[0] == '/' && ret_cgroup[1])
-                        return true;
+                (void)strcpy(ret_cgroup, unit.cgroup);
+                return true;
         }
         return false;
 }

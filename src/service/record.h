@@ -1,4 +1,4 @@
-/* record.h - reads the deadline and the daemons from the record that dlockctl/hold/hold_record.c writes. */
+/* record.h - reads the deadline and the daemons from the record of a hold. */
 #pragma once
 
 #include <limits.h>
@@ -6,10 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#define RECORD_PATH "/run/dlock-hold/dlock-hold@%s.hold"
-/* Flags in the line of a unit. */
-#define RECORD_BY_COMMAND " +by-command"
-#define RECORD_NO_DAEMON " +no-daemon"
+#include "format/hold_record.h"
 
 /* NULL: the lock is not held, and the deadline is 0. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms);

@@ -36,8 +36,7 @@ TEST(the_supervisor_would_kill_only_the_daemons_of_a_record)
 
         (void)dprintf(fd,
                       "a /lock\nclient 7 9900 500 7\napp.target -\nall.service /\ndlock-address@a.service /address\n"
-                      "route.service /route" RECORD_BY_COMMAND RECORD_NO_DAEMON "\napp.service /app" RECORD_BY_COMMAND
-                      "\n");
+                      "route.service /route +by-command +no-daemon\napp.service /app +by-command\n");
         record = record_open(path, &deadline_ms);
         ck_assert(unlink(path) == 0 && record && deadline_ms == 9900);
         ck_assert(record_next_daemon(record, cgroup));

@@ -1,28 +1,14 @@
-/* marks.h - the files that a hold reads. Two of them tell it to give its service up, and begin with the reason.
- *
- *   /etc/dlock/drained           "dlockctl drain" writes it. It counts until "dlockctl undrain" deletes it.
- *   /run/dlock-check/NAME        the supervisor writes it after each failure. It counts for ten minutes.
- *   /run/dlock-check/NAME.state  the supervisor writes the state of the service here. */
+/* marks.h - finds and reads the files of format/mark.h on this host. */
 #pragma once
 
-#include <limits.h>
 #include <stdbool.h>
-#include <stdint.h>
 
-#include "dlock.h"
+#include "format/mark.h"
 
-#define MARK_DRAINED "drained"
-
-struct mark {
-        char reason[DLOCK_NOTE_MAX + 1]; /* the first line; may be "" */
-        bool is_down;                    /* the service does not run at all */
-        bool is_of_part;                 /* only a part of it fails */
-        uint64_t age_ms;
-};
-
-const char *mark_drained_path(char path[PATH_MAX]);
-/* name: of the service, without ".service". suffix: "" for the mark, or such as ".state". */
-const char *mark_path(const char *name, const char *suffix, char path[PATH_MAX]);
+/* These two return a phrase. The others leave none behind, because a hold calls them for months. */
+const char *mark_drained_path(void);
+/* name: of the service, without ".service". suffix: "" for the mark, or such as MARK_STATE. */
+const char *mark_path(const char *name, const char *suffix);
 /* False: there is no such file. */
 bool mark_read(const char *path, struct mark *ret_mark);
 

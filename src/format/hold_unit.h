@@ -1,0 +1,26 @@
+/* hold_unit.h - the name of the unit that holds the lock of a service: "dlock-hold@nginx.service".
+ *
+ * Hosts give their services up to such a unit, and any user can report its name. If a node doubts the claim, it appends
+ * a "?". The result is not the name of a hold unit any more. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/limits.h"
+
+#define HOLD_UNIT_PREFIX "dlock-hold@"
+#define HOLD_UNIT_BYTES (LIMIT_UNIT_BYTES + 1)
+/* The runtime directory of all hold units. It belongs to their user. */
+#define HOLD_UNIT_DIRECTORY "/run/dlock-hold"
+
+/* service: without ".service". Returns unit. */
+const char *hold_unit_format(const char *service, char unit[HOLD_UNIT_BYTES]);
+/* False: it is no hold unit, or a node doubts it. ret_service has HOLD_UNIT_BYTES, or is NULL. */
+bool hold_unit_parse(const char *unit, char *ret_service);
+/* The same for an instance of another template, such as "dlock-hold-boot@". */
+bool hold_unit_parse_instance(const char *unit, const char *template, char *ret_service);
+
+/* The name begins like that of a hold unit, so a node must check who reports it. */
+bool hold_unit_is_claimed(const char *unit);
+/* Appends the "?". In a name of full length, it replaces the last character. */
+void hold_unit_doubt(char unit[HOLD_UNIT_BYTES]);
