@@ -15,7 +15,7 @@ sys.path.append(str(ROOT / "tests"))
 import plans
 from outcomes import Skipped
 
-RUNNER = "outcomes.py", "parts.py", "passes.py", "plans.py", "steps.py", "time_limit.py"
+RUNNER = "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "steps.py", "time_limit.py"
 # Each target notes that it ran. Then it runs the script of its name in build, if there is one.
 MAKEFILE = """
 Makefile: ;
@@ -26,6 +26,41 @@ Makefile: ;
 FILES = {"Makefile": MAKEFILE, ".gitignore": "/build/\n__pycache__/\n", "README.md": "", "CHANGELOG": "", "src/a.c": "", "src/README.md": "",
          "packaging/man/dlock-jobs.7.md": "", "packaging/man/dlockctl.1": ""}
 HOSTS = ["system", "system trixie"]
+# What the two runners import, without daemons or hosts.
+STAND_INS = {
+    "wire.py": f"PATIENCE = {PATIENCE}", "dlock.py": "def debs(): pass", "lab.py": "Lab = None", "layer.py": "",
+    "enclosure.py": "INSIDE, die_with_parent = 'HOME', None\ndef enter(): return None, None",
+}
+# Each sample notes that it ran. Then it runs the program of its name in build, if there is one.
+SAMPLES = {
+    "sample.py": """import pathlib
+def sample(name, action=lambda: None):
+    with open("build/ran", "a") as ran:
+        ran.write(f"tested {name}\\n")
+    action()
+    for program in pathlib.Path("build").glob(f"{name}.py"):
+        exec(program.read_text(), {"pathlib": pathlib})
+def long(test):
+    test.kind = "long"
+    return test
+""",
+    "page.py": "TEXT = open('packaging/man/dlock-jobs.7.md').read()",
+    "between.py": "from page import TEXT",
+    "test_a.py": "import page",
+    "test_b.py": "from between import TEXT\nfrom sample import *\n@long\ndef test_imports(*_): sample('imports')",
+    "test_c.py": """from passed_tests import depends_on
+from sample import *
+@long
+def test_opens(*_): sample("opens", pathlib.Path("README.md").read_text)
+@long
+def test_lists(*_): sample("lists", lambda: list(pathlib.Path("packaging/man").glob("*.7.md")))
+@long
+def test_declares(*_): sample("declares", lambda: depends_on("packaging/man/*.1"))
+@long
+def test_plain(*_): sample("plain")
+""",
+}
+SAMPLE_NAMES = {"imports", "opens", "lists", "declares", "plain"}
 
 
 class Tree:
@@ -102,17 +137,19 @@ def test_a_step_that_clones_the_last_commit_runs_again_after_a_commit():
         tree.write("src/a.c")
         tree.run()
         tree.commit()
-        assert tree.run() == ["newcomer", "newcomer trixie", "tarball", "tarball sid"]
+        assert tree.run() == ["cluster", "newcomer", "newcomer trixie", "tarball", "tarball sid"]
         tree.commit()
         assert tree.run() == []
 
 
 def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
-    of_manual = {"cluster", "i386", "system", "packages"}
+    of_manual = {"cluster", "system", "packages"}
     with scratch_tree() as tree:
         tree.run()
-        for document, targets in (("src/README.md", set()), ("CHANGELOG", {"packages"}), ("README.md", {"system", "packages", "newcomer"}),
-                                  ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"ten-minutes"}),
+        for document, targets in (("src/README.md", set()), ("packaging/README.md", set()), ("packaging/man/README.md", set()),
+                                  ("CHANGELOG", {"packages"}), ("README.md", of_manual | {"newcomer"}),
+                                  ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"i386", "ten-minutes"}),
+                                  ("packaging/man/dlock-operations.7.md", of_manual | {"i386"}),
                                   ("packaging/man/dlock-programming.7.md", of_manual | {"tarball"})):
             tree.write(document)
             tree.commit()
@@ -163,21 +200,83 @@ def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
         assert tree.run(STEPS="hosts", TERM="dumb", SLACK="") == []
 
 
-def test_eight_parts_count_as_the_whole_step():
+def test_a_part_does_not_count_as_the_whole_step():
     with scratch_tree() as tree:
-        for number in range(1, 9):
-            assert tree.run(PART=f"{number}/8") == [f"{target} {number}/8" for target in HOSTS]
-        assert tree.run(STEPS="hosts") == tree.run(PART="3/8") == []
+        assert tree.run(PART="3/8") == [f"{target} 3/8" for target in HOSTS]
+        assert tree.run(STEPS="hosts") == HOSTS
+        assert tree.run(PART="3/8") == []
 
 
-def test_a_whole_run_does_only_the_parts_that_have_not_passed():
+class Runner:
+    """One of the two real runners in a tree, with the tests of SAMPLES."""
+
+    def __init__(self, tree, target, step):
+        self.tree, self.step, self.command = tree, step, [sys.executable, f"tests/{target}/run.py"]
+        for name in "cluster/run.py", "system/run.py", "system/runner.py":
+            tree.write(f"tests/{name}", (ROOT / "tests" / name).read_text())
+        for name, text in (STAND_INS | SAMPLES).items():
+            tree.write(f"tests/{target}/{name}", text)
+        tree.write(f"build/{target}.sh", " ".join(self.command))
+        tree.commit()
+
+    def tested(self):
+        return {line.removeprefix("tested ") for line in self.tree.ran() if line.startswith("tested ")}
+
+    def run(self, **options):
+        """The tests that ran."""
+        self.tree.run(STEPS=self.step, **options)
+        return self.tested()
+
+
+def runners():
+    for target, step in ("cluster", "long processes"), ("system", "hosts on Debian 12"):
+        with scratch_tree() as tree:
+            yield tree, Runner(tree, target, step)
+
+
+def test_a_second_run_does_only_the_tests_that_have_not_passed():
+    for tree, runner in runners():
+        tree.write("build/plain.py", "assert False")
+        tree.write("build/opens.py", "import outcomes; raise outcomes.Skipped('no wings')")
+        assert runner.run(status=1) == SAMPLE_NAMES
+        tree.write("build/plain.py", "")
+        tree.write("build/opens.py", "")
+        assert runner.run() == {"plain", "opens"} and "2 passed, 3 left out" in tree.said, tree.said
+        # Neither a plain run, nor other settings, nor another source use these passes.
+        tree.write("build/ran", "")
+        subprocess.run(runner.command, cwd=tree.root, env=tree.environment, capture_output=True, timeout=PATIENCE, check=True)
+        assert runner.tested() == runner.run(CK_FORK="no") == SAMPLE_NAMES
+        tree.write("src/a.c")
+        assert runner.run() == SAMPLE_NAMES
+
+
+def test_a_change_of_a_document_repeats_only_the_tests_that_read_it():
+    for tree, runner in runners():
+        runner.run()
+        for document, names in (("README.md", {"opens"}), ("packaging/man/dlock-jobs.7.md", {"imports", "lists"}),
+                                ("packaging/man/dlock-new.7.md", {"lists"}), ("packaging/man/dlockctl.1", {"declares"}),
+                                ("packaging/man/dlock.ini.5", set())):
+            tree.write(document)
+            assert runner.run() == names, document
+        assert "0 passed, 5 left out" in tree.said, tree.said
+
+
+def test_a_test_during_which_its_source_or_document_changed_is_not_remembered():
+    for tree, runner in runners():
+        for name in "src/a.c", "README.md":
+            tree.write("build/opens.py", f"pathlib.Path('{name}').write_text('changed')")
+            assert runner.run() == SAMPLE_NAMES
+            tree.write(name, "")
+        tree.write("build/opens.py", "")
+        assert runner.run() == {"opens"}
+
+
+def test_a_whole_run_leaves_out_the_tests_that_passed_in_a_part():
     with scratch_tree() as tree:
-        tree.run(PART="3/8")
-        tree.write("build/system.sh", "false")
-        tree.run(PART="4/8", status=1)
-        tree.write("build/system.sh", "true")
-        assert tree.run(STEPS="hosts") == [f"{target} 1,2,4,5,6,7,8/8" for target in HOSTS] and "3/8 left out" in tree.said
-        assert tree.run(PART="4/8") == []
+        runner = Runner(tree, "system", "hosts on Debian 12")
+        (name,) = runner.run(PART="3/8")
+        assert runner.run(PART="3/8") == set()
+        assert runner.run() == SAMPLE_NAMES - {name}
 
 
 def test_a_wrong_part_gets_one_line():

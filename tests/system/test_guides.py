@@ -64,7 +64,10 @@ def test_one_host(labs):
 
 
 CODE = re.compile(r"\b(?:\w{5}-){6}\w{3}\b")
-FIRST_STEPS = section("dlock-jobs", "A NIGHTLY JOB ON THREE HOSTS")
+
+
+def first_steps():
+    return section("dlock-jobs", "A NIGHTLY JOB ON THREE HOSTS")
 
 
 def here(text):
@@ -80,7 +83,7 @@ def invite(host, text):
 
 def create(host):
     """As dlock-jobs(7) says. The command that it prints for the other hosts."""
-    return invite(host, here(FIRST_STEPS[2]))
+    return invite(host, here(first_steps()[2]))
 
 
 def three_hosts_as_printed(lab):
@@ -88,7 +91,7 @@ def three_hosts_as_printed(lab):
     a, b, c = lab.hosts[:3]
     start = time.monotonic()
     join = create(a)
-    assert CODE.sub("", join) == CODE.sub("", here(FIRST_STEPS[3])).rstrip("\n"), join
+    assert CODE.sub("", join) == CODE.sub("", here(first_steps()[3])).rstrip("\n"), join
     for host in (b, c):
         assert type_in(host, join).endswith(" and votes\n")
     assert time.monotonic() - start < 60
