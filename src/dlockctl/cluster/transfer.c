@@ -5,26 +5,21 @@ static void print_leader(const struct tool *tool, const char *name)
         _cleanup_members_ struct members *members = members_ask(tool->dlock);
         const struct member *member = members ? members_find(members, name) : NULL;
 
-        (void)printf("%s is the leader now, until it stops", name);
-        if (member && *member->link.host_name) {
-                (void)printf("; its host is ");
-                tool_print(stdout, member->link.host_name);
-        }
-        (void)printf("\n");
+        if (member && *member->link.host_name)
+                tool_say("%s is the leader now, until it stops; its host is %s", name, member->link.host_name);
+        else
+                tool_say("%s is the leader now, until it stops", name);
 }
 
 static int command_transfer(struct tool *tool, char **operands)
 {
         struct dlock_answer answer;
-        int code = tool_ask_node(tool, DLOCK_OP_TRANSFER, operands[0], &answer);
 
-        if (code != EXIT_YES)
-                return code;
-        if (!tool->json) {
+        tool_require(tool_ask_node(tool, DLOCK_OP_TRANSFER, operands[0], &answer));
+        if (tool->json)
+                tool_put_json(JSON_OBJECT(JSON_STRING("leader", operands[0])));
+        else
                 print_leader(tool, operands[0]);
-                return EXIT_YES;
-        }
-        tool_put_json(JSON_OBJECT(JSON_STRING("leader", operands[0])));
         return EXIT_YES;
 }
 
