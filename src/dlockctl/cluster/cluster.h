@@ -6,8 +6,7 @@
  *   for operators    transfer.c, remove.c, backup.c
  *   this client      whoami.c, forget_cluster.c
  *
- * units.c knows the units of this host's nodes. program.c runs systemctl and dlockd, and fields.c reads their
- * output. */
+ * node.h has the steps that create and join share. host/units.h knows the units of this host's nodes. */
 #pragma once
 
 #include "dlockctl/tool.h"

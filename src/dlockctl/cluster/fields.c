@@ -1,7 +1,8 @@
 #include "fields.h"
 
-#include <stdio.h>
 #include <string.h>
+
+#include "base/phrase.h"
 
 /* The value on this line if it is that of name; NULL: it is not. */
 static const char *value_on(const char *line, const char *name)
@@ -15,22 +16,23 @@ static const char *value_on(const char *line, const char *name)
         return *line == '=' || *line == ':' ? line + 1 + strspn(line + 1, " \t") : NULL;
 }
 
-static const char *next_line(const char *line)
+static const char *find_value(const char *text, const char *name)
 {
-        line = strchrnul(line, '\n');
-        return line + (*line == '\n');
+        const char *value;
+
+        while (!(value = value_on(text, name)) && (text = strchr(text, '\n')))
+                text++;
+        return value;
 }
 
-bool fields_get(const char *text, const char *name, char *buffer, size_t size)
+bool fields_has(const char *text, const char *name)
 {
-        buffer[0] = 0;
-        for (const char *line = text; *line; line = next_line(line)) {
-                const char *value = value_on(line, name);
+        return find_value(text, name);
+}
 
-                if (!value)
-                        continue;
-                (void)snprintf(buffer, size, "%.*s", (int)strcspn(value, "\n"), value);
-                return true;
-        }
-        return false;
+const char *fields_get(const char *text, const char *name)
+{
+        const char *value = find_value(text, name);
+
+        return value ? phrase("%.*s", (int)strcspn(value, "\n"), value) : "";
 }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <stdbool.h>
-#include <stddef.h>
 
-/* Copies the value of the first line with that name, cut to size. False: there is none, and buffer is "". */
-bool fields_get(const char *text, const char *name, char *buffer, size_t size);
+bool fields_has(const char *text, const char *name);
+/* The value of the first line with that name, as a phrase. "": it is empty, or there is no such line. */
+const char *fields_get(const char *text, const char *name);

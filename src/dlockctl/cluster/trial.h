@@ -7,6 +7,6 @@
  * members: the last answer of tool->dlock, which this makes invalid. */
 void trial_offer_end(const struct tool *tool, const struct dlock_answer *members);
 
-/* Stops and disables all nodes of this host, if a person agrees. Otherwise it says how to do that. Their directories
- * stay. Returns 0, or what to exit with. */
-int trial_end(const struct tool *tool);
+/* Stops and disables all nodes of this host, if a person agrees. Their directories stay. Otherwise it says how to do
+ * that, and ends the command. */
+void trial_end(const struct tool *tool);

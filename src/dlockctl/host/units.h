@@ -1,23 +1,23 @@
-/* units.h - the units and directories of the nodes of this host, by number: 0 is the leader, N is follower N. */
+/* units.h - the units and directories of the nodes of this host, by number: 0 is the leader, N is follower N.
+ * All texts are phrases. */
 #pragma once
 
 #include <stdbool.h>
-#include <stddef.h>
 
 #include "base/host.h"
 
 #define UNITS_NODES (CONFIG_INSTANCE_MAX + 1)
-#define UNITS_PATH_BYTES 512
-#define UNITS_COMMAND_BYTES 1024
 
 struct units {
-        char service[32];            /* "dlock-follower@1" */
-        char clients[48], peers[48]; /* its sockets */
+        const char *service;         /* "dlock-follower@1" */
+        const char *clients, *peers; /* its sockets */
 };
 
 struct units units_of(unsigned number);
 /* Its state directory, unless its settings name another one. */
-const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES]);
+const char *units_directory(unsigned number);
+/* Its ini file. */
+const char *units_settings_file(unsigned number);
 /* Whether the node may run now or after a boot: it is the leader, is enabled, or has a directory or settings. */
 bool units_may_run(unsigned number);
 /* These ask about the service and its sockets. One of them is enough. */
@@ -31,8 +31,8 @@ bool units_move_away(unsigned number, const char *directory, const char *spared,
 /* Writes to disk which units are enabled. systemctl does not, so a power cut would bring the old nodes back. */
 void units_sync(void);
 
-/* Adds the node to a command "systemctl disable --now" for people. command is "" at first. */
-const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES]);
+/* Adds the node to a command "systemctl disable --now" for people. *command is "" at first. */
+const char *units_add_to_command(unsigned number, char **command);
 
 /* These return 0, or what to exit with after a line on standard error. */
 /* Enables and starts the node. done begins the line: "follower-1 has joined". */

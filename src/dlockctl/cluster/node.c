@@ -1,0 +1,97 @@
+#include "node.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "dlockctl/host/program.h"
+#include "fields.h"
+#include "generation.h"
+
+#define ANSWER_MS 1000
+#define LOOK_MS 200
+#define PATIENCE_MS 60000
+
+/* People type IPv6 addresses without brackets, too. */
+bool node_parse_address(const char *text, struct address *ret_address)
+{
+        const char *colon = strchr(text, ':');
+
+        if (*text != '[' && colon && strchr(colon + 1, ':'))
+                text = phrase("[%s]", text);
+        return address_parse(text, NODE_PORT, ret_address) && ret_address->kind == ADDRESS_TCP &&
+               address_is_plain(ret_address) && !address_is_any(ret_address);
+}
+
+const char *node_format_address(const struct address *address)
+{
+        char text[LIMIT_ADDRESS_BYTES + 16];
+
+        return phrase("%s", address_format(address, text));
+}
+
+static int run_dlockd(const char *option, unsigned number, const char **ret_output)
+{
+        const char *config = phrase("--config-dir=%s", host_config_directory());
+        const char *kind = number ? "follower" : "leader", *digits = number ? phrase("%u", number) : NULL;
+
+        return program_run((const char *[]){ host_dlockd(), config, option, kind, digits, NULL }, NULL, ret_output);
+}
+
+static void require_success(int r)
+{
+        if (r < 0)
+                tool_die(EXIT_USAGE, "cannot run %s: %s; is the package dlock-server installed?", host_dlockd(),
+                         strerror(-r));
+        if (r > 0)
+                tool_exit(EXIT_USAGE); /* dlockd has said why */
+}
+
+int node_try_settings(unsigned number, struct node_settings *ret_settings)
+{
+        const char *text;
+        int r = run_dlockd("--check-config", number, &text);
+        const char *clients = fields_get(text, "clients");
+
+        *ret_settings = (struct node_settings){
+                .peers = fields_get(text, "peers"),
+                .join = fields_get(text, "join"),
+                .directory = fields_get(text, "directory"),
+                .socket = *clients == '/' ? phrase("%.*s", (int)strcspn(clients, ","), clients) : "",
+        };
+        return r;
+}
+
+struct node_settings node_read_settings(unsigned number)
+{
+        struct node_settings settings;
+
+        require_success(node_try_settings(number, &settings));
+        return settings;
+}
+
+void node_write_address(unsigned number, const struct address *address)
+{
+        require_success(run_dlockd(phrase("--peers=%s", node_format_address(address)), number, NULL));
+}
+
+void node_wait_for_cluster(const struct tool *tool, const char *socket)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
+        uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
+        struct dlock_answer answer;
+        struct dlock *dlock;
+
+        tool_require(tool_new_handle(tool, socket, &dlock));
+        /* Root's clients on this host belong to this cluster from now on. */
+        (void)dlock_forget_cluster(dlock);
+        while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
+                if (clock_boottime_ms() >= end_ms)
+                        tool_die(EXIT_UNKNOWN,
+                                 "dlock-leader is started, but has no working cluster: "
+                                 "\"journalctl -u dlock-leader\" says why");
+                (void)poll(NULL, 0, LOOK_MS);
+        }
+        generation_write(answer.status->cluster);
+        (void)dlock_free(dlock);
+}
