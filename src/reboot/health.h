@@ -1,13 +1,9 @@
 /* health.h - whether this host works.
  *
- * Each function writes one line for people if the answer is no. */
+ * Each function returns one line for people as a phrase, or NULL if it finds nothing. */
 #pragma once
 
-#include <stdbool.h>
-
-#define HEALTH_TEXT_BYTES 256 /* as long as a note of a lock */
-
-/* No process installs packages or inhibits the shutdown (systemd-inhibit(1)). */
-bool reboot_is_quiet(char problem[HEALTH_TEXT_BYTES]);
-/* The boot is complete, no unit has failed, and the commands in directory succeed. Waits for them, but not forever. */
-bool reboot_is_healthy(const char *directory, char problem[HEALTH_TEXT_BYTES]);
+/* Finds a process that installs packages or inhibits the shutdown (systemd-inhibit(1)). */
+const char *reboot_find_activity(void);
+/* Finds an incomplete boot, a failed unit, or a command in directory that fails. Waits for them, but not forever. */
+const char *reboot_find_fault(const char *directory);

@@ -8,6 +8,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
+#include "base/phrase.h"
 #include "turns.h"
 
 #define SETTINGS_FILE "/etc/dlock/reboot.ini"
@@ -40,10 +41,8 @@ static int ask_for_reboot(const struct settings *settings)
                 return print_failure("only root can reboot this host");
         (void)mkdir(TURNS_DIRECTORY, 0755);
         fd = open(TURNS_NOW, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-        if (fd < 0) {
-                (void)fprintf(stderr, "dlock-reboot: cannot write " TURNS_NOW ": %s\n", strerror(errno));
-                return EXIT_FAILURE;
-        }
+        if (fd < 0)
+                return print_failure(phrase("cannot write " TURNS_NOW ": %s", strerror(errno)));
         (void)close(fd);
         /* NOLINTNEXTLINE(cert-env33-c): a fixed command */
         if (system("systemctl start --no-block dlock-reboot.service") != 0) {
@@ -57,7 +56,8 @@ static int ask_for_reboot(const struct settings *settings)
         else
                 (void)printf("This host reboots when it is its turn.\n");
         (void)printf(
-                "\"dlockctl show %s\" shows the turns, and \"systemctl status dlock-reboot\" what this host waits for.\n",
+                "\"dlockctl show %s\" shows the turns, "
+                "and \"systemctl status dlock-reboot\" what this host waits for.\n",
                 settings->lock);
         return EXIT_SUCCESS;
 }

@@ -2,13 +2,13 @@
 
 #include <glob.h>
 #include <netdb.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/parse.h"
+#include "base/phrase.h"
 #include "report/members.h"
 
 #define SOCKETS "/run/dlock/*.sock"
@@ -18,6 +18,15 @@
 static void free_handle(struct dlock **dlock)
 {
         *dlock = dlock_free(*dlock);
+}
+
+/* Returns why there is no handle, or NULL. */
+static const char *open_handle(struct dlock **dlock, const char *servers)
+{
+        char error[256];
+
+        *dlock = dlock_free(*dlock);
+        return dlock_new(dlock, servers, error, sizeof(error)) < 0 ? phrase("%s", error) : NULL;
 }
 
 /* --- which nodes are of this host --- */
@@ -65,8 +74,8 @@ static enum place find_node(const struct member *member)
 }
 
 /* Asks a node of this host. If none serves clients, such as a witness, asks the servers of client.ini, and the members
- * have no links. NULL: there is no answer. */
-static struct members *read_nodes(char problem[HEALTH_TEXT_BYTES])
+ * have no links. NULL: there is no answer, and *ret_problem says why. */
+static struct members *read_nodes(const char **ret_problem)
 {
         _cleanup_(free_handle) struct dlock *dlock = NULL;
         _cleanup_answer_ struct dlock_answer *links = NULL;
@@ -74,20 +83,21 @@ static struct members *read_nodes(char problem[HEALTH_TEXT_BYTES])
         struct members *members;
         int r;
 
-        if (dlock_new(&dlock, "local", problem, HEALTH_TEXT_BYTES) < 0)
+        *ret_problem = open_handle(&dlock, "local");
+        if (*ret_problem)
                 return NULL;
         r = dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer);
         links = dlock_answer_keep(dlock);
         if (r == 0 && answer.outcome == DLOCK_UNREACHABLE) {
-                dlock = dlock_free(dlock);
-                if (dlock_new(&dlock, NULL, problem, HEALTH_TEXT_BYTES) < 0)
+                *ret_problem = open_handle(&dlock, NULL);
+                if (*ret_problem)
                         return NULL;
         }
         if (r == 0 && (answer.outcome == DLOCK_YES || answer.outcome == DLOCK_UNREACHABLE))
                 r = dlock_members(dlock, &answer);
         if (r < 0 || answer.outcome != DLOCK_YES) {
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "no dlock node says which others are connected: %.160s",
-                               r < 0 ? dlock_get_error(dlock) : answer.reason);
+                *ret_problem = phrase("no dlock node says which others are connected: %.160s",
+                                      r < 0 ? dlock_get_error(dlock) : answer.reason);
                 return NULL;
         }
         members = members_take(dlock);
@@ -98,47 +108,45 @@ static struct members *read_nodes(char problem[HEALTH_TEXT_BYTES])
 /* --- after a reboot --- */
 
 /* Without a listener there is no node. */
-static bool is_up_to_date(const char *socket, const char *lock, char problem[HEALTH_TEXT_BYTES])
+static const char *check_node(const char *socket, const char *lock)
 {
         _cleanup_(free_handle) struct dlock *dlock = NULL;
+        const char *problem = open_handle(&dlock, socket);
         struct dlock_answer answer;
 
-        if (dlock_new(&dlock, socket, problem, HEALTH_TEXT_BYTES) < 0)
-                return false;
+        if (problem)
+                return problem;
         if (dlock_set_timeout(dlock, CATCH_UP_MS) == 0 && dlock_check_consistent(dlock, lock, &answer) == 0 &&
             (answer.outcome == DLOCK_YES || answer.outcome == DLOCK_NO || answer.outcome == DLOCK_UNREACHABLE))
-                return true;
-        (void)snprintf(problem, HEALTH_TEXT_BYTES, "the dlock node at %.64s has not caught up", socket);
-        return false;
+                return NULL;
+        return phrase("the dlock node at %.64s has not caught up", socket);
 }
 
-static bool is_linked(char problem[HEALTH_TEXT_BYTES])
+static const char *check_links(void)
 {
-        _cleanup_members_ struct members *members = read_nodes(problem);
+        const char *problem;
+        _cleanup_members_ struct members *members = read_nodes(&problem);
 
         for (size_t i = 0; members && i < members->count; i++) {
                 const struct member *member = &members->all[i];
 
-                if (!member->voter || member->linked || find_node(member) != HERE)
-                        continue;
-                (void)snprintf(problem, HEALTH_TEXT_BYTES,
-                               "the dlock node %.64s of this host is not connected to the others", member->name);
-                return false;
+                if (member->voter && !member->linked && find_node(member) == HERE)
+                        return phrase("the dlock node %.64s of this host is not connected to the others", member->name);
         }
-        return members != NULL;
+        return problem;
 }
 
-bool reboot_has_caught_up(const char *lock, char problem[HEALTH_TEXT_BYTES])
+const char *reboot_find_lag(const char *lock)
 {
-        bool is_good = true;
+        const char *problem = NULL;
         glob_t sockets;
 
         if (glob(SOCKETS, 0, NULL, &sockets) == 0) {
-                for (size_t i = 0; is_good && i < sockets.gl_pathc; i++)
-                        is_good = is_up_to_date(sockets.gl_pathv[i], lock, problem);
+                for (size_t i = 0; !problem && i < sockets.gl_pathc; i++)
+                        problem = check_node(sockets.gl_pathv[i], lock);
                 globfree(&sockets);
         }
-        return is_good && is_linked(problem);
+        return problem ? problem : check_links();
 }
 
 /* --- before a reboot --- */
@@ -149,9 +157,10 @@ static bool is_majority(unsigned left, unsigned voters)
         return left >= voters / 2 + 1 || (voters == 2 && left == 1);
 }
 
-bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES])
+const char *reboot_find_danger(unsigned others)
 {
-        _cleanup_members_ struct members *members = read_nodes(problem);
+        const char *problem;
+        _cleanup_members_ struct members *members = read_nodes(&problem);
         unsigned voters = 0, here = 0, left = 0;
 
         for (size_t i = 0; members && i < members->count; i++) {
@@ -162,19 +171,14 @@ bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES])
                 here += member->voter && place == HERE;
                 left += member->voter && member->linked && place != HERE;
                 /* If no node of this host serves clients, this one may be its witness. */
-                if (member->voter && place == UNKNOWN && !members->has_links) {
-                        (void)snprintf(problem, HEALTH_TEXT_BYTES,
-                                       "the dlock node %.64s may be on this host: cannot resolve its address %.100s",
-                                       member->name, member->address);
-                        return false;
-                }
+                if (member->voter && place == UNKNOWN && !members->has_links)
+                        return phrase("the dlock node %.64s may be on this host: cannot resolve its address %.100s",
+                                      member->name, member->address);
         }
         if (!members)
-                return false;
+                return problem;
         left -= left < others ? left : others;
         if (here == 0 || is_majority(left, voters))
-                return true;
-        (void)snprintf(problem, HEALTH_TEXT_BYTES,
-                       "without this host, the cluster has no majority: %u of %u voting nodes are left", left, voters);
-        return false;
+                return NULL;
+        return phrase("without this host, the cluster has no majority: %u of %u voting nodes are left", left, voters);
 }

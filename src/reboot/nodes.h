@@ -1,14 +1,10 @@
 /* nodes.h - the dlock nodes of this host, and whether the cluster can do without them.
  *
- * Each function writes one line for people if the answer is no. */
+ * Each function returns one line for people as a phrase, or NULL if it finds nothing. */
 #pragma once
 
-#include <stdbool.h>
-
-#include "health.h"
-
-/* The nodes of this host have the newest state, whichever servers client.ini names. lock: any name, which is read.
- * Waits for a while. */
-bool reboot_has_caught_up(const char *lock, char problem[HEALTH_TEXT_BYTES]);
-/* The cluster keeps its majority if this host and this number of other hosts go down. */
-bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES]);
+/* Finds a node of this host that lacks the newest state, whichever servers client.ini names. lock: any name, which is
+ * read. Waits for a while. */
+const char *reboot_find_lag(const char *lock);
+/* Finds out whether the cluster would lose its majority if this host and this number of other hosts went down. */
+const char *reboot_find_danger(unsigned others);

@@ -2,11 +2,10 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/cleanup.h"
+#include "base/phrase.h"
 
 /* A need that comes later than this after a reboot is a new one. */
 #define SOON_S 3600
@@ -17,17 +16,15 @@
 static FILE *open_record(const char *mode)
 {
         const char *directory = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
-        char path[PATH_MAX];
 
         if (directory)
-                (void)snprintf(path, sizeof(path), "%s/last-reboot", directory);
-        else
-                (void)snprintf(path, sizeof(path), "%s/.local/state/last-reboot", home ? home : "/root");
-        return fopen(path, mode);
+                return fopen(phrase("%s/last-reboot", directory), mode);
+        return fopen(phrase("%s/.local/state/last-reboot", home ? home : "/root"), mode);
 }
 
 void record_load(struct record *ret_record)
 {
+        PHRASE_SCOPE;
         _cleanup_fclose_ FILE *file = open_record("re");
         char line[96], *rest = line;
 

@@ -16,11 +16,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/clock.h"
+#include "base/phrase.h"
 #include "base/sanitize.h"
-#include "base/text.h"
 #include "config/host.h"
 #include "dlock.h"
 #include "format/note.h"
@@ -48,11 +49,10 @@
 #define LOOP_TTL_MS 120000
 /* After its last check, a host is in the queue for up to this time. */
 #define COMPLAINT_S 10
-/* A reason to wait may have the name of a host and of the lock. */
-#define REASON_BYTES 512
 /* Two looks at the jobs within this time belong to the same wait. The checks between them can take minutes. */
 #define JOBS_GAP_MS UINT64_C(600000)
 
+/* It outlives the scope of each round, so it keeps copies and no phrases. */
 struct turns {
         const struct settings *settings;
         struct dlock *dlock;
@@ -63,9 +63,9 @@ struct turns {
         char machine[DLOCK_CLIENT_MAX + 1];
         char host[HOST_NAME_MAX + 1];
         struct record record;
-        char said[REASON_BYTES]; /* the last reason to wait, which is logged once */
-        /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
-        char problem[HEALTH_TEXT_BYTES];
+        char *said; /* the last reason to wait, which is logged once; or NULL */
+        /* why this host was not healthy after its reboot; "": it was, or has not looked yet. It becomes a note */
+        char problem[DLOCK_NOTE_MAX + 1];
         uint64_t loop_lease;                  /* of its lock below RULE_REBOOT_LOOP; 0: none */
         uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
@@ -91,35 +91,37 @@ static uint64_t find_time_of_need(void)
 static void log_status(struct turns *turns, const char *reason)
 {
         (void)sd_notifyf(0, "STATUS=%s", reason);
-        if (strcmp(turns->said, reason) != 0)
-                diag_notice("%s", reason);
-        (void)snprintf(turns->said, sizeof(turns->said), "%s", reason);
+        if (turns->said && strcmp(turns->said, reason) == 0)
+                return;
+        diag_notice("%s", reason);
+        free(turns->said);
+        turns->said = alloc_text(reason, strlen(reason));
 }
 
 /* True: there is an answer. Otherwise the reason was told. */
 static bool has_answer(struct turns *turns, int r, const struct dlock_answer *answer)
 {
-        char reason[HEALTH_TEXT_BYTES];
+        PHRASE_SCOPE; /* for the loops that repeat a request, one of which has its own thread */
 
         if (r == 0 && (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO))
                 return true;
         if (r == 0 && DLOCK_IS_FORBIDDEN(answer))
-                (void)snprintf(reason, sizeof(reason), "%.40s: refused: %.200s", answer->lock, answer->reason);
+                log_status(turns, phrase("%s: refused: %s", answer->lock, answer->reason));
         else
-                (void)snprintf(reason, sizeof(reason), "dlock does not answer: %.200s",
-                               r < 0 ? dlock_get_error(turns->dlock) : answer->reason);
-        log_status(turns, reason);
+                log_status(turns,
+                           phrase("dlock does not answer: %s", r < 0 ? dlock_get_error(turns->dlock) : answer->reason));
         return false;
 }
 
 /* --- the lock --- */
 
+/* Its texts are phrases, or NULL. */
 struct holds {
-        uint64_t own;                      /* token; 0: none */
-        char client[DLOCK_CLIENT_MAX + 1]; /* the client id of that hold */
-        unsigned before;                   /* hosts that got their turn before this one. Some may still be up */
-        char twin[REASON_BYTES];           /* about the turn of another host with this machine id or this name */
-        char late[REASON_BYTES];           /* about a host that is away for too long */
+        uint64_t own;       /* token; 0: none */
+        const char *client; /* the client id of that hold */
+        unsigned before;    /* hosts that got their turn before this one. Some may still be up */
+        const char *twin;   /* about the turn of another host with this machine id or this name */
+        const char *late;   /* about a host that is away for too long */
 };
 
 static bool has_this_machine_id(const struct turns *turns, const struct dlock_row *row)
@@ -168,18 +170,16 @@ static enum node_state find_node(struct dlock *dlock, const char *client)
 /* The turn of another host. */
 struct other {
         uint64_t token;
-        char client[DLOCK_CLIENT_MAX + 1];
-        char host[DLOCK_CLIENT_MAX + 1];
+        const char *client, *host;
         bool is_late;
 };
 
 static struct other describe_other(const struct turns *turns, const struct dlock_row *row)
 {
-        struct other other = { .token = row->token, .is_late = row->held_ms > turns->settings->patience_ms };
-
-        (void)snprintf(other.client, sizeof(other.client), "%s", row->owner);
-        (void)snprintf(other.host, sizeof(other.host), "%s", *row->host ? row->host : row->owner);
-        return other;
+        return (struct other){ .token = row->token,
+                               .client = phrase("%s", row->owner),
+                               .host = phrase("%s", *row->host ? row->host : row->owner),
+                               .is_late = row->held_ms > turns->settings->patience_ms };
 }
 
 /* Nobody waits for a host that is no member any more. False: this host may not break locks, or the turn is over. */
@@ -195,13 +195,12 @@ static bool end_turn_of(struct turns *turns, const struct other *other)
         return true;
 }
 
-static void name_lost_host(const struct turns *turns, const struct other *other, const char *adjective,
-                           char text[REASON_BYTES])
+static const char *name_lost_host(const struct turns *turns, const struct other *other)
 {
-        (void)snprintf(text, REASON_BYTES,
-                       "%s%s has not come back from its reboot; to go on without it, run: "
-                       "dlockctl break --token %" PRIu64 " --reason lost '%s'",
-                       adjective, other->host, other->token, turns->settings->lock);
+        return phrase(
+                "%s has not come back from its reboot; to go on without it, run: "
+                "dlockctl break --token %" PRIu64 " --reason lost '%s'",
+                other->host, other->token, turns->settings->lock);
 }
 
 static void check_other_turn(struct turns *turns, const struct other *other, struct holds *holds)
@@ -211,12 +210,11 @@ static void check_other_turn(struct turns *turns, const struct other *other, str
         if (state == NODE_REMOVED && end_turn_of(turns, other))
                 holds->before -= holds->own == 0 || other->token < holds->own;
         else if (other->is_late)
-                name_lost_host(turns, other, "", holds->late);
+                holds->late = name_lost_host(turns, other);
         else if (turns->key_count == 0 && strcmp(other->client, turns->machine) == 0)
-                (void)snprintf(holds->twin, REASON_BYTES, "waits for %s, which has the same machine id as this host",
-                               other->host);
+                holds->twin = phrase("waits for %s, which has the same machine id as this host", other->host);
         else if (state != NODE_LINKED && strcmp(other->host, turns->host) == 0)
-                name_lost_host(turns, other, "an earlier ", holds->twin);
+                holds->twin = phrase("an earlier %s", name_lost_host(turns, other));
 }
 
 /* Reads the holders as of now, and ends the turns of removed hosts. False: no answer. */
@@ -237,7 +235,7 @@ static bool find_holds(struct turns *turns, struct holds *ret_holds)
                         request.after_token = row->token;
                         if (is_of_this_host(turns, row)) {
                                 ret_holds->own = row->token;
-                                (void)snprintf(ret_holds->client, sizeof(ret_holds->client), "%s", row->owner);
+                                ret_holds->client = phrase("%s", row->owner);
                                 continue;
                         }
                         ret_holds->before += ret_holds->own == 0;
@@ -267,20 +265,17 @@ static bool find_last_wait(struct turns *turns, bool *ret_waits)
 
 /* With several hosts at a time, one that is not well again asks for the whole lock (publish_complaint): others wait
  * then. False: no answer. */
-static bool find_complaint(struct turns *turns, char complaint[HEALTH_TEXT_BYTES])
+static bool find_complaint(struct turns *turns, const char **ret_complaint)
 {
+        const struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock };
         struct dlock_answer answer;
 
-        if (!has_answer(turns,
-                        dlock_ask(turns->dlock,
-                                  &(struct dlock_request){ .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock },
-                                  &answer),
-                        &answer))
+        *ret_complaint = NULL;
+        if (!has_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
                 return false;
         for (size_t i = 0; turns->settings->hosts > 1 && i < answer.count; i++)
                 if (answer.rows[i].slots == 0 && is_reboot_turn(&answer.rows[i]))
-                        (void)snprintf(complaint, HEALTH_TEXT_BYTES, "%.64s is not healthy: %.160s",
-                                       answer.rows[i].host, answer.rows[i].note);
+                        *ret_complaint = phrase("%s is not healthy: %s", answer.rows[i].host, answer.rows[i].note);
         return true;
 }
 
@@ -296,16 +291,16 @@ static void release(struct turns *turns, uint64_t token)
 /* --- before the reboot --- */
 
 /* "reboot for linux-image-6.1.0-28-amd64, libc6" */
-static void describe_need(char note[HEALTH_TEXT_BYTES])
+static const char *describe_need(void)
 {
         _cleanup_fclose_ FILE *file = fopen(TURNS_REQUIRED ".pkgs", "re");
-        char name[128];
+        char *note = phrase("reboot"), name[128];
 
-        (void)strcpy(note, "reboot");
         while (file && fscanf(file, "%127s", name) == 1)
-                if (!strstr(note, name) && strlen(note) + strlen(name) + 6 <= HEALTH_TEXT_BYTES)
-                        text_add(note, HEALTH_TEXT_BYTES, "%s%s", strchr(note, ' ') ? ", " : " for ", name);
+                if (!strstr(note, name) && strlen(note) + strlen(name) + strlen(" for ") <= DLOCK_NOTE_MAX)
+                        phrase_add(&note, "%s%s", strchr(note, ' ') ? ", " : " for ", name);
         sanitize_text(note);
+        return note;
 }
 
 static bool window_is_open(const struct settings *settings)
@@ -318,19 +313,20 @@ static bool window_is_open(const struct settings *settings)
                reboot_window_is_open(settings, (unsigned)(local.tm_hour * 60 + local.tm_min));
 }
 
-static bool is_healthy(const struct turns *turns, char problem[HEALTH_TEXT_BYTES])
+/* Why this host is not healthy. NULL: it is. */
+static const char *find_problem(const struct turns *turns)
 {
-        return reboot_is_healthy(CHECKS_DIRECTORY, problem) && reboot_has_caught_up(turns->settings->lock, problem);
+        const char *fault = reboot_find_fault(CHECKS_DIRECTORY);
+
+        return fault ? fault : reboot_find_lag(turns->settings->lock);
 }
 
-/* The window is open, and a reboot interrupts nothing. */
-static bool may_begin(const struct settings *settings, char reason[HEALTH_TEXT_BYTES])
+/* NULL: the window is open, and a reboot interrupts nothing. */
+static const char *find_delay(const struct settings *settings)
 {
         if (window_is_open(settings))
-                return reboot_is_quiet(reason);
-        (void)snprintf(reason, HEALTH_TEXT_BYTES, "waits for %02u:%02u", settings->window_begin / 60,
-                       settings->window_begin % 60);
-        return false;
+                return reboot_find_activity();
+        return phrase("waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
 }
 
 /* The host in front may be down, and its node with it. So only the next one looks for a majority. */
@@ -339,24 +335,22 @@ static bool has_to_queue(const struct settings *settings, const struct holds *ho
         return settings->hosts == 1 && holds->before > 0;
 }
 
-/* Something creates the file at each boot. */
-static bool is_in_loop(const struct turns *turns, char reason[REASON_BYTES])
+/* Something creates the file at each boot. NULL: this host is in no such loop. */
+static const char *find_loop(const struct turns *turns)
 {
         unsigned count = record_futile_reboots(&turns->record, find_time_of_need());
 
-        if (count > 0)
-                (void)snprintf(reason, REASON_BYTES,
-                               "stops rebooting: " TURNS_REQUIRED
-                               " is back after %u reboots in a row. Find what "
-                               "creates it, and remove it; \"dlock-reboot now\" reboots all the same",
-                               count);
-        return count > 0;
+        if (count == 0)
+                return NULL;
+        return phrase("stops rebooting: " TURNS_REQUIRED
+                      " is back after %u reboots in a row. Find what "
+                      "creates it, and remove it; \"dlock-reboot now\" reboots all the same",
+                      count);
 }
 
 /* The list of problems shows the lock. It is a lease, so it does not outlast this process for long. */
 static void publish_loop(struct turns *turns, bool has_loop)
 {
-        char lock[DLOCK_NAME_MAX + 1] = RULE_REBOOT_LOOP;
         struct dlock_request request = { .operation = has_loop ? DLOCK_OP_RENEW : DLOCK_OP_CLOSE,
                                          .session = turns->loop_lease };
         struct dlock_answer answer;
@@ -367,7 +361,7 @@ static void publish_loop(struct turns *turns, bool has_loop)
         if (!has_loop || turns->loop_lease != 0)
                 return;
         request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
-                                          .lock = text_add(lock, sizeof(lock), "%s", turns->host),
+                                          .lock = phrase(RULE_REBOOT_LOOP "%s", turns->host),
                                           .ttl_ms = LOOP_TTL_MS };
         if (dlock_ask(turns->dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES)
                 turns->loop_lease = answer.token;
@@ -375,8 +369,8 @@ static void publish_loop(struct turns *turns, bool has_loop)
 
 struct running {
         const char *host;
-        char node[LIMIT_HOST_BYTES + 1];     /* the jobs of a guest have the name of its node */
-        char job[LIMIT_LOCK_NAME_BYTES + 1]; /* one that runs here; "": none */
+        const char *node; /* the jobs of a guest have the name of its node */
+        char *job;        /* one that runs here; NULL: none */
 };
 
 static void note_job(const struct job *job, void *data)
@@ -385,51 +379,52 @@ static void note_job(const struct job *job, void *data)
         const char *host = job->runs[0].host;
 
         if (job->runs[0].result == JOB_RUNS && (strcmp(host, running->host) == 0 || strcmp(host, running->node) == 0))
-                (void)strcpy(running->job, job->name);
+                running->job = phrase("%s", job->name);
 }
 
 /* The patience begins anew only after as long a time without jobs. Otherwise frequent jobs could prevent all
- * reboots. */
-static void wait_for_jobs(struct turns *turns, char reason[REASON_BYTES])
+ * reboots. NULL: this host need not wait. */
+static const char *wait_for_jobs(struct turns *turns)
 {
-        struct running running = { .host = turns->host };
+        struct running running = { .host = turns->host, .node = "" };
         uint64_t now_ms = clock_boottime_ms(), patience_ms = turns->settings->patience_ms;
         struct dlock_answer answer;
 
         if (turns->key_count > 0 && dlock_status(turns->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
-                text_add(running.node, sizeof(running.node), "%s", answer.status->node);
+                running.node = phrase("%s", answer.status->node);
         (void)jobs_ask(turns->dlock, NULL, false, note_job, &running, &answer);
-        if (!*running.job)
-                return;
+        if (!running.job)
+                return NULL;
         sanitize_text(running.job);
         if (turns->jobs_seen_ms == 0 || now_ms - turns->jobs_seen_ms > MAX(patience_ms, JOBS_GAP_MS))
                 turns->jobs_since_ms = now_ms;
         turns->jobs_seen_ms = now_ms;
         if (now_ms - turns->jobs_since_ms < patience_ms)
-                (void)snprintf(reason, REASON_BYTES, "waits for the job %s, which runs on this host", running.job);
-        else
-                diag_notice("waits no longer for the job %s: its patience is over", running.job);
+                return phrase("waits for the job %s, which runs on this host", running.job);
+        diag_notice("waits no longer for the job %s: its patience is over", running.job);
+        return NULL;
 }
 
-/* Why this host must not reboot now. Empty: it may. token: 0: it does not have its turn yet. */
-static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASON_BYTES])
+/* Why this host must not reboot now. NULL: it may. token: 0: it does not have its turn yet. */
+static const char *find_obstacle(struct turns *turns, uint64_t token)
 {
+        const char *reason = find_loop(turns);
         struct holds holds;
 
-        *reason = 0;
-        publish_loop(turns, is_in_loop(turns, reason));
-        if (*reason || !may_begin(turns->settings, reason) || !is_healthy(turns, reason))
-                return;
-        if (!find_holds(turns, &holds) || !find_complaint(turns, reason))
-                (void)snprintf(reason, REASON_BYTES, "%s", turns->said);
-        else if (*holds.late)
-                (void)snprintf(reason, REASON_BYTES, "%s", holds.late);
-        else if (holds.own != token)
-                (void)snprintf(reason, HEALTH_TEXT_BYTES, "the turn of this host was taken away");
-        else if (!*reason && (has_to_queue(turns->settings, &holds) || reboot_is_spared(holds.before, reason)))
-                (void)may_begin(turns->settings, reason); /* all this may have taken minutes */
-        if (!*reason)
-                wait_for_jobs(turns, reason);
+        publish_loop(turns, reason != NULL);
+        if (reason || (reason = find_delay(turns->settings)) || (reason = find_problem(turns)))
+                return reason;
+        if (!find_holds(turns, &holds) || !find_complaint(turns, &reason))
+                return phrase("%s", turns->said);
+        if (holds.late)
+                return holds.late;
+        if (holds.own != token)
+                return "the turn of this host was taken away";
+        if (!reason && !has_to_queue(turns->settings, &holds))
+                reason = reboot_find_danger(holds.before);
+        if (!reason)
+                reason = find_delay(turns->settings); /* all this may have taken minutes */
+        return reason ? reason : wait_for_jobs(turns);
 }
 
 /* False: the wait goes on after PAUSE_S. */
@@ -462,22 +457,23 @@ static void wait_for_rule(struct turns *turns)
  * again. */
 static uint64_t wait_for_turn(struct turns *turns)
 {
-        char note[HEALTH_TEXT_BYTES];
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
                                          .lock = turns->settings->lock,
-                                         .note = note,
+                                         .note = describe_need(),
                                          .slots = turns->settings->hosts,
                                          .wait_ms = DLOCK_WAIT_FOREVER };
         struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
-        struct holds holds;
         int64_t id;
 
-        describe_need(note);
         log_status(turns, "waits for its turn");
         id = dlock_submit(turns->dlock, &request);
-        while (id > 0 && !await_answer(turns->dlock, &answer))
+        while (id > 0 && !await_answer(turns->dlock, &answer)) {
+                struct holds holds;
+                PHRASE_SCOPE;
+
                 if (find_holds(turns, &holds))
-                        log_status(turns, *holds.late ? holds.late : "waits for its turn");
+                        log_status(turns, holds.late ? holds.late : "waits for its turn");
+        }
         if (!has_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES) {
                 if (DLOCK_IS_FORBIDDEN(&answer))
                         wait_for_rule(turns);
@@ -514,13 +510,11 @@ static void publish_patience(struct turns *turns, uint64_t token)
 static void reboot_now(struct turns *turns)
 {
         struct record record = record_add_reboot(turns->record, find_time_of_need(), (uint64_t)time(NULL));
-        char reason[REASON_BYTES];
         int r = record_save(&record);
 
         /* Without its record a host could reboot for ever. But a person may want a reboot to repair the disk. */
         if (r < 0 && !exists(TURNS_NOW)) {
-                (void)snprintf(reason, sizeof(reason), "cannot write to its state directory: %s", strerror(-r));
-                log_status(turns, reason);
+                log_status(turns, phrase("cannot write to its state directory: %s", strerror(-r)));
                 return;
         }
         log_status(turns, "reboots now");
@@ -534,19 +528,18 @@ static void reboot_now(struct turns *turns)
 /* token: of the lock, if this host holds it already. */
 static void try_reboot(struct turns *turns, uint64_t token)
 {
-        char reason[REASON_BYTES];
+        const char *reason = find_obstacle(turns, token);
 
-        find_obstacle(turns, token, reason);
-        if (!*reason && token == 0) {
+        if (!reason && token == 0) {
                 token = wait_for_turn(turns);
                 if (token == 0)
                         return;
                 publish_patience(turns, token);
                 (void)sleep(LOSS_S);
                 /* the wait may have been long, and the last host may have been lost just now */
-                find_obstacle(turns, token, reason);
+                reason = find_obstacle(turns, token);
         }
-        if (!*reason && is_needed()) {
+        if (!reason && is_needed()) {
                 if (mark_granted() == 0)
                         reboot_now(turns);
                 else
@@ -554,7 +547,7 @@ static void try_reboot(struct turns *turns, uint64_t token)
         }
         if (token != 0)
                 release(turns, token);
-        if (*reason)
+        if (reason)
                 log_status(turns, reason);
         if (is_needed())
                 (void)sleep(PAUSE_S);
@@ -597,33 +590,30 @@ static void *repeat_complaint(void *context)
 
 /* The checks can take minutes, and others must not reboot meanwhile. So a thread complains until they have ended. Only
  * it uses the handle then. */
-static bool is_healthy_again(struct turns *turns, char problem[HEALTH_TEXT_BYTES])
+static const char *find_problem_again(struct turns *turns)
 {
         struct complaint complaint = { .turns = turns };
         pthread_t thread;
         bool has_thread = pthread_create(&thread, NULL, repeat_complaint, &complaint) == 0;
-        bool is_good = is_healthy(turns, problem);
+        const char *problem = find_problem(turns);
 
         atomic_store(&complaint.is_over, true);
         if (has_thread)
                 (void)pthread_join(thread, NULL);
         else
                 (void)repeat_complaint(&complaint);
-        return is_good;
+        return problem;
 }
 
 static void end_turn(struct turns *turns, uint64_t token)
 {
-        char problem[HEALTH_TEXT_BYTES] = "";
+        const char *problem = *turns->problem ? find_problem_again(turns) : find_problem(turns);
 
-        if (*turns->problem ? is_healthy_again(turns, problem) : is_healthy(turns, problem)) {
+        (void)snprintf(turns->problem, sizeof(turns->problem), "%s", problem ? problem : "");
+        sanitize_text(turns->problem);
+        if (!problem)
                 release(turns, token);
-                log_status(turns, "is back: the next host may reboot");
-        } else {
-                sanitize_text(problem);
-                log_status(turns, problem);
-        }
-        (void)strcpy(turns->problem, problem);
+        log_status(turns, problem ? turns->problem : "is back: the next host may reboot");
 }
 
 /* --- the whole --- */
@@ -709,6 +699,7 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                 struct holds holds;
                 const char *client;
                 bool waits;
+                PHRASE_SCOPE;
 
                 find_name_and_keys(&turns);
                 if (!find_last_wait(&turns, &waits) || !find_holds(&turns, &holds)) {
@@ -730,11 +721,12 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                         try_reboot(&turns, holds.own);
                 else if (holds.own != 0)
                         release(&turns, holds.own); /* nobody wants the reboot any more */
-                else if (*holds.late || *holds.twin)
-                        wait_for_change(&turns, *holds.late ? holds.late : holds.twin);
+                else if (holds.late || holds.twin)
+                        wait_for_change(&turns, holds.late ? holds.late : holds.twin);
                 else
                         break;
         }
         turns.dlock = dlock_free(turns.dlock);
+        free(turns.said);
         return r;
 }
