@@ -1,6 +1,5 @@
 #include "json.h"
 
-#include "base/text.h"
 #include "format/principal.h"
 #include "report/maps.h"
 
@@ -52,13 +51,13 @@ void tool_json_host(struct json_object *object, const char *host, int is_verifie
 struct json_object *tool_json_user(const char *principal, const char *host)
 {
         struct json_object *object = json_object_new_object();
-        char id[LIMIT_PRINCIPAL_BYTES + LIMIT_HOST_BYTES + 2] = "";
         bool is_root = principal_is_root(principal);
+        PHRASE_SCOPE;
+        const char *id = phrase("%.*s", (int)principal_user_size(principal), principal);
 
-        text_add(id, sizeof(id), "%.*s", (int)principal_user_size(principal), principal);
         json_object_object_add(object, "name", json_object_new_string(is_root ? "root" : id));
         if (!is_root && *host && principal_is_local(principal))
-                json_object_object_add(object, "id", json_object_new_string(text_add(id, sizeof(id), "@%s", host)));
+                json_object_object_add(object, "id", json_object_new_string(phrase("%s@%s", id, host)));
         return object;
 }
 
