@@ -5,6 +5,7 @@
 
 #include "base/os/clock.h"
 #include "report/job_state.h"
+#include "report/json.h"
 #include "report/problems_internal.h"
 #include "unit/suite.h"
 
@@ -19,6 +20,33 @@ TEST(a_reading_that_fails_is_a_problem_and_ends_no_other)
         ck_assert_str_eq(problems->all->sentence, "It is not known whether all is well: no way");
         for (enum problem_topic topic = 0; topic < TOPICS; topic++)
                 ck_assert_int_eq(problems_judge(problems, topic, "any"), VERDICT_UNKNOWN);
+}
+
+/* dlock-web and the alarm have no scope around these calls. web/test_level_memory.py cannot reach these words. */
+TEST(words_about_nodes_leave_no_phrase_behind)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct members *members = calloc(1, sizeof(*members) + 2 * sizeof(struct member));
+        const struct dlock_status status = { .node = "a", .leader = "a" };
+        const void *newest = phrase_scope_begin();
+        struct json_object *object;
+
+        problems->members = members;
+        for (; members->count < 2; members->count++) {
+                struct member *member = &members->all[members->count];
+
+                member->id = members->count + 1;
+                member->name = member->address = members->count == 0 ? "a" : "b";
+                member->voter = true;
+                member->link = (struct member_link){ .apart = { 2 }, .disk = "low" };
+        }
+        object = tool_json_status(&(struct dlock_answer){ .status = &status }, members);
+        ck_assert_uint_eq(json_object_array_length(json_object_object_get(object, "warnings")), 1);
+        json_object_put(object);
+        json_object_put(tool_json_user("uid:1000", "a"));
+        problems_fail(problems, "no way");
+        ck_assert_uint_eq(problems->count, 3);
+        ck_assert_ptr_eq(phrase_scope_begin(), newest);
 }
 
 static enum problem_verdict judge_voter(bool linked, int64_t absent_ms)
