@@ -14,7 +14,9 @@
 /* "-": not known. */
 static const char *format_number(double value)
 {
-        return value < 0 ? "-" : phrase("%.*f", value < 10 ? 1 : 0, value);
+        if (value < 0)
+                return "-";
+        return phrase("%.*f", value < 10 ? 1 : 0, value);
 }
 
 static const char *or_dash(const char *text)
