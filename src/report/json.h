@@ -13,11 +13,17 @@ struct json_member {
 };
 
 /* Makes an object, which owns the values: JSON_OBJECT(JSON_STRING("lock", name), { "rows", array }). */
-#define JSON_OBJECT(...) tool_json_object((const struct json_member[]){ __VA_ARGS__, { NULL, NULL } })
-struct json_object *tool_json_object(const struct json_member *members);
+#define JSON_OBJECT(...) JSON_ADD(json_object_new_object(), __VA_ARGS__)
+/* Adds members to an object, and returns it. */
+#define JSON_ADD(object, ...) tool_json_add(object, (const struct json_member[]){ __VA_ARGS__, { NULL, NULL } })
+struct json_object *tool_json_add(struct json_object *object, const struct json_member *members);
 #define JSON_STRING(name, text) ((struct json_member){ name, json_object_new_string(text) })
 #define JSON_NUMBER(name, number) ((struct json_member){ name, json_object_new_uint64(number) })
 #define JSON_BOOL(name, flag) ((struct json_member){ name, json_object_new_boolean(flag) })
+/* These may be null: see the functions of the same names. */
+#define JSON_TEXT(name, text) ((struct json_member){ name, tool_json_text(text) })
+#define JSON_TOKEN(name, token) ((struct json_member){ name, tool_json_token(token) })
+#define JSON_AGE(name, age_ms) ((struct json_member){ name, tool_json_age(age_ms) })
 
 /* NULL or "" becomes null. */
 struct json_object *tool_json_text(const char *text);

@@ -3,7 +3,7 @@
 
 struct json_object *problems_json(const struct problems *problems, size_t most)
 {
-        struct json_object *whole = json_object_new_object(), *list = json_object_new_array();
+        struct json_object *list = json_object_new_array();
 
         for (size_t i = 0; i < MIN(problems->count, most); i++) {
                 const struct problem *problem = &problems->all[i];
@@ -15,7 +15,5 @@ struct json_object *problems_json(const struct problems *problems, size_t most)
                                                               JSON_STRING("command", problem->command),
                                                               JSON_BOOL("may_heal", problem->may_heal)));
         }
-        json_object_object_add(whole, "problems", list);
-        json_object_object_add(whole, "count", json_object_new_uint64(problems->count));
-        return whole;
+        return JSON_OBJECT({ "problems", list }, JSON_NUMBER("count", problems->count));
 }

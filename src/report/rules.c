@@ -42,7 +42,7 @@ struct json_object *rules_json_who(const char *who)
 struct json_object *rules_json_one(const struct reported_rule *rule)
 {
         return JSON_OBJECT(JSON_STRING("locks", rule->name), { "who", rules_json_who(rule->who) },
-                           { "set_by", tool_json_text(rule->by) }, { "set_wall_ms", tool_json_token(rule->wall_ms) });
+                           JSON_TEXT("set_by", rule->by), JSON_TOKEN("set_wall_ms", rule->wall_ms));
 }
 
 struct json_object *rules_json(const char *text)

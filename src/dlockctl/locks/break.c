@@ -126,18 +126,15 @@ static void print_answer(const struct tool *tool, uint64_t token, const char *lo
 
 static void put_answer(const struct tool *tool, uint64_t token, const char *lock, const struct dlock_answer *answer)
 {
-        struct json_object *object = json_object_new_object();
         bool broken = answer->outcome == DLOCK_YES;
+        struct json_object *object = JSON_OBJECT(JSON_BOOL("broken", broken));
         struct result result = { .hold = NULL };
 
-        json_object_object_add(object, "broken", json_object_new_boolean(broken));
         tool_json_cause(object, answer->cause);
-        json_object_object_add(object, "token", tool_json_token(answer->token));
-        json_object_object_add(object, "owner", broken ? NULL : tool_json_text(answer->owner));
+        JSON_ADD(object, JSON_TOKEN("token", answer->token), JSON_TEXT("owner", broken ? NULL : answer->owner));
         if (broken)
                 result = look_again(tool, token, lock);
-        json_object_object_add(object, "free_in_ms",
-                               tool_json_token(result.hold ? free_in_ms(result.hold) : result.answer.free_in_ms));
+        JSON_ADD(object, JSON_TOKEN("free_in_ms", result.hold ? free_in_ms(result.hold) : result.answer.free_in_ms));
         tool_put_json(object);
 }
 

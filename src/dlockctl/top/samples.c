@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
+
 /* A line is "name{node=\"leader\",reason=\"held\"} 12", or the same without the second label. */
 static bool read_line(const char *line, struct sample *ret_sample)
 {
@@ -33,24 +35,23 @@ bool samples_next(const char **text, struct sample *ret_sample)
         return false;
 }
 
-void samples_node(const char *text, char *buffer, size_t size)
+/* Returns what follows the label in the text, up to one of the ends. */
+static const char *find_after(const char *text, const char *label, const char *ends)
 {
-        static const char label[] = "{node=\"";
-        const char *name = strstr(text, label);
+        const char *found = strstr(text, label);
 
-        name = name ? name + strlen(label) : "";
-        (void)snprintf(buffer, size, "%.*s", (int)strcspn(name, "\""), name);
+        found = found ? found + strlen(label) : "";
+        return phrase("%.*s", (int)strcspn(found, ends), found);
 }
 
-void samples_help(const char *text, const char *name, char *buffer, size_t size)
+const char *samples_node(const char *text)
 {
-        char title[80];
-        const char *help;
+        return find_after(text, "{node=\"", "\"");
+}
 
-        (void)snprintf(title, sizeof(title), "# HELP %s ", name);
-        help = strstr(text, title);
-        help = help ? help + strlen(title) : "";
-        (void)snprintf(buffer, size, "%.*s", (int)strcspn(help, "\n"), help);
+const char *samples_help(const char *text, const char *name)
+{
+        return find_after(text, phrase("# HELP %s ", name), "\n");
 }
 
 double samples_value(const char *text, const char *name)
@@ -65,11 +66,10 @@ double samples_value(const char *text, const char *name)
 
 void samples_read_histogram(const char *text, const char *name, struct samples_histogram *ret_histogram)
 {
-        char bucket[80];
+        const char *bucket = phrase("%s_bucket", name);
         struct sample sample;
 
         *ret_histogram = (struct samples_histogram){ .count = 0 };
-        (void)snprintf(bucket, sizeof(bucket), "%s_bucket", name);
         while (ret_histogram->count < HISTOGRAM_LIMITS_MAX && samples_next(&text, &sample)) {
                 if (strcmp(sample.name, bucket) != 0)
                         continue;

@@ -14,10 +14,10 @@ struct sample {
 
 /* Reads the sample at *text, or the next one, and moves *text behind it. False: there is none any more. */
 bool samples_next(const char **text, struct sample *ret_sample);
-/* The name of the node. */
-void samples_node(const char *text, char *buffer, size_t size);
-/* Copies the description of a metric, which the node wrote for people. "": there is none. */
-void samples_help(const char *text, const char *name, char *buffer, size_t size);
+/* The name of the node, as a phrase. */
+const char *samples_node(const char *text);
+/* A phrase with the description of a metric, which the node wrote for people. "": there is none. */
+const char *samples_help(const char *text, const char *name);
 /* Returns the value of a metric without another label. 0: there is none. */
 double samples_value(const char *text, const char *name);
 

@@ -32,15 +32,14 @@ void top_load_take(struct top_load *load, const char *text, uint64_t own)
         struct top_counts now = { .uptime = samples_value(text, "dlock_uptime_seconds"),
                                   .requests = samples_value(text, "dlock_requests_total") - (double)own };
         struct top_counts before = load->counts;
+        PHRASE_SCOPE;
 
-        samples_node(text, now.node, sizeof(now.node));
+        (void)snprintf(now.node, sizeof(now.node), "%s", samples_node(text));
         samples_read_histogram(text, "dlock_sync_seconds", &now.sync);
         samples_read_histogram(text, "dlock_commit_seconds", &now.commit);
-        *load = (struct top_load){ .answer_ms = load->answer_ms,
-                                   .requests = -1,
-                                   .sync = top_load_unknown.sync,
-                                   .commit = top_load_unknown.commit,
-                                   .counts = now };
+        load->counts = now;
+        load->requests = -1;
+        load->sync = load->commit = top_load_unknown.sync;
         if (!continues(&now, &before))
                 return;
         /* A request of this program can have reached another node. */

@@ -166,8 +166,8 @@ static struct json_object *describe_nodes(const struct top *top)
 
                 (void)json_object_array_add(
                         array,
-                        JSON_OBJECT(JSON_STRING("name", node->name), { "host", tool_json_text(node->host) },
-                                    { "host_name", tool_json_text(node->host_name) }, JSON_STRING("state", node->state),
+                        JSON_OBJECT(JSON_STRING("name", node->name), JSON_TEXT("host", node->host),
+                                    JSON_TEXT("host_name", node->host_name), JSON_STRING("state", node->state),
                                     { "behind", node->behind_known ? json_object_new_uint64(node->behind) : NULL },
                                     { "answer_ms", describe_number(node->load->answer_ms) },
                                     { "requests_per_second", describe_number(node->load->requests) },
@@ -194,9 +194,8 @@ static struct json_object *describe_holds(const struct top_ranking *ranking)
 
 void top_put_json(const struct top *top)
 {
-        tool_put_json(JSON_OBJECT({ "leader", tool_json_text(top->leader) }, JSON_NUMBER("term", top->term),
-                                  JSON_NUMBER("locks", top->locks),
-                                  { "changes_per_second", describe_number(top->changes) },
-                                  { "nodes", describe_nodes(top) }, { "most_waited", describe_holds(&top->waited) },
-                                  { "longest_held", describe_holds(&top->oldest) }));
+        tool_put_json(JSON_OBJECT(
+                JSON_TEXT("leader", top->leader), JSON_NUMBER("term", top->term), JSON_NUMBER("locks", top->locks),
+                { "changes_per_second", describe_number(top->changes) }, { "nodes", describe_nodes(top) },
+                { "most_waited", describe_holds(&top->waited) }, { "longest_held", describe_holds(&top->oldest) }));
 }
