@@ -74,14 +74,13 @@ const char *duration_hint(const struct command_option *option, const char *text)
 {
         const struct value *value = &option->value;
         const struct guess meant = guess_duration(value, text);
-        char problem[CALENDAR_PROBLEM_BYTES];
         struct calendar calendar;
 
         if (fits(value, meant.duration) && !strchr(meant.duration, ' '))
                 return phrase("; did you mean --%s%s%s%s?", value->name, option->may_lack_value ? "=" : " ",
                               meant.duration,
                               option->suggests_at && meant.schedule ? phrase(", or --at %s", meant.schedule) : "");
-        if (option->suggests_at && calendar_parse(text, &calendar, problem))
+        if (option->suggests_at && calendar_parse(text, &calendar, NULL))
                 return phrase("; did you mean --at '%s'?", calendar.text);
         return "";
 }

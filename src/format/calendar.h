@@ -29,7 +29,8 @@ struct calendar {
         const char *zone;                 /* for tests, as in TZ; NULL: /etc/localtime */
 };
 
-/* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too. */
+/* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too.
+ * problem may be NULL. */
 bool calendar_parse(const char *text, struct calendar *ret_calendar, char problem[CALENDAR_PROBLEM_BYTES]);
 
 /* The first due time after time_s, and the last one up to time_s. 0: there is none after 1970, or within 41 years. */

@@ -152,10 +152,9 @@ enum job_output job_find_output(const struct job *job)
 /* The due time after this one, in the zone of this host; 0: none. */
 static uint64_t find_next(const struct job *job, uint64_t wall_ms)
 {
-        char problem[CALENDAR_PROBLEM_BYTES];
         struct calendar calendar;
 
-        if (wall_ms >= LIMIT_DUE_WALL_MS || !calendar_parse(job->schedule, &calendar, problem))
+        if (wall_ms >= LIMIT_DUE_WALL_MS || !calendar_parse(job->schedule, &calendar, NULL))
                 return 0;
         return (uint64_t)calendar_next(&calendar, (int64_t)(wall_ms / 1000)) * 1000;
 }

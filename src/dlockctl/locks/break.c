@@ -88,26 +88,24 @@ static void print_broken(const struct tool *tool, uint64_t token, const char *lo
         }
 }
 
-/* The service redis-server has the lock redis/server. */
-static bool find_service_lock(const struct tool *tool, const char *name, char ret_lock[DLOCK_NAME_MAX + 1])
+/* The service redis-server has the lock redis/server. NULL: the name is not that of a service. */
+static const char *find_service_lock(const struct tool *tool, const char *name)
 {
-        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = ret_lock };
+        char *lock = services_lock_of(name), *suffix = lock ? strrchr(lock, '.') : NULL;
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = lock };
         struct dlock_answer answer;
-        char *suffix;
 
-        if (!services_lock_of(name, ret_lock))
-                return false;
-        suffix = strrchr(ret_lock, '.');
         if (suffix && strcmp(suffix, ".service") == 0)
                 *suffix = 0;
-        return strcmp(ret_lock, name) != 0 && dlock_ask(tool->dlock, &show, &answer) >= 0 && answer.count > 0 &&
-               services_looks_like_hold(answer.rows);
+        if (!lock || strcmp(lock, name) == 0 || dlock_ask(tool->dlock, &show, &answer) < 0 || answer.count == 0)
+                return NULL;
+        return services_looks_like_hold(answer.rows) ? lock : NULL;
 }
 
 static void print_answer(const struct tool *tool, uint64_t token, const char *lock, const struct dlock_answer *answer)
 {
         const struct options *options = tool->options;
-        char meant[DLOCK_NAME_MAX + 1];
+        const char *meant;
 
         if (answer->outcome == DLOCK_YES) {
                 print_broken(tool, token, lock);
@@ -116,7 +114,7 @@ static void print_answer(const struct tool *tool, uint64_t token, const char *lo
         tool_print(stdout, lock);
         if (answer->owner) {
                 (void)printf(": not broken, it is held under another token\n");
-        } else if (find_service_lock(tool, lock, meant)) {
+        } else if ((meant = find_service_lock(tool, lock))) {
                 (void)printf(": not broken, that is a service. Its lock has another name:\n  dlockctl break");
                 suggest_print_arguments(tool->servers, (const char *[]){ "--reason", options->reason, NULL }, meant);
         } else {

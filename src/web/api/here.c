@@ -100,8 +100,8 @@ static void on_view(const struct cluster_view *view, void *context)
         struct server_request *request = context;
         const struct dlock_status *status = view->status->status;
         const struct member *node = status ? members_find(view->members, status->node) : NULL;
-        const char *name = request->name;
-        char lock[DLOCK_NAME_MAX + 1];
+        PHRASE_SCOPE;
+        const char *lock = services_lock_of(request->name);
         struct address server;
 
         question->request = request;
@@ -115,7 +115,7 @@ static void on_view(const struct cluster_view *view, void *context)
                 (void)snprintf(question->host, sizeof(question->host), "%s", status->node);
         else
                 (void)gethostname(question->host, sizeof(question->host) - 1);
-        query_lock(question, services_lock_of(name, lock) ? lock : name, on_holders);
+        query_lock(question, lock ? lock : request->name, on_holders);
 }
 
 void here_answer(struct server_request *request)
