@@ -19,3 +19,10 @@ const char *text_after(const char *text, const char *prefix)
 {
         return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
+
+bool text_is_one_of(const char *text, const char *const *words)
+{
+        while (*words && strcmp(text, *words) != 0)
+                words++;
+        return *words != NULL;
+}

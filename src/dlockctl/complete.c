@@ -92,7 +92,6 @@ void complete_locks(struct completion *line)
 {
         struct dlock_answer answer;
         const char *last = "";
-        char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
         if (tool_open(&line->tool) != 0 || dlock_list(line->tool.dlock, line->typed, NULL, WORDS_MAX, &answer) < 0 ||
             answer.outcome != DLOCK_YES)
@@ -101,9 +100,7 @@ void complete_locks(struct completion *line)
                 const struct dlock_row *row = &answer.rows[i];
 
                 if (strcmp(row->lock, last) != 0)
-                        complete_offer(
-                                line, row->lock,
-                                user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who));
+                        complete_offer(line, row->lock, user_text_holder(row));
                 last = row->lock;
         }
 }
@@ -201,9 +198,8 @@ void complete_verbs(struct completion *line)
                 complete_offer(line, verb->name, verb->summary);
 }
 
-void complete_files(struct completion *line)
+void complete_files(_unused_ struct completion *line)
 {
-        (void)line;
         (void)printf("\tfile\n");
 }
 

@@ -112,11 +112,8 @@ void table_add(struct table *table, const char *const texts[])
         size_t columns = column_count(table);
 
         ARRAY_RESERVE(table->cells, table->capacity, table->count + columns);
-        for (size_t i = 0; i < columns; i++) {
-                table->cells[table->count] = (struct table_cell){ .text = strdup(texts[i]) };
-                if (!table->cells[table->count++].text)
-                        abort();
-        }
+        for (size_t i = 0; i < columns; i++)
+                table->cells[table->count++] = (struct table_cell){ .text = alloc_text(texts[i], strlen(texts[i])) };
 }
 
 void table_mark_bad(struct table *table, int column)
@@ -183,12 +180,8 @@ void table_print(struct table *table, int columns)
                 titles[i] = (struct table_cell){ .text = (char *)table->titles[i] };
                 widths[i] = width_of(table->titles[i]);
         }
-        for (size_t i = 0; i < table->count; i++) {
-                int width = width_of(table->cells[i].text);
-
-                if (width > widths[i % count])
-                        widths[i % count] = width;
-        }
+        for (size_t i = 0; i < table->count; i++)
+                widths[i % count] = MAX(widths[i % count], width_of(table->cells[i].text));
         if (columns > 0)
                 narrow_columns(table, widths, count, gap, columns);
         if (table->count > 0)

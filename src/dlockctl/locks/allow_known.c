@@ -7,6 +7,7 @@
 #include "allow.h"
 #include "base/cleanup.h"
 #include "dlockctl/suggest.h"
+#include "dlockctl/user_text.h"
 #include "format/event_detail.h"
 #include "report/jobs.h"
 #include "report/rules.h"
@@ -139,7 +140,7 @@ static void look_at_event(struct search *search, const struct dlock_event *event
         PHRASE_SCOPE;
         char name[LIMIT_LOCK_NAME_BYTES + 1];
 
-        if (strcmp(event->kind, "preempt") != 0 && strcmp(event->kind, "wait") != 0)
+        if (!user_text_is_request(event))
                 return;
         compare_name(search, event->lock);
         for (const char *rest = event->detail; event_detail_next_lock(&rest, name);)
@@ -183,15 +184,10 @@ const char *allow_verb_hint(const char *word)
         return is_among(word, " list ls show add set ") ? "dlockctl allow" : NULL;
 }
 
-static const char *quote_name(const char *name)
-{
-        return phrase("%s%s", *name == '-' ? "-- " : "", words_quote(name));
-}
-
 /* The command with another name. */
 static const char *write_command(const char *name, const char *who)
 {
-        char *text = phrase("dlockctl allow %s", quote_name(name));
+        char *text = phrase("dlockctl allow %s", jobs_quote(name));
 
         for (char *rest = phrase("%s", who); rest;)
                 phrase_add(&text, " %s", words_quote(strsep(&rest, " ")));
@@ -222,7 +218,7 @@ bool allow_warn_of_name(const struct tool *tool, const char *name, const char *w
                                write_command(phrase("%.*s", search.meant_size, search.known), who));
         tool_warn("warning: the rule %s covers %s. %s", name,
                   is_root ? "only names that begin with /" : "no known lock, job or service",
-                  meant ? phrase("%s; dlockctl allow --remove %s", meant, quote_name(name))
+                  meant ? phrase("%s; dlockctl allow --remove %s", meant, jobs_quote(name))
                         : "\"dlockctl list\", \"jobs\" and \"service\" show the names in use");
         return verb != NULL;
 }

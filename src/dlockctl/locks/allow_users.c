@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "allow.h"
+#include "base/text.h"
 #include "dlockctl/suggest.h"
 #include "format/rule.h"
 
@@ -61,8 +62,7 @@ void allow_warn_of_users(const struct tool *tool, const char *who)
                 const char *user = phrase("%.*s", (int)word.user_size, word.user);
 
                 /* The manual names these, and only hosts with their packages have them. */
-                if (*user && strcmp(user, "dlock-hold") != 0 && strcmp(user, "dlock-web") != 0 &&
-                    strcmp(user, "dlock-redis") != 0 && !getpwnam(user))
+                if (*user && !TEXT_IS_ONE_OF(user, "dlock-hold", "dlock-web", "dlock-redis") && !getpwnam(user))
                         tool_warn("warning: no user is called %s on this host%s", user, find_hint(tool, user));
         }
 }

@@ -11,14 +11,12 @@
 static bool parse_age(const char *text, uint64_t *ret_ms)
 {
         size_t size = strlen(text);
-        char duration[64];
 
         if (*text == '-')
                 return parse_duration_ms(text + 1, ret_ms);
         if (size > 4 && strcmp(text + size - 4, " ago") == 0)
                 size -= 4;
-        (void)snprintf(duration, sizeof(duration), "%.*s", (int)size, text);
-        return size < sizeof(duration) && parse_duration_ms(duration, ret_ms);
+        return size < 64 && parse_duration_ms(phrase("%.*s", (int)size, text), ret_ms);
 }
 
 /* Local time. Without a date it is of today, and without a time it is midnight. */

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/cleanup.h"
+#include "base/text.h"
 #include "dlockctl/user_text.h"
 
 /* The search begins with this many of the newest entries, and goes back in steps that grow by this factor. */
@@ -32,12 +32,7 @@ static bool ask_newest(const struct tool *tool, const char *lock, uint64_t index
 
 static bool ends_hold(const struct dlock_event *event)
 {
-        static const char *const kinds[] = { "release", "expire", "break", "evict" };
-
-        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-                if (strcmp(event->kind, kinds[i]) == 0)
-                        return event->token != 0;
-        return false;
+        return TEXT_IS_ONE_OF(event->kind, "release", "expire", "break", "evict") && event->token != 0;
 }
 
 /* Finds the end of the last hold. The end of a session does not name its locks: then this finds the last grant. */

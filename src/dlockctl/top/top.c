@@ -26,11 +26,10 @@ static bool has_answered(const struct top *top)
 
 static bool all_have_answered(const struct top *top)
 {
-        size_t i = 0;
-
-        while (i < top->server_count && top->servers[i].asked_ns == 0 && top->servers[i].counted == 0)
-                i++;
-        return has_answered(top) && i == top->server_count;
+        for (size_t i = 0; i < top->server_count; i++)
+                if (top->servers[i].asked_ns != 0 || top->servers[i].counted != 0)
+                        return false;
+        return has_answered(top);
 }
 
 /* Returns when something has come, or at that time. screen: -1: there is none. */
@@ -129,14 +128,6 @@ static int show_always(struct top *top)
         return screen >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use the terminal: %s", strerror(-screen));
 }
 
-/* 0: a server answers. Else what to exit with. */
-static int try_servers(struct top *top)
-{
-        struct dlock_answer answer;
-
-        return tool_request(top->tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer);
-}
-
 static bool has_screen(void)
 {
         const char *terminal = getenv("TERM");
@@ -148,6 +139,7 @@ static int command_top(struct tool *tool, _unused_ char **operands)
 {
         const struct options *options = tool->options;
         struct top top = { .tool = tool, .once = options->once };
+        struct dlock_answer answer;
         int code;
 
         if (!options->once && (tool->json || !has_screen()))
@@ -156,7 +148,7 @@ static int command_top(struct tool *tool, _unused_ char **operands)
                                             : "standard output is not a terminal with a screen");
         code = top_open(&top);
         if (code == 0)
-                code = try_servers(&top);
+                code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer);
         if (code == 0)
                 code = options->once ? show_once(&top) : show_always(&top);
         top_close(&top);

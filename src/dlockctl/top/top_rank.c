@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "top.h"
 
@@ -31,12 +32,10 @@ static void drop_known(struct top_ranking *ranking, const struct dlock_row *row)
 
 static struct top_hold *copy_hold(const struct dlock_row *row, unsigned round)
 {
-        struct top_hold *hold = malloc(sizeof(*hold));
+        struct top_hold *hold = alloc_zeroed(1, sizeof(*hold));
         const char **texts[] = { &hold->row.lock, &hold->row.owner, &hold->row.user,
                                  &hold->row.host, &hold->row.unit,  &hold->row.note };
 
-        if (!hold)
-                abort();
         hold->row = *row;
         hold->round = round;
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {

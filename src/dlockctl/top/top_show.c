@@ -114,11 +114,10 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
         for (size_t i = 0; i < ranking->count && i < most; i++) {
                 const struct dlock_row *row = &ranking->holds[i]->row;
                 const char *waiting = phrase("%" PRIu32, row->waiting), *held = words_duration(row->held_ms);
-                char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
-                (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
-                table_add(&table, (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, who,
-                                                         ranking->by_waiters ? held : waiting, row->note });
+                table_add(&table,
+                          (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, user_text_holder(row),
+                                                 ranking->by_waiters ? held : waiting, row->note });
         }
         if (ranking->count == 0)
                 (void)printf(ranking->by_waiters ? "No client waits for a lock.\n" : "No locks are held.\n");

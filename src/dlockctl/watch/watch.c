@@ -5,24 +5,18 @@
 
 static void print_change(const struct dlock_change *change)
 {
-        char when[48], mode[24];
+        PHRASE_SCOPE;
+        char mode[24];
 
-        (void)printf("%10" PRIu64 "  %s  %-9s ", change->index, tool_time(change->wall_ms, when),
+        (void)printf("%10" PRIu64 "  %s  %-9s ", change->index, words_time(change->wall_ms),
                      dlock_change_name(change->kind));
         tool_print_column(change->lock, 32);
-        (void)printf("  ");
-        tool_print(stdout, change->owner);
-        (void)printf("  token %" PRIu64 "%s", change->token, tool_mode(change->slots, mode));
-        if (*change->note) {
-                (void)printf("  ");
-                tool_print(stdout, change->note);
-        }
-        (void)printf("\n");
+        tool_say("  %s  token %" PRIu64 "%s%s%s", change->owner, change->token, tool_mode(change->slots, mode),
+                 *change->note ? "  " : "", change->note);
 }
 
-static bool report_change(const struct tool *tool, const struct dlock_change *change, void *state)
+static bool report_change(const struct tool *tool, const struct dlock_change *change, _unused_ void *state)
 {
-        (void)state;
         if (tool->json)
                 tool_put_json(tool_json_change(change));
         else if (change->kind == DLOCK_CHANGE_COMPLETE)

@@ -39,11 +39,7 @@ static void set_text(const char *name, const char *value)
 /* 0 becomes empty. */
 static void set_number(const char *name, uint64_t value)
 {
-        char text[24] = "";
-
-        if (value > 0)
-                (void)snprintf(text, sizeof(text), "%" PRIu64, value);
-        set_text(name, text);
+        set_text(name, value > 0 ? phrase("%" PRIu64, value) : "");
 }
 
 static void set_environment(const struct dlock_change *change)
@@ -68,19 +64,15 @@ static void set_environment(const struct dlock_change *change)
 
 static int run_shell(const struct hook *hook, int *ret_status)
 {
+        PHRASE_SCOPE;
         const struct watch_options *options = hook->tool->options;
-        char shell[] = "/bin/sh", option[] = "-c", *line = strdup(options->exec);
-        char *argv[] = { shell, option, line, NULL };
+        char *argv[] = { phrase("/bin/sh"), phrase("-c"), phrase("%s", options->exec), NULL };
+        const struct spawn plan = {
+                .argv = argv, .mask = &hook->mask, .group = getpgrp(), .cgroup = "", .output = STDOUT_FILENO
+        };
         pid_t pid;
-        int r = line ? spawn(&(struct spawn){ .argv = argv,
-                                              .mask = &hook->mask,
-                                              .group = getpgrp(),
-                                              .cgroup = "",
-                                              .output = STDOUT_FILENO },
-                             &pid)
-                     : -ENOMEM;
+        int r = spawn(&plan, &pid);
 
-        free(line);
         while (r == 0 && waitpid(pid, ret_status, 0) < 0)
                 r = errno == EINTR ? 0 : -errno;
         return r;
@@ -105,7 +97,8 @@ static bool run_with_retries(const struct hook *hook, int *ret_status)
  * by itself. */
 static bool run_hook(struct hook *hook, const struct dlock_change *change)
 {
-        char end[64];
+        PHRASE_SCOPE;
+        const char *end;
         int status = 0;
 
         set_environment(change);
@@ -113,10 +106,8 @@ static bool run_hook(struct hook *hook, const struct dlock_change *change)
                 return false;
         if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
                 return true;
-        if (WIFSIGNALED(status))
-                (void)snprintf(end, sizeof(end), "was ended by signal %d", WTERMSIG(status));
-        else
-                (void)snprintf(end, sizeof(end), "exited with %d", WEXITSTATUS(status));
+        end = WIFSIGNALED(status) ? phrase("was ended by signal %d", WTERMSIG(status))
+                                  : phrase("exited with %d", WEXITSTATUS(status));
         (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", end,
                                   dlock_change_name(change->kind), *change->lock ? " " : "", change->lock);
         hook->failed = true;
@@ -165,7 +156,7 @@ int watch_exec(struct tool *tool, const char *prefix)
         const struct watch_options *options = tool->options;
         struct follow_limits limits = options->limits;
         struct hook hook = { .tool = tool };
-        int code = EXIT_YES;
+        int code;
 
         if (tool->json)
                 return tool_fail(EXIT_USAGE,
@@ -175,12 +166,11 @@ int watch_exec(struct tool *tool, const char *prefix)
         if (options->state) {
                 hook.state = (struct watch_state){ .path = options->state, .prefix = prefix, .dlock = tool->dlock };
                 code = watch_state_begin(&hook.state, &hook.anew);
-        }
-        if (code)
-                return code;
-        hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
-        if (options->state)
+                if (code)
+                        return code;
                 limits.after_index = hook.state.after;
+        }
+        hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
         /* An ignored SIGCHLD is inherited, and would lose the exit status of each command. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
