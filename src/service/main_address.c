@@ -15,7 +15,6 @@
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/clock.h"
-#include "base/parse.h"
 #include "interface.h"
 #include "record.h"
 

@@ -10,7 +10,6 @@
 #include "dlockctl/user_text.h"
 #include "format/event_detail.h"
 #include "report/jobs.h"
-#include "report/rules.h"
 #include "report/services.h"
 #include "report/words.h"
 

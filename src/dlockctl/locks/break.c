@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "dlockctl/suggest.h"
-#include "locks.h"
 #include "report/requests.h"
 #include "report/services.h"
 #include "report/words.h"

@@ -2,7 +2,6 @@
 
 #include "dlockctl/table.h"
 #include "holder.h"
-#include "locks.h"
 #include "report/words.h"
 
 struct options {

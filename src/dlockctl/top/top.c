@@ -7,8 +7,6 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
-#include "dlockctl/lease/lease.h"
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
 
 #define ROUND_MS 1000

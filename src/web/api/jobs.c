@@ -1,7 +1,6 @@
 #include "web/api/jobs.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/parse.h"

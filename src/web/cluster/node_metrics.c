@@ -1,7 +1,6 @@
 #include "web/cluster/node_metrics.h"
 
 #include <glob.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
