@@ -3,14 +3,42 @@
 #include <poll.h>
 #include <string.h>
 
+#include "base/id128.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "dlockctl/host/program.h"
-#include "fields.h"
-#include "generation.h"
 
 #define ANSWER_MS 1000
 #define LOOK_MS 200
 #define PATIENCE_MS 60000
+
+/* The value on this line if it is that of name; NULL: it is not. */
+static const char *value_on(const char *line, const char *name)
+{
+        size_t length = strlen(name);
+
+        line += strspn(line, " \t");
+        if (strncmp(line, name, length) != 0)
+                return NULL;
+        line += length + strspn(line + length, " \t");
+        return *line == '=' || *line == ':' ? line + 1 + strspn(line + 1, " \t") : NULL;
+}
+
+const char *fields_find(const char *text, const char *name)
+{
+        const char *value;
+
+        while (!(value = value_on(text, name)) && (text = strchr(text, '\n')))
+                text++;
+        return value;
+}
+
+const char *fields_get(const char *text, const char *name)
+{
+        const char *value = fields_find(text, name);
+
+        return value ? phrase("%.*s", (int)strcspn(value, "\n"), value) : "";
+}
 
 /* People type IPv6 addresses without brackets, too. */
 bool node_parse_address(const char *text, struct address *ret_address)
@@ -75,6 +103,22 @@ void node_write_address(unsigned number, const struct address *address)
         require_success(run_dlockd(phrase("--peers=%s", node_format_address(address)), number, NULL));
 }
 
+void node_write_generation(const char *cluster)
+{
+        const char *line = phrase("%s\n", cluster);
+        struct id128 id;
+        int r;
+
+        if (!id128_parse(cluster, &id))
+                return;
+        r = file_replace(host_config_directory(), "generation", line, strlen(line), 0644);
+        if (r < 0)
+                tool_warn(
+                        "cannot write %s/generation: %s; users who knew another cluster on this host must run "
+                        "\"dlockctl forget-cluster\"",
+                        host_config_directory(), strerror(-r));
+}
+
 void node_wait_for_cluster(const struct tool *tool, const char *socket)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
@@ -92,6 +136,6 @@ void node_wait_for_cluster(const struct tool *tool, const char *socket)
                                  "\"journalctl -u dlock-leader\" says why");
                 (void)poll(NULL, 0, LOOK_MS);
         }
-        generation_write(answer.status->cluster);
+        node_write_generation(answer.status->cluster);
         (void)dlock_free(dlock);
 }

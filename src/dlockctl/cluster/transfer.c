@@ -1,25 +1,20 @@
 #include "cluster.h"
 
-static void print_leader(const struct tool *tool, const char *name)
-{
-        _cleanup_members_ struct members *members = members_ask(tool->dlock);
-        const struct member *member = members ? members_find(members, name) : NULL;
-
-        if (member && *member->link.host_name)
-                tool_say("%s is the leader now, until it stops; its host is %s", name, member->link.host_name);
-        else
-                tool_say("%s is the leader now, until it stops", name);
-}
-
 static int command_transfer(struct tool *tool, char **operands)
 {
+        _cleanup_members_ struct members *members = NULL;
+        const struct member *member;
         struct dlock_answer answer;
 
         tool_require(tool_ask_node(tool, DLOCK_OP_TRANSFER, operands[0], &answer));
+        members = tool->json ? NULL : members_ask(tool->dlock);
+        member = members ? members_find(members, operands[0]) : NULL;
         if (tool->json)
                 tool_put_json(JSON_OBJECT(JSON_STRING("leader", operands[0])));
+        else if (member && *member->link.host_name)
+                tool_say("%s is the leader now, until it stops; its host is %s", operands[0], member->link.host_name);
         else
-                print_leader(tool, operands[0]);
+                tool_say("%s is the leader now, until it stops", operands[0]);
         return EXIT_YES;
 }
 

@@ -1,5 +1,4 @@
 /* arrival.c - the end of a drain or a move. It counts only if the service runs on its new host. */
-
 #include "base/os/clock.h"
 #include "service.h"
 
