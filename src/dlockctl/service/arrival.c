@@ -56,10 +56,10 @@ int arrival_tell(const struct tool *tool, const char *name, const struct service
         uint64_t after_ms = clock_boottime_ms() - begin_ms;
 
         if (tool->json) {
-                tool_put_json(JSON_OBJECT(
-                        JSON_STRING("service", name), JSON_BOOL("moved", has_moved),
-                        { "host", tool_json_text(holder ? holder->name : NULL) }, JSON_NUMBER("after_ms", after_ms),
-                        { "state", tool_json_text(holder ? service_phase_name(holder->state.phase) : NULL) }));
+                tool_put_json(JSON_OBJECT(JSON_STRING("service", name), JSON_BOOL("moved", has_moved),
+                                          JSON_TEXT("host", holder ? holder->name : NULL),
+                                          JSON_NUMBER("after_ms", after_ms),
+                                          JSON_TEXT("state", holder ? service_phase_name(holder->state.phase) : NULL)));
         } else if (problem || !holder) {
                 tool_say("%s: %s", name, problem ? problem : "was stopped, but no other host has it yet");
         } else if (has_moved) {
