@@ -58,14 +58,15 @@ struct json_object *tool_json_user(const char *principal, const char *host)
         return object;
 }
 
-static void add_holder(struct json_object *object, const struct dlock_row *row)
+static struct json_object *add_holder(struct json_object *object, const struct dlock_row *row)
 {
         JSON_ADD(object, JSON_STRING("user", row->user));
         tool_json_host(object, row->host, row->host_verified);
-        JSON_ADD(object, JSON_TEXT("unit", row->unit), JSON_TOKEN("pid", row->pid), JSON_TEXT("note", row->note));
+        return JSON_ADD(object, JSON_TEXT("unit", row->unit), JSON_TOKEN("pid", row->pid),
+                        JSON_TEXT("note", row->note));
 }
 
-void tool_json_hold(struct json_object *object, const struct dlock_row *row)
+struct json_object *tool_json_hold(struct json_object *object, const struct dlock_row *row)
 {
         JSON_ADD(object, JSON_STRING("owner", row->owner), JSON_NUMBER("token", row->token),
                  JSON_NUMBER("held_ms", row->held_ms), JSON_NUMBER("since_wall_ms", row->since_wall_ms),
@@ -73,15 +74,15 @@ void tool_json_hold(struct json_object *object, const struct dlock_row *row)
                  JSON_TOKEN("lock_delay_ms", row->lock_delay_ms), JSON_AGE("expires_ms", row->expires_ms),
                  JSON_BOOL("lease", row->lease), JSON_BOOL("fixed", row->lease == DLOCK_LEASE_FIXED),
                  JSON_BOOL("broken", row->broken));
-        add_holder(object, row);
+        return add_holder(object, row);
 }
 
-void tool_json_row(struct json_object *object, const struct dlock_row *row)
+struct json_object *tool_json_row(struct json_object *object, const struct dlock_row *row)
 {
         JSON_ADD(object, JSON_STRING("lock", row->lock));
         tool_json_hold(object, row);
-        JSON_ADD(object, JSON_NUMBER("waiting", row->waiting), { "slots", tool_json_slots(true, row->slots) },
-                 JSON_NUMBER("holders", row->holders));
+        return JSON_ADD(object, JSON_NUMBER("waiting", row->waiting), { "slots", tool_json_slots(true, row->slots) },
+                        JSON_NUMBER("holders", row->holders));
 }
 
 struct json_object *tool_json_waiter(const struct dlock_row *row)
@@ -92,8 +93,7 @@ struct json_object *tool_json_waiter(const struct dlock_row *row)
                             JSON_TOKEN("session", row->session), JSON_TOKEN("ttl_ms", row->ttl_ms),
                             { "slots", tool_json_slots(true, row->slots) });
 
-        add_holder(object, row);
-        return object;
+        return add_holder(object, row);
 }
 
 struct json_object *tool_json_change(const struct dlock_change *change)

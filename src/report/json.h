@@ -38,10 +38,10 @@ struct json_object *tool_json_slots(bool held, uint32_t slots);
 void tool_json_cause(struct json_object *object, int cause);
 /* Adds where a holder is, and whether its node says so. */
 void tool_json_host(struct json_object *object, const char *host, int is_verified);
-/* Adds what is known of a hold. */
-void tool_json_hold(struct json_object *object, const struct dlock_row *row);
+/* Adds what is known of a hold, and returns the object. */
+struct json_object *tool_json_hold(struct json_object *object, const struct dlock_row *row);
 /* Also adds the fields of its lock. */
-void tool_json_row(struct json_object *object, const struct dlock_row *row);
+struct json_object *tool_json_row(struct json_object *object, const struct dlock_row *row);
 
 /* A name to show at once, and the id with which DLOCK_OP_USER_NAME may find a better one. host "": not known. */
 struct json_object *tool_json_user(const char *principal, const char *host);

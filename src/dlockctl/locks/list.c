@@ -76,14 +76,6 @@ static void print_end(struct tool *tool, const char *prefix, bool is_empty)
                 (void)printf("No majority: this list may be old, and no lock can change hands now.\n");
 }
 
-static void put_row(const struct dlock_row *row)
-{
-        struct json_object *object = json_object_new_object();
-
-        tool_json_row(object, row);
-        tool_put_json(object);
-}
-
 static int command_list(struct tool *tool, char **operands)
 {
         const struct options *options = tool->options;
@@ -97,7 +89,7 @@ static int command_list(struct tool *tool, char **operands)
 
                 tool_require(tool_request(tool, &request, &answer));
                 for (size_t i = 0; tool->json && i < answer.count; i++)
-                        put_row(&answer.rows[i]);
+                        tool_put_json(tool_json_row(json_object_new_object(), &answer.rows[i]));
                 if (is_for_people)
                         print_page_for_people(tool, &answer);
                 else if (!tool->json)

@@ -182,12 +182,8 @@ static struct json_object *describe_holds(const struct top_ranking *ranking)
 {
         struct json_object *array = json_object_new_array();
 
-        for (size_t i = 0; i < ranking->count; i++) {
-                struct json_object *object = json_object_new_object();
-
-                tool_json_row(object, &ranking->holds[i]->row);
-                (void)json_object_array_add(array, object);
-        }
+        for (size_t i = 0; i < ranking->count; i++)
+                (void)json_object_array_add(array, tool_json_row(json_object_new_object(), &ranking->holds[i]->row));
         return array;
 }
 
