@@ -9,10 +9,10 @@
 static struct lease_times plan_service(uint32_t ttl_ms, int64_t kill_after_ms, uint32_t added_ms)
 {
         const struct terms terms = { .ttl_ms = ttl_ms, .kill_after_ms = kill_after_ms, .lock_delay_ms = -1 };
-        char service[TIMES_TEXT_BYTES];
+        const char *service = times_write_service(added_ms);
         struct lease_times times;
 
-        ck_assert_uint_eq(times_read_service(times_write_service(added_ms, service)), added_ms);
+        ck_assert_uint_eq(times_read_service(service), added_ms);
         ck_assert_int_eq(times_plan_service(&terms, service, &times), 0);
         return times;
 }

@@ -16,22 +16,14 @@ static uint32_t times_service_grace_ms(uint32_t ttl_ms)
         return MIN(ttl_ms / 20 * 3, SERVICE_GRACE_MS_MAX);
 }
 
-const char *times_write_ttl(uint32_t ttl_ms, char text[TIMES_TTL_BYTES])
+const char *times_write_ttl(uint32_t ttl_ms)
 {
-        if (ttl_ms % 1000 == 0)
-                (void)snprintf(text, TIMES_TTL_BYTES, "%" PRIu32 "s", ttl_ms / 1000);
-        else
-                (void)snprintf(text, TIMES_TTL_BYTES, "%" PRIu32 "ms", ttl_ms);
-        return text;
+        return ttl_ms % 1000 == 0 ? phrase("%" PRIu32 "s", ttl_ms / 1000) : phrase("%" PRIu32 "ms", ttl_ms);
 }
 
-const char *times_write_service(uint32_t ttl_ms, char text[TIMES_TEXT_BYTES])
+const char *times_write_service(uint32_t ttl_ms)
 {
-        char ttl[TIMES_TTL_BYTES];
-
-        (void)snprintf(text, TIMES_TEXT_BYTES, "--ttl %s --kill-after %" PRIu32 "ms", times_write_ttl(ttl_ms, ttl),
-                       times_service_grace_ms(ttl_ms));
-        return text;
+        return phrase("--ttl %s --kill-after %" PRIu32 "ms", times_write_ttl(ttl_ms), times_service_grace_ms(ttl_ms));
 }
 
 uint32_t times_read_service(const char *text)

@@ -4,13 +4,11 @@
 #include "lease.h"
 
 #define TIMES_SERVICE_TTL_MS 10000
-#define TIMES_TTL_BYTES 16
-#define TIMES_TEXT_BYTES 64
 
-/* "10s" or "4500ms". Returns text. */
-const char *times_write_ttl(uint32_t ttl_ms, char text[TIMES_TTL_BYTES]);
-/* The options that "service add" gives to a hold in $SERVICE: "--ttl 10s --kill-after 1500ms". Returns text. */
-const char *times_write_service(uint32_t ttl_ms, char text[TIMES_TEXT_BYTES]);
+/* A phrase: "10s" or "4500ms". */
+const char *times_write_ttl(uint32_t ttl_ms);
+/* The options that "service add" gives to a hold in $SERVICE: "--ttl 10s --kill-after 1500ms". */
+const char *times_write_service(uint32_t ttl_ms);
 /* Finds the ttl of such options in a text. 0: it has none. */
 uint32_t times_read_service(const char *text);
 /* As lease_plan_times, for a hold with such options in service, which the administrator's options follow. */

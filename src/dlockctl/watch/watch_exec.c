@@ -64,9 +64,8 @@ static void set_environment(const struct dlock_change *change)
 
 static int run_shell(const struct hook *hook, int *ret_status)
 {
-        PHRASE_SCOPE;
         const struct watch_options *options = hook->tool->options;
-        char *argv[] = { phrase("/bin/sh"), phrase("-c"), phrase("%s", options->exec), NULL };
+        char *argv[] = { "/bin/sh", "-c", (char *)options->exec, NULL };
         const struct spawn plan = {
                 .argv = argv, .mask = &hook->mask, .group = getpgrp(), .cgroup = "", .output = STDOUT_FILENO
         };
