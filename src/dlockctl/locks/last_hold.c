@@ -36,14 +36,12 @@ static bool ends_hold(const struct dlock_event *event)
 }
 
 /* Finds the end of the last hold. The end of a session does not name its locks: then this finds the last grant. */
-static bool find_end(const struct dlock_answer *answer, size_t *ret_at)
+static const struct dlock_event *find_end(const struct dlock_answer *answer)
 {
         for (size_t i = answer->count; i-- > 0;)
-                if (ends_hold(&answer->events[i]) || strcmp(answer->events[i].kind, "preempt") == 0) {
-                        *ret_at = i;
-                        return true;
-                }
-        return false;
+                if (ends_hold(&answer->events[i]) || strcmp(answer->events[i].kind, "preempt") == 0)
+                        return &answer->events[i];
+        return NULL;
 }
 
 bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, struct last_hold *ret_hold)
@@ -54,9 +52,9 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
         const char *client;
         size_t at;
 
-        if (!ask_newest(tool, lock, index, &answer) || !find_end(&answer, &at))
+        if (!ask_newest(tool, lock, index, &answer) || !(end = find_end(&answer)))
                 return false;
-        end = &answer.events[at];
+        at = (size_t)(end - answer.events);
         /* The token is the index of the entry that granted the lock. But an expired lease has the index of its request,
          * which may have waited. */
         for (size_t i = 0; i <= at; i++)
