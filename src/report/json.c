@@ -126,7 +126,7 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
 {
         const struct dlock_status *status = answer->status;
         const struct member *node = members_find(members, status->node);
-        const struct member *leader = members_find(members, status->leader);
+        const struct member *leading = members_find(members, status->leader);
         struct json_object *warnings = json_object_new_array();
         uint64_t equal_index = maps_equal_index(members, status->node);
         int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
@@ -145,9 +145,9 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
                            JSON_TEXT("server", answer->server), JSON_BOOL("majority", *status->leader != 0),
                            JSON_AGE("voters_connected", members->connected), JSON_TEXT("no_grants", members->no_grants),
                            JSON_TEXT("host", node ? node->host : NULL),
-                           JSON_TEXT("leader_host", leader ? leader->host : NULL),
+                           JSON_TEXT("leader_host", leading ? leading->host : NULL),
                            JSON_TEXT("host_name", node ? node->link.host_name : NULL),
-                           JSON_TEXT("leader_host_name", leader ? leader->link.host_name : NULL),
+                           JSON_TEXT("leader_host_name", leading ? leading->link.host_name : NULL),
                            JSON_BOOL("guest", node && node->link.guest), JSON_AGE("may_fail", spare),
                            JSON_TOKEN("maps_equal_index", equal_index), { "warnings", warnings });
 }
