@@ -7,7 +7,6 @@
 #include "base/message.h"
 #include "base/os/file.h"
 #include "base/text.h"
-#include "config/host.h"
 #include "config/settings.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
