@@ -1,6 +1,4 @@
 /* help.c - a short screen for newcomers, and the full help. */
-#include "help.h"
-
 #include <string.h>
 
 #include "options.h"

@@ -7,7 +7,6 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "duration.h"
-#include "help.h"
 #include "suggest.h"
 
 /* --- the options of all commands --- */

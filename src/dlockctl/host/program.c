@@ -8,21 +8,19 @@
 
 #include "base/cleanup.h"
 #include "base/os/child.h"
+#include "base/text.h"
 #include "dlockctl/tool.h"
 
 /* Strips the program's name from lines such as "dlockd: the code has expired". */
 static void relay_errors(int fd, const char *program)
 {
-        const char *slash = strrchr(program, '/'), *name = slash ? slash + 1 : program;
         _cleanup_fclose_ FILE *file = fdopen(fd, "r");
-        size_t length = strlen(name);
+        const char *prefix = phrase("%s: ", basename(program));
         char line[2048];
 
         while (file && fgets(line, sizeof(line), file)) {
-                bool is_named = strncmp(line, name, length) == 0 && strncmp(line + length, ": ", 2) == 0;
-
                 line[strcspn(line, "\n")] = 0;
-                tool_warn("%s", is_named ? line + length + 2 : line);
+                tool_warn("%s", text_after(line, prefix) ? line + strlen(prefix) : line);
         }
 }
 

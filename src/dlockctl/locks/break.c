@@ -1,4 +1,4 @@
-#include "break.h"
+#include "locks.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "allow.h"
 #include "base/cleanup.h"
-#include "break.h"
+#include "locks.h"
 #include "dlockctl/user_text.h"
 #include "last_hold.h"
 #include "locks.h"

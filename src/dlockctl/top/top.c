@@ -144,11 +144,9 @@ static int command_top(struct tool *tool, _unused_ char **operands)
                 return tool_fail(EXIT_USAGE, "%s: expected --once",
                                  tool->json ? "--json prints one object"
                                             : "standard output is not a terminal with a screen");
-        code = top_open(&top);
-        if (code == 0)
-                code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer);
-        if (code == 0)
-                code = options->once ? show_once(&top) : show_always(&top);
+        top_open(&top);
+        tool_require(tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer));
+        code = options->once ? show_once(&top) : show_always(&top);
         top_close(&top);
         return code;
 }

@@ -110,8 +110,8 @@ struct top {
         bool passed;      /* all locks were read at least once */
 };
 
-/* Opens the servers. 0, or what to exit with. */
-int top_open(struct top *top);
+/* Opens the servers, or ends the command. */
+void top_open(struct top *top);
 /* Begins a round. */
 void top_ask(struct top *top);
 /* Takes the answers that are there. */

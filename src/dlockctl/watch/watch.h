@@ -26,9 +26,8 @@ struct watch_state {
         bool fails; /* the last write failed, and the user was told */
 };
 
-/* Opens or creates the file. *ret_anew: it is from an earlier watch that this one cannot continue. Returns 0, or what
- * to exit with. */
-int watch_state_begin(struct watch_state *state, bool *ret_anew);
+/* Opens or creates the file, or ends the command. True: it is from an earlier watch that this one cannot continue. */
+bool watch_state_begin(struct watch_state *state);
 /* False: the progress is not on disk, so no command may run. */
 bool watch_state_is_written(struct watch_state *state);
 /* The work for this change is done. */

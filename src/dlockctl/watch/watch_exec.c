@@ -164,9 +164,7 @@ int watch_exec(struct tool *tool, const char *prefix)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
         if (options->state) {
                 hook.state = (struct watch_state){ .path = options->state, .prefix = prefix, .dlock = tool->dlock };
-                code = watch_state_begin(&hook.state, &hook.anew);
-                if (code)
-                        return code;
+                hook.anew = watch_state_begin(&hook.state);
                 limits.after_index = hook.state.after;
         }
         hook.skipped = hook.state.after > 0 ? hook.state.done : 0;

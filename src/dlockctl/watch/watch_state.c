@@ -87,7 +87,7 @@ static bool is_unused(const char *line)
 }
 
 /* Retries while the disk is too full to create the file. */
-static int open_file(struct watch_state *state)
+static void open_file(struct watch_state *state)
 {
         struct stat status;
 
@@ -97,28 +97,25 @@ static int open_file(struct watch_state *state)
                 (void)poll(NULL, 0, PAUSE_MS);
         }
         if (state->fd < 0)
-                return tool_fail(EXIT_USAGE, "cannot open %s: %s", state->path, strerror(errno));
+                tool_die(EXIT_USAGE, "cannot open %s: %s", state->path, strerror(errno));
         if (fstat(state->fd, &status) < 0 || !S_ISREG(status.st_mode))
-                return tool_fail(EXIT_USAGE, "%s is not a regular file: expected another path", state->path);
-        return 0;
+                tool_die(EXIT_USAGE, "%s is not a regular file: expected another path", state->path);
 }
 
-int watch_state_begin(struct watch_state *state, bool *ret_anew)
+bool watch_state_begin(struct watch_state *state)
 {
         char line[LINE_BYTES] = "", own[LINE_BYTES], *rest;
         ssize_t size;
-        int code = open_file(state);
+        bool is_anew;
 
-        if (code)
-                return code;
+        open_file(state);
         if (flock(state->fd, LOCK_EX | LOCK_NB) < 0)
-                return tool_fail(EXIT_USAGE, "%s is used by another watch: expected a file of its own for each",
-                                 state->path);
+                tool_die(EXIT_USAGE, "%s is used by another watch: expected a file of its own for each", state->path);
         size = pread(state->fd, line, sizeof(line) - 1, 0);
         if (size < 0)
-                return tool_fail(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
+                tool_die(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
         if (!is_state(line, (size_t)size))
-                return tool_fail(EXIT_USAGE, "%s is not a state of dlockctl watch: expected another file", state->path);
+                tool_die(EXIT_USAGE, "%s is not a state of dlockctl watch: expected another file", state->path);
         /* The state belongs to one cluster, and at a new address only an answer tells which one is there. */
         if (size > 0)
                 (void)dlock_ask(state->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, NULL);
@@ -127,11 +124,11 @@ int watch_state_begin(struct watch_state *state, bool *ret_anew)
                 state->after = strtoull(line, &rest, 10);
                 state->done = strtoull(rest, NULL, 10);
         }
-        *ret_anew = size > 0 && state->after == 0 && !is_unused(line);
+        is_anew = size > 0 && state->after == 0 && !is_unused(line);
         if (state->after == 0)
-                state->done = *ret_anew;
+                state->done = is_anew;
         write_state(state);
-        return 0;
+        return is_anew;
 }
 
 bool watch_state_is_written(struct watch_state *state)
