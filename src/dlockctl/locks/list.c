@@ -1,7 +1,7 @@
 #include <inttypes.h>
 
 #include "dlockctl/table.h"
-#include "holder.h"
+#include "locks.h"
 #include "report/words.h"
 
 struct options {

@@ -5,7 +5,8 @@
 
 #include "base/parse.h"
 #include "format/line.h"
-#include "report/jobs_json.h"
+#include "report/job_state.h"
+#include "report/json.h"
 #include "web/api/merge.h"
 #include "web/api/outcome.h"
 #include "web/cluster/cluster.h"
