@@ -73,6 +73,15 @@ static enum place find_node(const struct member *member)
         return is_own ? HERE : ELSEWHERE;
 }
 
+/* These links tell of hung disks, but their "this-host" means the host that answers. */
+static void add_links_of_other_host(struct members *members, struct dlock *dlock)
+{
+        members_ask_links(members, dlock);
+        for (size_t i = 0; i < members->count; i++)
+                members->all[i].link.kind[0] = 0;
+        members->has_links = false;
+}
+
 /* Asks a node of this host. If none serves clients, such as a witness, asks the servers of client.ini, and the members
  * have no links. NULL: there is no answer, and *ret_problem says why. */
 static struct members *read_nodes(const char **ret_problem)
@@ -101,7 +110,10 @@ static struct members *read_nodes(const char **ret_problem)
                 return NULL;
         }
         members = members_take(dlock);
-        members_add_links(members, links->size > 0 ? links->data : NULL);
+        if (links->size > 0)
+                members_add_links(members, links->data);
+        else
+                add_links_of_other_host(members, dlock);
         return members;
 }
 
@@ -169,7 +181,7 @@ const char *reboot_find_danger(unsigned others)
 
                 voters += member->voter != 0;
                 here += member->voter && place == HERE;
-                left += member->voter && member->linked && place != HERE;
+                left += member_is_working(member) && place != HERE;
                 /* If no node of this host serves clients, this one may be its witness. */
                 if (member->voter && place == UNKNOWN && !members->has_links)
                         return phrase("the dlock node %.64s may be on this host: cannot resolve its address %.100s",

@@ -10,22 +10,47 @@ static const struct member *find_doubter(const struct members *members, const ch
         return NULL;
 }
 
-const char *no_leader_explain(const struct members *members)
+const char *no_leader_find_stall(const struct dlock_status *status, const struct members *members)
 {
-        const struct member *copy = find_doubter(members, "copy"), *set_back = find_doubter(members, "set-back");
-        int voters = 0, linked = 0;
-        char *text;
+        const struct member *leader = NULL;
+        char *text = "";
 
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 if (member->leader)
-                        return NULL;
+                        leader = member;
+                if (!member->voter && strcmp(member->name, status->node) != 0)
+                        continue;
+                if (member_has_hung_disk(member))
+                        phrase_join(&text, ", and ",
+                                    phrase("the disk of %s hangs", members_label(members, member->name)));
+                else if (member_is_damaged(member))
+                        phrase_join(&text, ", and ",
+                                    phrase("the map of %s is damaged", members_label(members, member->name)));
+        }
+        if (*text)
+                return text;
+        return leader ? phrase("%s leads, but no change is completed", members_label(members, leader->name)) : NULL;
+}
+
+const char *no_leader_explain(const struct dlock_status *status, const struct members *members)
+{
+        const struct member *copy = find_doubter(members, "copy"), *set_back = find_doubter(members, "set-back");
+        const char *stall = no_leader_find_stall(status, members);
+        int voters = 0, linked = 0;
+        char *text;
+
+        if (*status->leader)
+                return NULL;
+        for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 voters += member->voter != 0;
                 linked += member->voter && member->linked;
         }
         if (linked <= voters / 2)
                 return NULL;
         text = phrase("%d of %d voters are connected, but ", linked, voters);
-        if (copy)
+        if (stall && !copy && !set_back)
+                phrase_add(&text, "%s. The journal of each node tells more.", stall);
+        else if (copy)
                 phrase_add(&text,
                            "the state directory of %s is a copy, which may be old. "
                            "That node votes only after it has heard all other voters.",

@@ -149,6 +149,8 @@ static void expect_frames(void)
         expect_frame("PEER_NEWS", "set back", &out);
         peer_write_news(&out, &(struct peer_news){ .is_disk_low = true });
         expect_frame("PEER_NEWS", "low disk", &out);
+        peer_write_news(&out, &(struct peer_news){ .is_disk_hung = true });
+        expect_frame("PEER_NEWS", "hung disk", &out);
         expect_ready("");
         expect_ready("1.2.0");
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "report/job_state.h"
 #include "report/json.h"
@@ -47,6 +48,28 @@ TEST(words_about_nodes_leave_no_phrase_behind)
         problems_fail(problems, "no way");
         ck_assert_uint_eq(problems->count, 3);
         ck_assert_ptr_eq(phrase_scope_begin(), newest);
+}
+
+/* How many of three connected voters may fail, if the last one has this link. */
+static int count_spare(struct member_link link)
+{
+        _cleanup_members_ struct members *members = alloc_zeroed(1, sizeof(*members) + 3 * sizeof(struct member));
+
+        for (; members->count < 3; members->count++) {
+                members->all[members->count].id = members->count + 1;
+                members->all[members->count].voter = members->all[members->count].linked = true;
+        }
+        members->all[2].link = link;
+        return members_spare(members, NULL);
+}
+
+TEST(only_a_voter_that_works_counts_for_may_fail)
+{
+        ck_assert_int_eq(count_spare((struct member_link){ .writes = "ok" }), 1);
+        ck_assert_int_eq(count_spare((struct member_link){ .absent_ms = -1 }), 1);
+        ck_assert_int_eq(count_spare((struct member_link){ .writes = "hung" }), 0);
+        ck_assert_int_eq(count_spare((struct member_link){ .map_fault = "damaged" }), 0);
+        ck_assert_int_eq(count_spare((struct member_link){ .absent_ms = 1 }), 0);
 }
 
 static enum problem_verdict judge_voter(bool linked, int64_t absent_ms)

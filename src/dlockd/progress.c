@@ -1,0 +1,187 @@
+#include "dlockd/progress.h"
+
+#include <inttypes.h>
+
+#include "base/diag.h"
+#include "base/message.h"
+#include "dlockd/daemon.h"
+#include "replica/compare.h"
+#include "replica/damage.h"
+#include "replica/reach.h"
+
+/* A client gives up after this time, unless it has another timeout. */
+#define STALL_MS 10000
+/* A voter that has written nothing for so long tests its disk. */
+#define PROBE_MS 20000
+/* A longer gap between two ticks means that the process was paused. That says nothing about the disk. */
+#define STEP_MS 1000
+
+/* Whoever sets a longer election timeout expects slower disks. */
+static uint64_t stall_limit_ms(const struct daemon *daemon)
+{
+        return MAX((uint64_t)STALL_MS, daemon->config.timeout_ms);
+}
+
+static bool has_stalled(const struct daemon *daemon, const struct stall *stall)
+{
+        return stall->lasted_ms >= stall_limit_ms(daemon);
+}
+
+static void time_stall(struct stall *stall, uint64_t number, bool should_rise, uint64_t step_ms)
+{
+        stall->lasted_ms = should_rise && number == stall->seen ? stall->lasted_ms + step_ms : 0;
+        stall->seen = number;
+}
+
+/* --- what is known --- */
+
+bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node)
+{
+        const struct peer_news *news = peer_hub_gossip(daemon->hub, node);
+
+        if (node == raft_id(replica_raft(daemon->replica)))
+                return has_stalled(daemon, &daemon->progress.disk);
+        return news && news->is_disk_hung;
+}
+
+static bool is_damaged(const struct daemon *daemon, uint64_t node)
+{
+        const struct table_report *report = compare_report_of(daemon->replica, node);
+
+        return report && report->is_damaged;
+}
+
+static bool writes(const struct daemon *daemon, uint64_t node)
+{
+        return reach_absent_ms(daemon->replica, node) == 0 && !progress_is_disk_hung(daemon, node);
+}
+
+bool progress_is_working(const struct daemon *daemon, uint64_t node)
+{
+        return writes(daemon, node) && !is_damaged(daemon, node);
+}
+
+/* Without a hung disk, the leader's heartbeats prove the majority. They are newer than any report of absence. */
+static bool do_hung_disks_take_majority(const struct daemon *daemon)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
+        size_t hung = 0, writing = 0;
+
+        for (size_t i = 0; i < configuration->count; i++) {
+                if (configuration->members[i].standing != RAFT_VOTER)
+                        continue;
+                hung += progress_is_disk_hung(daemon, configuration->members[i].id);
+                writing += writes(daemon, configuration->members[i].id);
+        }
+        return hung > 0 && writing <= raft_configuration_voters(configuration) / 2;
+}
+
+bool progress_can_commit(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct stall *log = &daemon->progress.log;
+
+        if (!raft_has_quorum(raft) || replica_damage(daemon->replica) != DAMAGE_NONE ||
+            is_damaged(daemon, raft_leader(raft)))
+                return false;
+        if (has_stalled(daemon, log) && log->seen == replica_applied(daemon->replica))
+                return false;
+        return !do_hung_disks_take_majority(daemon);
+}
+
+/* --- the journal --- */
+
+static void log_disk(const struct daemon *daemon, uint64_t node, bool is_hung)
+{
+        const char *name = daemon_node_name(daemon, node), *host = replica_host_name(daemon->replica, node);
+
+        if (is_hung)
+                diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
+                               "the disk of %s%s%s hangs, so that node does not count for the majority: "
+                               "check the disk of its state directory",
+                               name, *host ? " on " : "", host);
+        else
+                diag_notice("the disk of %s%s%s finishes writes again", name, *host ? " on " : "", host);
+}
+
+/* NULL: the list does not have this node. 0 finds a free place. */
+static uint64_t *find_logged(struct node_progress *progress, uint64_t node)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(progress->logged); i++)
+                if (progress->logged[i] == node)
+                        return &progress->logged[i];
+        return NULL;
+}
+
+/* The journal of a host with a hung disk may be lost, so the other nodes log the disks of voters too. */
+static void log_disks(struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *configuration = raft_configuration(raft);
+        struct node_progress *progress = &daemon->progress;
+
+        for (uint64_t *node = progress->logged; node < progress->logged + ARRAY_SIZE(progress->logged); node++) {
+                if (*node == 0 || progress_is_disk_hung(daemon, *node))
+                        continue;
+                if (*node == raft_id(raft) || peer_hub_gossip(daemon->hub, *node))
+                        log_disk(daemon, *node, false);
+                *node = 0;
+        }
+        for (size_t i = 0; i < configuration->count; i++) {
+                uint64_t node = configuration->members[i].id, *place;
+
+                if (node != raft_id(raft) && configuration->members[i].standing != RAFT_VOTER)
+                        continue;
+                if (!progress_is_disk_hung(daemon, node) || find_logged(progress, node) ||
+                    !(place = find_logged(progress, 0)))
+                        continue;
+                *place = node;
+                log_disk(daemon, node, true);
+        }
+}
+
+/* --- from time to time --- */
+
+static void time_disk(struct daemon *daemon, uint64_t step_ms)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        struct node_progress *progress = &daemon->progress;
+        uint64_t token = store_durable_token(daemon->store);
+        bool is_writing = store_is_writing(daemon->store);
+
+        if (is_writing || token != progress->disk.seen || daemon->stopping ||
+            !raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || progress->probe_at == 0)
+                progress->probe_at = daemon->now + PROBE_MS;
+        if (daemon->now >= progress->probe_at)
+                store_probe(daemon->store);
+        time_stall(&progress->disk, token, is_writing, step_ms);
+}
+
+/* The time without a leader does not count, because members.c tells of that. */
+static void time_log(struct daemon *daemon, uint64_t step_ms)
+{
+        struct stall *log = &daemon->progress.log;
+        uint64_t applied = replica_applied(daemon->replica);
+        bool had_stalled = has_stalled(daemon, log);
+
+        time_stall(log, applied, applied < replica_newest_index(daemon->replica),
+                   raft_has_quorum(replica_raft(daemon->replica)) ? step_ms : 0);
+        if (has_stalled(daemon, log) && !had_stalled)
+                diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
+                               "there is a leader, but no change has been completed here for %" PRIu64
+                               " seconds: "
+                               "run \"dlockctl status --problems\", and check the disks of the voters",
+                               stall_limit_ms(daemon) / 1000);
+        if (had_stalled && !has_stalled(daemon, log))
+                diag_notice("changes are completed again");
+}
+
+void progress_tick(struct daemon *daemon)
+{
+        uint64_t step_ms = MIN(daemon->now - daemon->progress.ticked_at, (uint64_t)STEP_MS);
+
+        daemon->progress.ticked_at = daemon->now;
+        time_disk(daemon, step_ms);
+        time_log(daemon, step_ms);
+        log_disks(daemon);
+}
