@@ -10,6 +10,37 @@ static const struct member *find_doubter(const struct members *members, const ch
         return NULL;
 }
 
+bool no_leader_is_member(const struct dlock_status *status)
+{
+        return strcmp(status->role, "joining") != 0 && strcmp(status->role, "removed") != 0;
+}
+
+const char *no_leader_describe_outsider(const struct dlock_status *status)
+{
+        if (strcmp(status->role, "removed") == 0)
+                return phrase("The node %s was removed from its cluster", status->node);
+        return phrase("The node %s is idle: it has not joined a cluster, and its journal says why", status->node);
+}
+
+const char *no_leader_find_end_command(const struct dlock_status *status)
+{
+        const char *unit = status->unit;
+        int stem = (int)strcspn(unit, "@");
+
+        if (!*unit)
+                return NULL;
+        return phrase("systemctl disable --now %s.socket %.*s-peer%s.socket %s.service", unit, stem, unit, unit + stem,
+                      unit);
+}
+
+static const char *explain_outsider(const struct dlock_status *status)
+{
+        const char *command = no_leader_find_end_command(status);
+        char *text = phrase("%s.", no_leader_describe_outsider(status));
+
+        return command ? phrase_add(&text, " To end it, run this on its host: %s", command) : text;
+}
+
 const char *no_leader_find_stall(const struct dlock_status *status, const struct members *members)
 {
         const struct member *leader = NULL;
@@ -41,6 +72,8 @@ const char *no_leader_explain(const struct dlock_status *status, const struct me
 
         if (*status->leader)
                 return NULL;
+        if (!no_leader_is_member(status))
+                return explain_outsider(status);
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 voters += member->voter != 0;
                 linked += member->voter && member->linked;

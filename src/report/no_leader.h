@@ -1,7 +1,14 @@
-/* no_leader.h - why a node cannot get a change done, although enough voters are connected. */
+/* no_leader.h - why a node cannot get a change done, other than for missing voters. */
 #pragma once
 
 #include "report/members.h"
+
+/* False: the node is idle, or was removed. */
+bool no_leader_is_member(const struct dlock_status *status);
+/* Of a node that is no member, a phrase such as "follower-1 was removed from its cluster". */
+const char *no_leader_describe_outsider(const struct dlock_status *status);
+/* A phrase with the command that ends this node for good. NULL: the node is too old to name its unit. */
+const char *no_leader_find_end_command(const struct dlock_status *status);
 
 /* A phrase with the reason and the remedy, in whole sentences. NULL: the node has a majority, or too few voters are
  * connected to it. */

@@ -315,6 +315,28 @@ TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
 
+TEST(a_node_that_is_no_member_is_asked_only_after_all_others_have_failed)
+{
+        struct wire_welcome removed = {
+                .version = WIRE_VERSION_MEMBERSHIP, .cluster = cluster, .node = "node", .is_removed = true
+        };
+        struct bytes out = { 0 };
+
+        start_nodes_and_handle(3);
+        (void)ask(DLOCK_OP_STATUS, NULL);
+        (void)node_wait_hello(0);
+        node_welcome(0, (struct id128){ 0 }, NULL);
+        (void)node_wait_hello(1);
+        wire_write_welcome(&out, &removed);
+        node_say(1, &out);
+        (void)node_wait_hello(2);
+        node_stop(2);
+        node_hang_up(0);
+        (void)node_wait_hello(0);
+        node_welcome(0, (struct id128){ 0 }, NULL);
+        ck_assert_int_eq(node_wait_request(0).type, WIRE_STATUS);
+}
+
 TEST(node_without_a_cluster_is_good_enough_for_a_newcomer)
 {
         start_nodes_and_handle(1);

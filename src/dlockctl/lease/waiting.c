@@ -87,7 +87,11 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
         bool is_told = waiting_is_watched(waiting->tool) || waiting->tells_at_once ||
                        (answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, differ));
 
-        if (trouble) {
+        /* A request ends by itself if no node is there. A node that starts keeps its clients waiting for some seconds.
+         */
+        if (trouble && answer->outcome == DLOCK_UNREACHABLE) {
+                print_reason(waiting, "no node has answered yet, for example because the cluster starts");
+        } else if (trouble) {
                 print_reason(waiting, trouble);
         } else if (!waiting->queues || !is_told) {
                 return;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "dlockd/clients/page.h"
 #include "lock/rules.h"
 
 /* The answer that clients get for an outcome. explain() writes the texts that contain numbers or names. */
@@ -212,6 +213,9 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                         result->cause = DLOCK_CAUSE_BROKEN;
                         reason = "an operator broke this lock: it becomes free when its lease expires";
                 }
+                break;
+        case LOCK_NO_LEADER:
+                reason = page_why_no_member(daemon);
                 break;
         case LOCK_UNKNOWN:
                 reason = raft_has_quorum(replica_raft(daemon->replica))

@@ -2,6 +2,7 @@
 #include <json-c/json.h>
 
 #include "report/json.h"
+#include "report/no_leader.h"
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
 #include "web/cluster/cluster.h"
@@ -15,6 +16,8 @@ static const char *find_obstacle(const struct cluster_view *view)
 
         if (!view->status->status)
                 return view->status->reason;
+        if (!no_leader_is_member(view->status->status))
+                return no_leader_explain(view->status->status, &members_none);
         if (!*view->status->status->leader)
                 return "no majority: no lock can be acquired or released";
         return no_grants && *no_grants ? no_grants : NULL;
@@ -22,6 +25,7 @@ static const char *find_obstacle(const struct cluster_view *view)
 
 static void show_health(const struct cluster_view *view, void *context)
 {
+        PHRASE_SCOPE;
         const struct dlock_status *status = view->status->status;
         const char *obstacle = find_obstacle(view);
 
