@@ -9,7 +9,7 @@
 #         static_configs:
 #           - targets: ["web1:7480", "web2:7480", "web3:7480"]
 #
-# dlock-web(8) tells how to let other hosts read them. A host that is down reports nothing, so also alert on up == 0.
+# dlock-web(8) tells how to let other hosts read them. If your job has another name, change it in DlockHostDown.
 groups:
   - name: dlock
     rules:
@@ -23,6 +23,16 @@ groups:
           summary: "dlock needs a person: {{ $labels.kind }}, {{ $labels.subject }}"
           action: "Read what is wrong, and the command that helps: dlockctl status --problems"
 
+      # A host that is down reports nothing, so no other rule sees it.
+      - alert: DlockHostDown
+        expr: up{job="dlock"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus cannot read dlock-web at {{ $labels.instance }}"
+          action: "Check that the host is up and can be reached, and then run there: systemctl status dlock-web.socket dlock-web"
+
       - alert: DlockNodeDown
         expr: dlock_up == 0
         for: 2m
@@ -33,7 +43,7 @@ groups:
           action: "Look at its journal: journalctl -u 'dlock-*'"
 
       - alert: DlockNoMajority
-        expr: dlock_has_leader == 0
+        expr: dlock_has_leader == 0 unless ignoring (role) dlock_node_role{role=~"joining|removed"} == 1
         for: 1m
         labels:
           severity: critical
@@ -48,7 +58,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.node }} on {{ $labels.instance }} is connected to just enough voters: if one more fails, no lock can be acquired"
-          action: "Start the nodes that are down: dlockctl members"
+          action: "Start the nodes that are down, and look for a disk that hangs: dlockctl status"
 
       - alert: DlockPeerDisconnected
         expr: dlock_peer_connected == 0 and dlock_peer_stopped == 0

@@ -8,6 +8,14 @@ tests:
   - name: a healthy cluster with one follower that was stopped on purpose
     interval: 1m
     input_series:
+      - series: 'up{job="dlock",instance="web1:7480"}'
+        values: '1x50 0x3 1x7'
+      - series: 'up{job="other",instance="web1:9100"}'
+        values: '0x60'
+      - series: 'dlock_has_leader{node="follower-9"}'
+        values: '0x60'
+      - series: 'dlock_node_role{node="follower-9",role="removed"}'
+        values: '1x60'
       - series: 'dlock_up{server="/run/dlock/leader.sock"}'
         values: '1x60'
       - series: 'dlock_has_leader{node="leader"}'
@@ -58,6 +66,10 @@ tests:
   - name: everything that can go wrong
     interval: 1m
     input_series:
+      - series: 'up{job="dlock",instance="web2:7480"}'
+        values: '0x60'
+      - series: 'dlock_node_role{node="leader",role="removed"}'
+        values: '0x60'
       - series: 'dlock_up{server="/run/dlock/follower-1.sock"}'
         values: '0x60'
       - series: 'dlock_has_leader{node="leader"}'
@@ -106,6 +118,8 @@ tests:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 1h
         exp_samples:
+          - labels: '{alertname="DlockHostDown", severity="warning"}'
+            value: 1
           - labels: '{alertname="DlockNodeDown", severity="warning"}'
             value: 1
           - labels: '{alertname="DlockNoMajority", severity="critical"}'

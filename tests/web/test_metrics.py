@@ -187,7 +187,7 @@ def test_alerts_and_dashboard_ask_for_metrics_that_exist():
     assert len(asked) > 20
     for query in asked:
         metrics = set(re.findall(r"\bdlock_\w+", query))
-        assert metrics and metrics <= names, (query, metrics - names)
+        assert (metrics or query.startswith("up{")) and metrics <= names, (query, metrics - names)
 
 
 class Door:
