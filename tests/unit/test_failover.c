@@ -322,6 +322,8 @@ TEST(a_node_that_is_no_member_is_asked_only_after_all_others_have_failed)
         };
         struct bytes out = { 0 };
 
+        /* A timeout would lead to the next node, too. */
+        stop_clock();
         start_nodes_and_handle(3);
         (void)ask(DLOCK_OP_STATUS, NULL);
         (void)node_wait_hello(0);
