@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cluster.h"
+#include "dlockctl/lease/waiting.h"
 #include "dlockctl/locks/target.h"
 
 /* A node copies its whole database before it answers. */
@@ -67,6 +68,15 @@ static void show(const struct tool *tool, const struct dlock_answer *made, const
         tool_put_json(object);
 }
 
+static void warn_of_age(const struct dlock_answer *made)
+{
+        char age[64];
+
+        if (waiting_find_trouble(made))
+                tool_warn("the node has no leader (%s), so the backup may lack all changes since then: see dlockctl status",
+                          tool_age(made->leader_age_ms, age));
+}
+
 static int back_up(struct tool *tool, struct target *target)
 {
         struct dlock_answer made;
@@ -87,6 +97,8 @@ static int back_up(struct tool *tool, struct target *target)
                 if (code == EXIT_YES)
                         show(tool, &made, server, target->path);
         }
+        if (code == EXIT_YES)
+                warn_of_age(&made);
         free(server);
         return code;
 }
