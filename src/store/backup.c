@@ -14,6 +14,7 @@
 #include "store/checksum.h"
 #include "store/header.h"
 #include "store/internal.h"
+#include "store/salvage.h"
 #include "store/schema.h"
 
 /* 4 MiB between two looks at whether the store is being closed. */
@@ -35,10 +36,13 @@ static int say(char error[512], int number, const char *format, ...)
 
 static int say_database(char error[512], const char *what, struct database *database)
 {
+        int number = database_error_number(database) == ENOSPC ? -ENOSPC : -EIO;
+        int rc = sqlite3_extended_errcode(database->handle);
         char words[256];
 
-        return say(error, database_error_number(database) == ENOSPC ? -ENOSPC : -EIO, "%.200s: %s", what,
-                   database_explain(database, words, sizeof(words)));
+        if ((rc & 0xff) == SQLITE_CORRUPT || rc == SQLITE_IOERR_CORRUPTFS)
+                number = -EUCLEAN;
+        return say(error, number, "%.200s: %s", what, database_explain(database, words, sizeof(words)));
 }
 
 /* --- copying ------------------------------------------------------------------------ */
@@ -87,6 +91,11 @@ static int set_header(int fd, off_t offset, const uint8_t *data, size_t size)
         return pwrite(fd, data, size, offset) == (ssize_t)size ? 0 : -errno;
 }
 
+int backup_disown_wal(int fd)
+{
+        return set_header(fd, HEADER_VERSIONS, (const uint8_t[]){ 1, 1 }, 2);
+}
+
 int backup_copy(struct store *store, const char *target, uint64_t *ret_last, char error[512])
 {
         /* Made here and not by SQLite: nobody else may read it for a moment either. */
@@ -102,7 +111,7 @@ int backup_copy(struct store *store, const char *target, uint64_t *ret_last, cha
                 r = say_database(error, store->path, &source);
         database_rollback(&source);
         database_close(&source);
-        if (r == 0 && set_header(fd, HEADER_VERSIONS, (const uint8_t[]){ 1, 1 }, 2) < 0)
+        if (r == 0 && backup_disown_wal(fd) < 0)
                 r = say(error, -errno, "%.300s: %s", target, strerrordesc_np(errno));
         return r;
 }
@@ -151,7 +160,45 @@ static int finish_copy(const char *path, struct spool *spool, char error[512])
         return inspect_backup(path, path, false, error);
 }
 
-static int make(struct store *store, struct spool *spool, uint64_t *ret_last, char error[512])
+static const char *accept_record(void *context _unused_, const struct raft_record *record _unused_)
+{
+        return NULL;
+}
+
+static bool accept_entry(void *context _unused_, const struct raft_entry *entry _unused_)
+{
+        return true;
+}
+
+/* U8: reads the copy as a restore will. -EUCLEAN: it is damaged. */
+static int check_rows(const struct store *store, char error[512])
+{
+        const struct store_loader loader = { .record = accept_record, .entry = accept_entry };
+        struct store *copy = store_new(store->directory, "dlock.db.backup", store->describe);
+        struct store_content content;
+        int r = store_load(copy, &loader, &content, error);
+
+        if (r == -EBADMSG || (r == 0 && snapshot_finds_damage(copy->path)))
+                r = -EUCLEAN;
+        store_close(copy);
+        return r;
+}
+
+static int copy_sound_parts(struct store *store, const char *path, uint64_t *ret_last, char error[512])
+{
+        struct salvage salvage = { .source_path = store->path, .describe = store->describe };
+        int r;
+
+        if (database_open_reader(&salvage.source, store->path) == SQLITE_OK)
+                r = salvage_copy(&salvage, path, error);
+        else
+                r = say_database(error, store->path, &salvage.source);
+        database_close(&salvage.source);
+        *ret_last = salvage.log_last;
+        return r == -EBADMSG ? -EUCLEAN : r;
+}
+
+static int make(struct store *store, bool salvages, struct spool *spool, uint64_t *ret_last, char error[512])
 {
         _cleanup_free_ char *path = NULL;
         int r;
@@ -159,9 +206,13 @@ static int make(struct store *store, struct spool *spool, uint64_t *ret_last, ch
         if (asprintf(&path, "%s/dlock.db.backup", store->directory) < 0)
                 return say(error, -ENOMEM, "out of memory");
         (void)unlink(path);                  /* a killed process may have left one */
+        cleanup_close(&spool->fd);
+        spool->fd = -1;
         r = check_room(store, error);
         if (r == 0)
-                r = backup_copy(store, path, ret_last, error);
+                r = salvages ? copy_sound_parts(store, path, ret_last, error) : backup_copy(store, path, ret_last, error);
+        if (r == 0)
+                r = check_rows(store, error);
         if (r == 0)
                 r = finish_copy(path, spool, error);
         (void)unlink(path);
@@ -173,16 +224,20 @@ static void answer_make(struct store *store, const struct read_job *job)
         struct spool *spool = alloc_zeroed(1, sizeof(*spool));
         struct event *event;
         char error[512];
-        uint64_t last;
+        uint64_t last = 0;
+        bool is_damaged;
         int r;
 
         spool->fd = -1;
-        if (snapshot_finds_damage(store->path)) {
+        r = make(store, false, spool, &last, error);
+        is_damaged = r == -EUCLEAN;
+        if (is_damaged)
+                r = make(store, true, spool, &last, error);
+        if (r == -EUCLEAN) {
                 spool_free(spool);
                 snapshot_post_damage(store, job->cookie);
                 return;
         }
-        r = make(store, spool, &last, error);
         if (r < 0) {
                 spool_free(spool);
                 event_post_text(store, STORE_READ_FAILED, job->cookie, "cannot make a backup: %s%s", error, r == -ENOSPC ? ": make room there" : "");
@@ -194,6 +249,7 @@ static void answer_make(struct store *store, const struct read_job *job)
         event->event.snapshot = spool->id;
         event->event.total = spool->total;
         event->event.log_last = last;
+        event->event.lacks_history = is_damaged;
         event_post(store, event);
 }
 

@@ -29,12 +29,21 @@ int store_restore_open(const char *directory, const char *node_name, int fd, con
 enum store_checksum { STORE_CHECKSUM_NONE, STORE_CHECKSUM_RIGHT, STORE_CHECKSUM_EDITED };
 /* What store_restore_open found. It refuses a wrong checksum (-EBADMSG). */
 enum store_checksum store_restore_checksum(const struct store *store);
-/* Closes it; in_place: and makes it the directory's database, durably, in one step. Otherwise nothing remains of it. */
+
+/* Opens a copy of the sound parts of the directory's database, which may be damaged (U7). The copy has the history after the last
+ * damaged row. -EBADMSG: the node needs a damaged part. rescues: entries after the base snapshot may be lost. */
+int store_salvage_open(const char *directory, const char *node_name, store_describe describe, bool rescues, struct store **ret_store,
+                       char error[512]);
+enum store_salvaged { STORE_NOT_SALVAGED, STORE_SALVAGED, STORE_SALVAGED_WITHOUT_END };
+enum store_salvaged store_salvaged(const struct store *store);
+
+/* Closes a copy of either kind; in_place: and makes it the directory's database, durably, in one step. Otherwise nothing remains of it. */
 int store_restore_close(struct store *store, bool in_place, char error[512]);
 
 /* The cluster of the database in this directory, whose node may run; null: it is in none, or there is no database.
  * Changes no file. 0, or -EIO without words. */
 int store_read_cluster(const char *directory, struct id128 *ret_cluster);
 
-/* Keeps a copy of the database of an open store beside it under this name, durably, before what follows may change it. */
+/* Keeps a copy of the database of an open store beside it under this name, durably, before what follows may change it.
+ * For a salvaged store, that is the damaged database. */
 int store_keep_copy(struct store *store, const char *name, char error[512]);

@@ -1,6 +1,7 @@
 /* header.h - offsets in the header of an SQLite file (https://sqlite.org/fileformat2.html, 1.3). Internal to store/. */
 #pragma once
 
+#define HEADER_MAGIC "SQLite format 3"
 #define HEADER_BYTES 100
 #define HEADER_PAGE_BYTES 16
 /* Two bytes: 2 and 2 in a node's database, which has a WAL; 1 and 1 in its copies, which have none. */

@@ -1,8 +1,10 @@
 /* space.c - the free space of the disk, and a reserve for the time when another program has filled it (P12).
  *
  * The reserve is blocks of the WAL beyond its end. The length of the file stays, so SQLite sees no change. A file
- * system that copies on write may give no reserve. */
+ * system that copies on write gives no reserve. On btrfs, the files of a directory with NOCOW are exempt from that. */
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <sys/statvfs.h>
 
 #include "store/internal.h"
@@ -26,6 +28,19 @@ static uint64_t read_free_bytes(const struct store *store, uint64_t *ret_total_b
         if (ret_total_bytes)
                 *ret_total_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
         return (uint64_t)disk.f_bavail * disk.f_frsize;
+}
+
+/* Other file systems refuse the flag. Without it, even a write to the mapped -shm needs a free block, or raises SIGBUS.
+ */
+void store_prepare_directory(const char *directory)
+{
+        _cleanup_close_ int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        int flags = 0;
+
+        if (fd < 0 || ioctl(fd, FS_IOC_GETFLAGS, &flags) < 0)
+                return;
+        flags |= FS_NOCOW_FL;
+        (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 }
 
 void space_reserve(struct store *store)

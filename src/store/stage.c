@@ -101,6 +101,7 @@ int stage_carry_out(struct store *store, const struct write_job *job)
         case WRITE_BEFORE_READ:
         case WRITE_REST:
         case WRITE_PROBE:
+        case WRITE_CHECK:
                 break;
         }
         abort();

@@ -4,6 +4,7 @@ import shutil
 
 from commands import tool
 from nodes import Cluster, wait_until
+from rescues import RAISE, assert_said, recover, take_locks
 
 
 def wait_for_words(node, words):
@@ -104,3 +105,38 @@ def test_the_advice_of_status_lets_a_copy_vote():
         second.kill()
         (second.data / "origin").unlink()
         second.bring_up()
+
+
+def start_from_copies(cluster, copied):
+    cluster.wait_until_equal()
+    cluster.kill()
+    for node in copied:
+        shutil.copytree(node.data, cluster.directory / "copy")
+        shutil.rmtree(node.data)
+        (cluster.directory / "copy").rename(node.data)
+    for node in cluster.nodes:
+        node.launch()
+    for node in cluster.nodes:
+        wait_until(node.is_ready, node.log)
+
+
+def test_voters_that_all_start_from_copies_say_that_tokens_may_repeat():
+    with Cluster(settings="[election]\ntimeout = 500ms\n") as cluster:
+        start_from_copies(cluster, cluster.followers)
+        for node in cluster.followers:
+            wait_for_words(node, "is up to date now")
+        start_from_copies(cluster, cluster.nodes)
+        for node in cluster.nodes:
+            wait_for_words(node, "all voters have started from copies")
+            assert node.log().count("is up to date now") == (node is not cluster.leader)
+
+
+def test_an_only_voter_that_has_started_from_a_copy_can_be_recovered():
+    with Cluster(followers=0) as cluster:
+        node = cluster.leader
+        start_from_copies(cluster, [node])
+        node.stop()
+        assert "all voters have started from copies" in node.log() and recover(node, "--accept-loss")[0] == 0
+        assert take_locks(node.bring_up(), "db")["db"] > RAISE
+        node.stop()
+        assert_said(recover(node), 1, "nothing to recover")

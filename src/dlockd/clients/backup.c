@@ -101,6 +101,9 @@ static void was_made(struct daemon *daemon, struct backup *backup, const struct 
         backup->index = event->log_last;
         backup->leader_age_ms = replica_leader_age_ms(daemon->replica);
         diag_info("made a backup of %llu bytes, up to entry %llu", (unsigned long long)event->total, (unsigned long long)event->log_last);
+        if (event->lacks_history)
+                diag_warning("%s/dlock.db is damaged, so the backup lacks old history, but no lock: check the disk, and restart this node",
+                             daemon->config.directory);
 }
 
 bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event, const char *why, struct wire_piece *ret_piece)

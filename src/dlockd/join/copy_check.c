@@ -1,5 +1,8 @@
 /* The file "origin" has the time at which the file of the database was created. A copy of that file has another time,
- * whatever program made it. A snapshot of a disk has the same time, so only other nodes can notice it. */
+ * whatever program made it. A snapshot of a disk has the same time, so only other nodes can notice it.
+ *
+ * If all voters are copies, nobody knows what they lack. Their first leader then creates the file "all-copies" (P14).
+ */
 #include "dlockd/join/copy_check.h"
 
 #include <fcntl.h>
@@ -15,16 +18,17 @@
 #include "dlockd/daemon.h"
 
 #define FILE_NAME "origin"
-#define PATH_BYTES (sizeof(((struct config *)NULL)->directory) + sizeof("/dlock.db"))
+#define ALL_COPIES "all-copies"
+#define PATH_BYTES (sizeof(((struct config *)NULL)->directory) + sizeof("/" ALL_COPIES))
 #define TEXT_BYTES 40
 
 /* False: the file system does not record it. */
-static bool find_birth(const struct daemon *daemon, char text[TEXT_BYTES])
+static bool find_birth(const char *directory, char text[TEXT_BYTES])
 {
         char path[PATH_BYTES];
         struct statx status;
 
-        (void)snprintf(path, sizeof(path), "%s/dlock.db", daemon->config.directory);
+        (void)snprintf(path, sizeof(path), "%s/dlock.db", directory);
         if (statx(AT_FDCWD, path, 0, STATX_BTIME, &status) < 0 || !(status.stx_mask & STATX_BTIME))
                 return false;
         (void)snprintf(text, TEXT_BYTES, "%" PRId64 ".%09u\n", (int64_t)status.stx_btime.tv_sec,
@@ -32,12 +36,12 @@ static bool find_birth(const struct daemon *daemon, char text[TEXT_BYTES])
         return true;
 }
 
-static bool read_birth(const struct daemon *daemon, char text[TEXT_BYTES])
+static bool read_birth(const char *directory, char text[TEXT_BYTES])
 {
         _cleanup_fclose_ FILE *file = NULL;
         char path[PATH_BYTES];
 
-        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory);
+        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, directory);
         file = fopen(path, "re");
         return file && fgets(text, TEXT_BYTES, file);
 }
@@ -47,8 +51,72 @@ static void write_birth(const struct daemon *daemon)
 {
         char birth[TEXT_BYTES];
 
-        if (find_birth(daemon, birth))
+        if (find_birth(daemon->config.directory, birth))
                 (void)file_replace(daemon->config.directory, FILE_NAME, birth, strlen(birth), 0600);
+}
+
+static const char *all_copies_path(const char *directory, char path[PATH_BYTES])
+{
+        (void)snprintf(path, PATH_BYTES, "%s/" ALL_COPIES, directory);
+        return path;
+}
+
+static void remove_birth(const char *directory)
+{
+        char path[PATH_BYTES];
+
+        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, directory);
+        (void)unlink(path);
+}
+
+void copy_check_forget(const char *directory)
+{
+        char path[PATH_BYTES];
+
+        remove_birth(directory);
+        (void)unlink(all_copies_path(directory, path));
+}
+
+bool copy_check_may_repeat_tokens(const char *directory)
+{
+        char path[PATH_BYTES], birth[TEXT_BYTES], known[TEXT_BYTES];
+
+        return access(all_copies_path(directory, path), F_OK) == 0 ||
+               (find_birth(directory, birth) && read_birth(directory, known) && strcmp(birth, known) != 0);
+}
+
+void copy_check_pass_on_trust(const char *directory)
+{
+        char birth[TEXT_BYTES], known[TEXT_BYTES];
+
+        if (find_birth(directory, birth) && read_birth(directory, known) && strcmp(birth, known) == 0)
+                remove_birth(directory);
+}
+
+static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
+{
+        const char *directory = daemon->config.directory;
+
+        diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
+                       "all voters have started from copies of their files; unless they were only moved, "
+                       "tokens repeat and a lock can get two holders: see \"dlockctl status --problems\"");
+        if (keeps_problem && file_replace(directory, ALL_COPIES, "", 0, 0600) < 0)
+                diag_warning("cannot write %s/" ALL_COPIES ", so no problem is listed", directory);
+}
+
+static bool are_all_voters_copies(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *configuration = raft_configuration(raft);
+
+        for (size_t i = 0; i < configuration->count; i++) {
+                const struct raft_member *member = &configuration->members[i];
+                const struct peer_news *news = peer_hub_gossip(daemon->hub, member->id);
+
+                if (member->standing == RAFT_VOTER && member->id != raft_id(raft) && !(news && news->is_copy))
+                        return false;
+        }
+        return true;
 }
 
 void copy_check_start(struct daemon *daemon)
@@ -56,14 +124,16 @@ void copy_check_start(struct daemon *daemon)
         struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
         char birth[TEXT_BYTES], known[TEXT_BYTES];
-        bool is_known = read_birth(daemon, known);
+        bool is_known = read_birth(daemon->config.directory, known);
 
-        if (!find_birth(daemon, birth) || (is_known && strcmp(birth, known) == 0))
+        if (!find_birth(daemon->config.directory, birth) || (is_known && strcmp(birth, known) == 0))
                 return;
         /* A node that has just joined has acknowledged nothing. A learner may have had a vote since the copy was made.
          */
         daemon->is_copy = is_known && configuration->count > 1;
         if (!daemon->is_copy) {
+                if (is_known && configuration->count == 1 && !daemon->config.is_dev)
+                        warn_of_all_copies(daemon, true);
                 write_birth(daemon);
                 return;
         }
@@ -90,11 +160,17 @@ void copy_check_iterate(struct daemon *daemon)
                         ", which it has lost; it votes only for nodes that have this entry",
                         daemon_node_name(daemon, witness), acked.index);
         daemon->is_set_back = witness != 0;
-        if (daemon->is_copy && !raft_doubts_log(raft)) {
-                daemon->is_copy = false;
-                write_birth(daemon);
+        if (!daemon->is_copy)
+                return;
+        daemon->saw_all_copies = daemon->saw_all_copies || are_all_voters_copies(daemon);
+        if (raft_doubts_log(raft))
+                return;
+        daemon->is_copy = false;
+        if (daemon->saw_all_copies)
+                warn_of_all_copies(daemon, raft_role(raft) == RAFT_LEADER);
+        else
                 diag_info("the copied database is up to date now");
-        }
+        write_birth(daemon);
 }
 
 bool copy_check_lacks_entries(const struct daemon *daemon)

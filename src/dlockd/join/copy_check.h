@@ -1,10 +1,16 @@
-/* copy_check.h - whether the database is the one that this node wrote last (P10, P11). */
+/* copy_check.h - whether the database is the one that this node wrote last (P10, P11, P14). */
 #pragma once
 
 #include <stdbool.h>
 
 struct daemon;
 
+/* The database in this directory is a copy, or its cluster has started from copies alone (P14). */
+bool copy_check_may_repeat_tokens(const char *directory);
+/* Call it after a rescue: the next start trusts the database, and lists no problem. */
+void copy_check_forget(const char *directory);
+/* Call it before a salvaged file replaces the database. The new file counts as a copy only if the old one did. */
+void copy_check_pass_on_trust(const char *directory);
 /* After the database is loaded. */
 void copy_check_start(struct daemon *daemon);
 /* Logs that the node was set back, or that a copy has caught up. */

@@ -40,6 +40,8 @@ int daemon_take_key(struct daemon *daemon)
         bool given = find_credential(path);
         int r;
 
+        if (daemon->key)
+                return 0;
         if (!given)
                 (void)snprintf(path, sizeof(path), "%.4000s/node.key", daemon->config.directory);
         r = tls_key_load(path, &daemon->key);

@@ -171,6 +171,7 @@ int state_dir_fill(const struct place *place, const char *unfinished)
         static const char *const names[] = { "dlock.db", "members", "node.key", "joined" };
         int r = keep_earlier_files(place->config.directory);
 
+        store_prepare_directory(place->config.directory);
         for (size_t i = 0; i < ARRAY_SIZE(names) && r == EXIT_SUCCESS; i++)
                 r = copy_file(unfinished, place->config.directory, names[i]);
         return r;

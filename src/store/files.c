@@ -1,0 +1,107 @@
+/* files.c - notices that another program has deleted, replaced or overwritten the files of an open store (P13).
+ *
+ * SQLite would go on writing to files without a name, and the next start would lack those changes.
+ * A file that is overwritten keeps its inode. But that changes its ctime, as a checkpoint does, and the writer then
+ * looks whether the content has become older. */
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "store/internal.h"
+
+/* A program that puts three files back may be between two of them at the first look. */
+#define LOOKS_AFTER_CHANGE 2
+
+static const char *const suffixes[STORE_FILE_COUNT] = { "", "-wal", "-shm" };
+
+/* By its path, because the directory may have been replaced too. */
+static int stat_file(const struct store *store, enum store_file file, struct stat *ret_status)
+{
+        char path[PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), "%s%s", store->path, suffixes[file]);
+        return stat(path, ret_status) < 0 ? -errno : 0;
+}
+
+/* False: the store had failed before. */
+static bool fail_for_file(struct store *store, enum store_file file, const char *how)
+{
+        if (atomic_exchange(&store->failed, true))
+                return false;
+        event_post_text(store, STORE_FAILED, 0,
+                        "%s%s was %s while this node ran, so the node ends; it may have lost acknowledged changes: "
+                        "see \"A host was set back\" in dlock-operations(7)",
+                        store->path, suffixes[file], how);
+        return true;
+}
+
+/* The index of the base snapshot in the database file alone, which only rises. False: the file has no meta row.
+ * A checkpoint that a reader has cut short may leave pages that do not fit together. *index then stays as it is. */
+static bool read_base_of_file(const struct store *store, uint64_t *index)
+{
+        struct bytes configuration = { 0 };
+        struct database database = { 0 };
+        struct row_meta meta;
+        int rc = database_open_look(&database, store->path, false);
+
+        if (rc == SQLITE_OK)
+                rc = row_read_meta(&database, &meta, &configuration);
+        if (rc == SQLITE_OK)
+                *index = meta.base.index;
+        database_close_untouched(&database);
+        bytes_done(&configuration);
+        return rc != SQLITE_NOTADB && rc != SQLITE_ERROR;
+}
+
+void files_remember(struct store *store)
+{
+        for (enum store_file file = 0; file < STORE_FILE_COUNT; file++)
+                (void)stat_file(store, file, &store->files.known[file]);
+        (void)read_base_of_file(store, &store->files.base_index);
+}
+
+bool files_check_names(struct store *store)
+{
+        struct files *files = &store->files;
+
+        for (enum store_file file = 0; file < STORE_FILE_COUNT && files->known[file].st_nlink > 0; file++) {
+                struct stat *known = &files->known[file], found;
+                int r = stat_file(store, file, &found);
+
+                if (r == -ENOENT || r == -ENOTDIR) {
+                        if (fail_for_file(store, file, "deleted or moved"))
+                                files->may_save_wal = file != STORE_FILE_DATABASE && files->looks_due == 0;
+                        return false;
+                }
+                if (r < 0)
+                        continue;
+                if (found.st_ino != known->st_ino || found.st_dev != known->st_dev) {
+                        (void)fail_for_file(store, file, "replaced");
+                        return false;
+                }
+                if (file == STORE_FILE_DATABASE &&
+                    (found.st_ctim.tv_sec != known->st_ctim.tv_sec || found.st_ctim.tv_nsec != known->st_ctim.tv_nsec))
+                        files->looks_due = LOOKS_AFTER_CHANGE;
+                known->st_ctim = found.st_ctim;
+        }
+        return true;
+}
+
+int files_check_content(struct store *store)
+{
+        struct writer *writer = &store->writer;
+        uint64_t in_file = store->files.base_index;
+        struct row_bounds bounds;
+        bool is_older = false;
+
+        if (store->checkpoint_state != CHECKPOINT_RUNNING)
+                is_older = !read_base_of_file(store, &in_file) || in_file < store->files.base_index;
+        store->files.base_index = in_file;
+        /* The WAL and its index may be old too. */
+        if (row_read_bounds(&writer->database, &bounds) == SQLITE_OK && bounds.base < writer->base_index)
+                is_older = true;
+        if (!is_older)
+                return SQLITE_OK;
+        (void)fail_for_file(store, STORE_FILE_DATABASE, "overwritten");
+        return SQLITE_ABORT;
+}
