@@ -124,6 +124,15 @@ void key_load(struct key *key, const struct dlock_row *row)
         key->left_ms = key->read.left_ms = find_left_ms(row);
 }
 
+void key_take_read(struct key *key, const struct key *other)
+{
+        key->read_at = other->read_at;
+        key->read = other->read;
+        key->exists = key->read.is_held;
+        key->value = key->read.value;
+        key->left_ms = key->read.left_ms;
+}
+
 /* --- plans --- */
 
 static bool plan_preempt(const struct keys *keys, struct plan *plan, struct reply *reply)

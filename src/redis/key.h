@@ -18,6 +18,7 @@ struct key_value {
 struct key {
         struct word name;
         char lock[DLOCK_NAME_MAX + 1];
+        uint64_t read_at; /* the moment at which the read began; 0: there is none, or a change may have followed */
         struct {
                 bool is_held;
                 bool is_fixed; /* false: it was not acquired through a gateway, so no gateway changes it */
@@ -45,6 +46,8 @@ bool keys_add(struct keys *keys, unsigned database, struct word name);
 struct key *keys_find(struct keys *keys, struct word name);
 /* Sets the key to what a show has found. row NULL: the lock is free. */
 void key_load(struct key *key, const struct dlock_row *row);
+/* Sets the key to what was read for another one with the same lock, without the changes of that copy. */
+void key_take_read(struct key *key, const struct key *other);
 
 /* False: the value does not fit into a note, and *ret_value is untouched. */
 bool key_value_set(struct key_value *ret_value, struct word word);

@@ -24,6 +24,8 @@
 
 /* From the start of a command to its reply. It covers an election. */
 #define REDIS_TIMEOUT_MS 5000
+/* At a stop, a client gets so long to read its last replies. Meanwhile the other clients cannot extend their locks. */
+#define REDIS_LINGER_MS 1000
 /* How often a command begins again after a no. Each no means that another client has made progress. */
 #define REDIS_RETRIES_MAX 20
 /* Acquisitions that are still to be undone. Above this number, new ones wait. */

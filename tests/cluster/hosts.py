@@ -135,3 +135,10 @@ class Hosts(Encrypted):
 
     def capture(self, node, *texts):
         return Capture(on_host(self.network, node.number, packets), *texts)
+
+
+def distant_hosts(settings):
+    """Three nodes, with 1 ms from each to the others."""
+    cluster = Hosts(settings=settings)
+    cluster.network.set_links(itertools.permutations((1, 2, 3), 2), delay_us=1000)
+    return cluster

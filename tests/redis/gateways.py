@@ -122,6 +122,10 @@ class Gateway:
         assert self.process.wait() == -signal.SIGKILL, self.log_path.read_text()
         self.__enter__()
 
+    def restart(self):
+        self.__exit__(None)
+        self.__enter__()
+
     def client(self):
         return Client(self.port)
 

@@ -6,9 +6,10 @@ import os
 import random
 import subprocess
 
-from gateways import CLIENTS, DEBIAN_PYTHON, node_modules, two_gateways
+from gateways import CLIENTS, DEBIAN_PYTHON, Gateway, allow_gateways, node_modules, two_gateways
+from hosts import distant_hosts
 from kinds import needs_more_packages, takes_long
-from nodes import PATIENCE, wait_until
+from nodes import PATIENCE, STEADY, wait_until
 
 
 def kill_leader(cluster):
@@ -82,3 +83,33 @@ def test_an_application_with_laravel():
 @takes_long
 def test_an_application_with_redlock():
     run_application(["node", CLIENTS / "app.cjs"], 30, NODE_PATH=str(node_modules()))
+
+
+def wait_for_more_keys(gateway, number):
+    """Until a worker of busy.cjs has taken more keys."""
+    with contextlib.closing(gateway.client()) as client:
+        assert client("DEL", f"alive/{number}") in (0, 1)
+        wait_until(lambda: client("EXISTS", f"alive/{number}") == 1, "the worker takes keys")
+
+
+@takes_long
+def test_a_busy_service_with_a_distant_leader_while_gateways_restart():
+    """Z9, Z10"""
+    with distant_hosts(STEADY) as cluster, contextlib.ExitStack() as stack:
+        allow_gateways(cluster)
+        gateways = [stack.enter_context(Gateway(cluster, [node])) for node in cluster.followers]
+        path, environment = cluster.directory / "sections", os.environ | {"NODE_PATH": str(node_modules())}
+        file = stack.enter_context(open(path, "ab"))
+        for number, gateway in enumerate(gateways):
+            command = ["node", CLIENTS / "busy.cjs", str(gateway.port), str(number)]
+            stack.callback(stack.enter_context(subprocess.Popen(command, stdout=file, env=environment)).kill)
+        for done in range(1, 6):
+            for _ in range(2):
+                for number, gateway in enumerate(gateways):
+                    wait_for_more_keys(gateway, number)
+                    gateway.restart()
+            wait_until(lambda done=done: path.read_bytes().count(b"\n") >= done, f"{done} sections")
+        lines = [line.split() for line in path.read_text().split("\n")[:-1]]
+    assert not (faults := [line for line in lines if line[0] != "section"]), faults
+    sections = sorted((int(begin), int(end)) for _, begin, end in lines)
+    assert all(end <= begin for (_, end), (begin, _) in itertools.pairwise(sections)), sections

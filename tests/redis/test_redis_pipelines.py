@@ -8,7 +8,16 @@ import time
 from gateways import RELEASE, Client, Gateway, allow_gateways, dlockctl, encode, two_gateways
 from kinds import takes_long
 from memory import is_sanitized
-from nodes import STEADY, Cluster, wait_until
+from nodes import PATIENCE, STEADY, Cluster, wait_until
+
+
+def has_closed(client):
+    """Whether a write fails. Over TCP, the second one after the close does."""
+    try:
+        client.send("PING")
+    except ConnectionError:
+        return True
+    return False
 
 
 def test_commands_keep_the_database_protocol_and_script_that_they_arrived_with():
@@ -35,6 +44,23 @@ def test_a_stop_answers_the_commands_that_have_arrived():
         for client in clients:
             assert [client.read() for _ in range(20)] == [1] * 20 and client.is_closed()
         assert idle.is_closed() and dlockctl(cluster, "list") == ""
+
+
+def test_a_stop_lets_a_client_write_until_it_has_read_its_replies():
+    """Z10. After a write that fails, Node drops what it has not read."""
+    with two_gateways(followers=0) as (_, gateway, _):
+        clients, idle = [gateway.client(), Client(gateway.socket)], gateway.client()
+        assert idle("PING") == "PONG"
+        for number, client in enumerate(clients):
+            client.send("SETNX", number, "v")
+            assert client.socket.recv(4, socket.MSG_PEEK) == b":1\r\n"
+        gateway.process.terminate()
+        assert idle.is_closed()
+        wait_until(lambda: has_closed(idle), "the gateway closes a connection without unread replies")
+        assert not any(has_closed(client) for client in clients * 3)
+        for client in clients:
+            assert client.read() == 1 and client.is_closed()
+        assert gateway.process.wait(PATIENCE) == 0
 
 
 def test_the_journal_has_each_kind_of_refusal_once_and_a_stale_key_can_be_cleared():

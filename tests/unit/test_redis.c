@@ -379,3 +379,54 @@ TEST(a_command_waits_only_for_its_own_key_and_a_pipeline_leaves_a_share)
         pipeline_done(&pipeline);
         ck_assert(requests.weight == 0 && requests.pipelines == 0);
 }
+
+/* The words have one space between them. */
+static void add_command(struct pipeline *pipeline, const char *text)
+{
+        struct reply command = { 0 };
+        size_t count = 1;
+
+        for (const char *space = text; (space = strchr(space, ' ')); space++)
+                count++;
+        reply_array(&command, count);
+        for (size_t size = 0; count > 0; count--, text += size + 1) {
+                size = strcspn(text, " ");
+                reply_string(&command, text, size);
+        }
+        pipeline_add(pipeline, command.bytes.data, command.bytes.size);
+        bytes_done(&command.bytes);
+}
+
+static void expect_replies(struct pipeline *pipeline, const char *expected)
+{
+        struct bytes out = { 0 };
+
+        pipeline_advance(pipeline, &out);
+        bytes_put(&out, "", 1);
+        ck_assert_str_eq((const char *)out.data, expected);
+        bytes_done(&out);
+}
+
+/* Z9 */
+TEST(commands_share_a_read_that_began_after_they_arrived_until_one_changes_the_key)
+{
+        static const char *const commands[] = {
+                "EXISTS a", "EXISTS a", "SETNX a you", "MGET b a", "DEL a", "EXISTS a"
+        };
+        struct pipeline pipeline = { &requests, .wake = wake };
+
+        *replied = '\0';
+        pipeline_init(&pipeline);
+        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+                add_command(&pipeline, commands[i]);
+        answer("show a", DLOCK_NO);
+        expect_replies(&pipeline, ":0\r\n");
+        held("show a", "me", 7);
+        expect_replies(&pipeline, ":1\r\n:0\r\n");
+        answer("show b", DLOCK_NO);
+        expect_replies(&pipeline, "*2\r\n$-1\r\n$2\r\nme\r\n");
+        answer("release a token=7", DLOCK_YES);
+        expect_replies(&pipeline, ":1\r\n");
+        answer("show a", DLOCK_NO);
+        expect_replies(&pipeline, ":0\r\n");
+}
