@@ -200,3 +200,20 @@ def test_the_server_goes_and_comes_back():
         web.problem = "no node of the cluster could be reached"
         page.wait_for("h1", "No answer")
         page.wait_for("#reason", "no node of the cluster could be reached")
+
+
+@needs_browser
+def test_it_asks_seldom_until_something_changes():
+    """The page has a clock of the test, which is a minute ahead. Its timers show the pauses."""
+    with opened() as (web, page):
+        page.wait_for("#locks h2", "Locks 8 held")
+        page.run("""window.pauses = [];
+            const [now, wait] = [performance.now.bind(performance), setTimeout];
+            performance.now = () => now() + 60000;
+            window.setTimeout = (work, ms) => { pauses.push(Math.round(ms / 1000)); return wait(work, ms); }""")
+        wait_until(lambda: page.run("pauses.includes(4) && pauses.some((pause) => pause > 15)"), lambda: f"long pauses: {page.run('pauses')}")
+        page.run("pauses.length = 0")
+        web.locks.append(hold("zebra", 200))
+        web.change("granted", "zebra", 200)
+        page.wait_for("#locks", "zebra")
+        wait_until(lambda: 2 in page.run("pauses"), "the usual pause")

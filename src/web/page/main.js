@@ -7,8 +7,13 @@ const HIDDEN_PACE = 30 * SECOND;
 let planned = 0;
 let shown = 0;
 
+function isQuiet() {
+    return quietTime() > 2 * SECOND && !isStale();
+}
+
+/** A quiet page waits for the other answers, and draws them together. */
 function changed() {
-    planned ||= setTimeout(render, Math.max(0, shown + PACE - Date.now()));
+    planned ||= setTimeout(render, isQuiet() ? PACE : Math.max(0, shown + PACE - Date.now()));
 }
 
 function render() {
@@ -28,6 +33,7 @@ function wake() {
         deafen();
         return;
     }
+    stir();
     for (const each of [problemsLoad, clusterLoad, jobsLoad, servicesLoad, rulesLoad, locksLoad, blockedLoad, timesLoad])
         each.now();
     listen();
@@ -35,7 +41,9 @@ function wake() {
 }
 
 document.addEventListener('visibilitychange', wake);
-setInterval(() => document.hidden || changed(), SECOND);
+for (const input of ['pointerdown', 'keydown'])
+    document.addEventListener(input, stir);
+setInterval(() => document.hidden || isQuiet() || changed(), SECOND);
 // The tab of a hidden page is still seen.
 setInterval(() => document.hidden && problemsLoad.now().then(() => document.hidden && problemsLoad.stop()), HIDDEN_PACE);
 wake();
