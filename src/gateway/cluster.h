@@ -39,6 +39,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
 struct cluster_settings {
         const char *client;                     /* the client id of questions, and the default */
         size_t clients_max, clients_of_one_max; /* other client ids with a connection: all, and those of one user */
+        size_t idle_clients_max;                /* so many of them keep their connection without a request */
         size_t undos_of_one_max;                /* with so many to undo, a user acquires no more locks */
         bool (*is_same_user)(const char *client, const char *other); /* NULL: all client ids are of one user */
         /* Both or none. The first is called after the handle of questions has worked. The second returns the
@@ -56,7 +57,7 @@ struct cluster *cluster_free(struct cluster *cluster);
 void *cluster_get_context(const struct cluster *cluster);
 /* The handle that sends reads. */
 struct dlock *cluster_get_reader(const struct cluster *cluster);
-/* Lets all handles work, and calls observe, at the end of this round of the loop. */
+/* Lets the handle of reads work, and calls observe, at the end of this round of the loop. */
 void cluster_wake(struct cluster *cluster);
 /* A call or an undo is still open. */
 bool cluster_is_asked(const struct cluster *cluster);

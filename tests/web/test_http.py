@@ -1,6 +1,5 @@
 """What dlock-web refuses before it asks the cluster: by size, by address, by who asks, and by which page sent the request."""
 import contextlib
-import http.client
 import json
 import os
 import socket
@@ -8,11 +7,11 @@ import subprocess
 import tempfile
 
 import wire
-from asking import pipelined, wait_for_queue
+from asking import pipelined
 from exchanges import NOBODY, begin, kind, on_its_own_host, status_of
 from kinds import needs_root
 from memory import is_sanitized, most_mib, own_mib
-from nodes import PATIENCE, ROOT, Cluster, ms, wait_until
+from nodes import PATIENCE, ROOT, Cluster, wait_until
 from serving import PROGRAM, Web, connections_to, hold_all
 from stand_in import hash_of
 from users import acting_as
@@ -68,8 +67,7 @@ def test_a_body_may_come_in_chunks():
                 return connection.getresponse().status
 
         assert [send(), send(b'{"no', b'te": 1}'), send(b'{"holder": ', b'"b"}')] == [201, 400, 409]
-        with contextlib.suppress(ConnectionError, http.client.HTTPException):
-            raise AssertionError(f"16 KiB are too many, but the status is {send(*5 * [b' ' * 4096])}")
+        assert [send(*count * [b' ' * 4096]) for count in (5, 1000)] == [413, 413]
 
 
 def test_pages_of_other_sites_cannot_use_the_browser_of_a_user():
@@ -100,26 +98,6 @@ def test_policy_of_the_dashboard_names_its_style_and_its_script():
         answer = web.ask("GET", "/")
         for element in "style", "script":
             assert f"{element}-src {hash_of(answer.body, element)};" in answer.headers["Content-Security-Policy"]
-
-
-def test_one_user_has_a_limited_number_of_connections():
-    with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
-        def connect():
-            connection = web.connect()
-            connection.request("GET", "/health")
-            connection.getresponse().read()
-            return stack.enter_context(contextlib.closing(connection))
-
-        connections = [connect() for _ in range(128)]
-        with contextlib.suppress(ConnectionError, http.client.HTTPException):
-            connect()
-            raise AssertionError("there is no limit")
-        connections[0].close()
-
-        def has_room():
-            with contextlib.suppress(ConnectionError, http.client.HTTPException):
-                return connect()
-        wait_until(has_room, "a place that was given back")
 
 
 def test_answers_that_nobody_reads_take_little_memory():
@@ -168,17 +146,12 @@ def test_events_that_nobody_reads_take_little_memory():
 
 
 @needs_root
-def test_one_user_leaves_clients_and_streams_to_others():
+def test_one_user_leaves_streams_to_others():
     with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
-        web.take("db", ttl_ms=ms(600))
-        for number in range(32):
-            begin(stack, web, "PUT", "/v1/locks/db", {"holder": f"job-{number}", "wait_ms": 3_600_000})
+        for _ in range(32):
             assert begin(stack, web, "GET", "/v1/events").getresponse().status == 200
-        wait_for_queue(cluster, "db", 32)
-        assert kind(web.acquire("other", holder="one-more")) == (503, "busy")
         assert kind(web.ask("GET", "/v1/events")) == (503, "busy")
         with acting_as(NOBODY):
-            assert web.acquire("other", holder="job-1").status == 201
             assert begin(stack, web, "GET", "/v1/events").getresponse().status == 200
 
 

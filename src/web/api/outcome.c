@@ -45,7 +45,7 @@ void outcome_answer(struct server_request *request, const struct dlock_answer *a
 void outcome_failed(struct server_request *request, int error)
 {
         if (error == -EAGAIN)
-                outcome_answer_later(request, "busy", "Too many requests wait for the cluster.");
+                server_refuse_busy(request, "Too many requests wait for the cluster.");
         else if (error == -EINVAL)
                 server_problem(request, 400, "bad-name", "The name of a lock has 1 to 255 bytes.");
         else

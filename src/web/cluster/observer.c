@@ -40,6 +40,7 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop, char *
                 .client = client_id_of_web(cluster_machine(), client),
                 .clients_max = WEB_CLIENTS_MAX,
                 .clients_of_one_max = WEB_CLIENTS_OF_ONE_MAX,
+                .idle_clients_max = WEB_IDLE_CLIENTS_MAX,
                 .undos_of_one_max = WEB_UNDOS_OF_ONE_MAX,
                 .is_same_user = client_id_same_user,
                 .observe = observe,

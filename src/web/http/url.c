@@ -42,7 +42,8 @@ static bool take_value(struct url *url, char *pair)
 {
         char *value = strchrnul(pair, '=');
 
-        if (url->count == URL_VALUES_MAX)
+        url->has_too_many_values = url->count == URL_VALUES_MAX;
+        if (url->has_too_many_values)
                 return false;
         if (*value)
                 *value++ = 0;

@@ -10,6 +10,7 @@ struct url {
         char *text;       /* holds all others */
         const char *host; /* of "http://host/path", which replaces the header Host; NULL: there is none */
         const char *path;
+        bool has_too_many_values;
         size_t count;
         struct {
                 const char *key, *value;
