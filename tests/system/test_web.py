@@ -32,9 +32,16 @@ def test_the_examples_of_the_manual_let_another_host_read(labs):
     a, b = labs.boot("a", "b").hosts
     install(a)
     a.install_debs(debs(names=["dlock-web"]))
+    restart = re.search(r"Then run `(.*?)`", manual)[1]
     a.run(f"systemctl start {LEADER} && {enable}")
-    set_ini(a, "web.ini", web__allow_remote="yes")
-    a.write("/etc/systemd/system/dlock-web.socket.d/override.conf", address.replace("10.0.0.1", a.address))
-    a.run("systemctl daemon-reload && systemctl restart dlock-web.socket")
-    health = HEALTH.replace("127.0.0.1", a.address)
-    wait_until(lambda: '"healthy":true' in b.run(health, check=False).stdout, "the other host to read")
+    # dlock-web has never run, runs, has ended, and has no sockets. Each time, the address has another port.
+    for port, state in enumerate(("true", HEALTH, "systemctl stop dlock-web.service", "systemctl stop dlock-web.socket"), 7480):
+        set_ini(a, "web.ini", web__allow_remote="no")
+        a.run(f"systemctl try-restart dlock-web.service && {state}")
+        set_ini(a, "web.ini", web__allow_remote="yes")
+        a.write("/etc/systemd/system/dlock-web.socket.d/override.conf", address.replace("10.0.0.1:7480", f"{a.address}:{port}"))
+        a.run(f"systemctl daemon-reload && {restart}")
+        assert '"healthy":true' in b.out(HEALTH.replace("127.0.0.1:7480", f"{a.address}:{port}")), state
+        # The sockets also start it again after its idle time.
+        a.run("systemctl stop dlock-web.service")
+        assert '"healthy":true' in a.out(HEALTH), state
