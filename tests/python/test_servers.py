@@ -1,7 +1,7 @@
 """The module dlock in programs that serve many clients, and change how Python waits or forks."""
 import subprocess
 
-from kinds import needs_more_packages
+from kinds import needs_more_packages, takes_long
 from nodes import PATIENCE, STEADY, Cluster, wait_until
 from programs import Program, run_alone
 
@@ -54,3 +54,53 @@ def application(environment, start_response):
             ask = ["curl", "--silent", "--show-error", "--max-time", str(PATIENCE), "--unix-socket", socket, "http://app/"]
             for _ in range(4):
                 assert subprocess.run(ask, capture_output=True, text=True, check=False).stdout == "True"
+
+
+def check_use(count):
+    run_alone(f"""
+        import dlock, os, resource, threading, time
+        resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
+        server, done, failures = os.environ["DLOCK_SERVER"], threading.Event(), []
+        threading.excepthook = failures.append
+
+        def work():
+            while not done.is_set():
+                with dlock.lock("other"):
+                    dlock.check("other")
+
+        def used():
+            return threading.active_count(), len(os.listdir("/proc/self/fd"))
+
+        held = dlock.lock("kept").acquire()
+        before = used()
+        dlock.use(server)
+        later = iter(dlock.watch("later"))
+        assert next(later).kind == "complete"
+        worker = threading.Thread(target=work)
+        worker.start()
+        for number in range({count}):
+            print(number)
+            dlock.use(server)
+            with dlock.lock("a"):
+                pass
+        done.set()
+        worker.join()
+        # A hold and a watch keep their threads.
+        dlock.lock("later").acquire().release()
+        assert next(later).kind == "granted" and not failures, failures
+        later.close()
+        held.release()
+        end = time.monotonic() + float(os.environ["PATIENCE"])
+        while used() != before:
+            assert time.monotonic() < end, (before, used())
+            time.sleep(0.01)
+    """)
+
+
+def test_use_gives_back_threads_and_descriptors():
+    check_use(50)
+
+
+@takes_long
+def test_use_works_10000_times_with_1024_descriptors():
+    check_use(10000)

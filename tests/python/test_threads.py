@@ -159,3 +159,38 @@ def test_a_lock_costs_no_more_lines_while_many_are_held():
         measure()
     """))
     assert beside_many < 1.3 * alone, (alone, beside_many)
+
+
+def test_a_refused_thread_releases_nothing_of_another_thread():
+    run_alone("""
+        import contextlib, dlock
+        from concurrent.futures import ThreadPoolExecutor
+        lock = dlock.lock("a")
+
+        def calls():
+            yield lock.acquire()
+            lock.release()
+
+        def in_pool(work):
+            return type(pool.submit(work).exception())
+
+        with ThreadPoolExecutor(1) as pool:
+            held = lock.acquire()
+            assert [in_pool(work) for work in (lock.acquire, lock.release, lock.release)] == [dlock.Held, dlock.Lost, dlock.Lost]
+            assert not held.lost
+            lock.release()
+
+            # The other thread acquires the lock between the refusal and the finally.
+            with dlock.lock("a"):
+                assert in_pool(lock.acquire) is dlock.Held
+            held = lock.acquire()
+            assert in_pool(lock.release) is dlock.Lost and not held.lost
+            # Then a lock can be handed to that thread again.
+            pool.submit(lock.release).result()
+            assert held.lost
+
+            # A generator releases its own lock in any thread.
+            dependency = calls()
+            held = next(dependency)
+            assert [in_pool(work) for work in (lock.acquire, dependency.__next__)] == [dlock.Held, StopIteration] and held.lost
+    """)

@@ -37,3 +37,8 @@ def find_statement(frame: FrameType | None) -> Call | None:
     while frame and is_context_manager(frame):
         frame = frame.f_back
     return Call.of(frame)
+
+
+def find_generator(frame: FrameType | None) -> Call | None:
+    """None: the frame is not of a generator."""
+    return Call.of(frame) if frame and frame.f_code.co_flags & inspect.CO_GENERATOR else None
