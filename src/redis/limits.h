@@ -40,6 +40,8 @@
 /* The reply of a script. A table can contain itself, or one long string many times. */
 #define REDIS_SCRIPT_REPLY_BYTES_MAX (64 * 1024)
 #define REDIS_SCRIPT_REPLY_DEPTH_MAX 16
-/* The scripts that are remembered: 4 MiB at most. */
+/* A state of Lua begins in memory of this size. If it fits with its compiled script, the gateway keeps an image. */
+#define REDIS_SCRIPT_IMAGE_BYTES_MAX (32 * 1024)
+/* The scripts that are remembered: 12 MiB at most, with their images. */
 #define REDIS_SCRIPTS_MAX 256
 #define REDIS_SCRIPT_BYTES_MAX (16 * 1024)

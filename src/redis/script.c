@@ -53,8 +53,10 @@ struct script *script_load(struct word text, struct reply *reply)
 
 struct script *script_unref(struct script *script)
 {
-        if (script && --script->references == 0)
+        if (script && --script->references == 0) {
+                free(script->image);
                 free(script);
+        }
         return NULL;
 }
 

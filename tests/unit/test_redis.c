@@ -269,6 +269,26 @@ TEST(a_script_has_only_the_functions_of_the_manual_and_a_new_state)
         ck_assert_str_eq(replied, ":1013");
 }
 
+/* Z5. The first script fits into an image, the second one outgrows it while it runs, and the third one has none. */
+TEST_LOOP(a_script_sees_nothing_of_its_earlier_runs, 0, 3)
+{
+        char text[REDIS_SCRIPT_BYTES_MAX] = "";
+
+        for (int i = 0; _i == 2 && i < 1000; i++)
+                text_add(text, sizeof(text), "type('%d') ", i);
+        text_add(text, sizeof(text),
+                 "local seen = tostring(string.left) .. tostring(KEYS.left) .. #ARGV .. type(type) .. ('ab'):len() "
+                 "for i = 1, %d do math[i] = {i} end "
+                 "string.left, KEYS.left, ARGV[9], string.len, type = ARGV[1], 1, 1, nil, nil return seen",
+                 _i == 1 ? 2000 : 1);
+        for (int i = 0; i < 3; i++) {
+                SEND("EVAL", text, "0", "secret");
+                ck_assert_str_eq(replied, "$16\r\nnilnil1function2");
+                if (i == 1)
+                        SEND("EVAL", "redis.call = nil error('x')", "0");
+        }
+}
+
 TEST(bytecode_and_long_scripts_are_refused)
 {
         static char text[REDIS_SCRIPT_BYTES_MAX + 2];
