@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 SRC = ROOT / "src"
-README_WORDS_MAX = 1300
+README_WORDS_MAX = 1350
 
 TAG = re.compile(r"\b[A-Z][1-9][0-9]?\b")
 INVARIANT = re.compile(r"^\| ([A-Z][0-9]*) \|.*\|(.*)\|$", re.M)

@@ -47,6 +47,9 @@ static void copy_frame(const struct peer_frame *frame, struct bytes *out)
         case PEER_NODE:
                 peer_write_node(out, frame->body, frame->body_size);
                 return;
+        case PEER_TROUBLES:
+                peer_write_troubles(out, frame->body, frame->body_size);
+                return;
         case PEER_BYE:
                 peer_write_bye(out);
                 return;
@@ -135,6 +138,8 @@ static void expect_frames(void)
         expect_frame("PEER_REFUSAL", "", &out);
         peer_write_node(&out, "body", 4);
         expect_frame("PEER_NODE", "", &out);
+        peer_write_troubles(&out, "7 ok\n", 5);
+        expect_frame("PEER_TROUBLES", "", &out);
         peer_write_bye(&out);
         expect_frame("PEER_BYE", "", &out);
         peer_write_run(&out, &(struct peer_run){ .id = BYTES(1, 2), .address = ADDRESS });

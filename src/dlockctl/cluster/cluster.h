@@ -25,6 +25,8 @@ struct invite_options {
 
 /* Prints the first problems, up to most. */
 void problems_print(const struct problems *problems, size_t most);
+/* As problems_ask, and adds the troubles of this host. They show at once, and also if no node answers. */
+void problems_ask_with_host(struct problems *problems, struct dlock *dlock);
 /* "dlockctl status --problems". Returns the exit status. */
 int problems_show(struct tool *tool);
 

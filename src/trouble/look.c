@@ -1,0 +1,207 @@
+#include "trouble/look.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "service/bus.h"
+#include "trouble/report.h"
+
+#define SYSTEMD_MS 2000
+/* A reload of systemd takes less. */
+#define SILENT_MS 60000
+/* The supervisor resets a unit that has failed because its lease was lost. */
+#define FAILED_MS 5000
+/* An upgrade or a join stops sockets for a moment. */
+#define DEAD_MS 30000
+/* A service is in a loop if systemd has restarted it before so many looks in a row. */
+#define LOOP_LOOKS 4
+/* The exit statuses of "dlockctl run" for "no server" and "refused", and those of systemd.exec(5). */
+#define EXIT_NO_SERVER 122
+#define EXIT_REFUSED 125
+#define EXIT_SYSTEMD_FIRST 200
+#define EXIT_SYSTEMD_LAST 243
+
+struct restarts {
+        char unit[UNIT_NAME_BYTES];
+        uint64_t count;
+        unsigned rises;
+};
+
+/* --- reports --- */
+
+/* O5: the kernel ends a lock with its process. A test for a read lock finds only write locks, and those need a file
+ * that is open for writing. */
+static void read_report(const char *path, struct bytes *list)
+{
+        _cleanup_close_ int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+        struct flock lock = { .l_type = F_RDLCK };
+        char text[3 * sizeof(struct trouble) + 64] = "", *end;
+        struct trouble trouble;
+        const char *rest;
+
+        if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) < 0 || lock.l_type != F_WRLCK ||
+            read(fd, text, sizeof(text) - 1) <= 0 || strtoull(text, &end, 10) > clock_monotonic_ms())
+                return;
+        rest = end + (*end == ' ');
+        if (trouble_next(&rest, &trouble))
+                trouble_put(list, &trouble);
+}
+
+void trouble_look_at_reports(struct bytes *list)
+{
+        char pattern[PATH_MAX] = "";
+        glob_t files = {};
+
+        if (glob(text_add(pattern, sizeof(pattern), "%s/*/*", trouble_directory()), 0, NULL, &files) == 0)
+                for (size_t i = 0; i < files.gl_pathc; i++)
+                        read_report(files.gl_pathv[i], list);
+        globfree(&files);
+}
+
+/* --- units --- */
+
+static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
+{
+        struct trouble trouble = { .since_wall_ms = unit_get_number(systemd, unit, "InactiveEnterTimestamp") / 1000 };
+
+        (void)text_add(trouble.key, sizeof(trouble.key), "%s", unit);
+        (void)trouble_command(verb, unit, trouble.command);
+        (void)text_add(trouble.text, sizeof(trouble.text), "%s %s", unit, words);
+        trouble_put(list, &trouble);
+}
+
+/* "systemctl enable" reloads systemd. So a unit that has never run counts from the last reload. */
+static bool is_off_for(struct systemd *systemd, const char *unit, uint64_t time_ms)
+{
+        uint64_t since_us = unit_get_number(systemd, unit, "InactiveEnterTimestampMonotonic");
+
+        if (since_us == 0)
+                since_us = unit_get_number(systemd, NULL, "Manager.UnitsLoadTimestampMonotonic");
+        return clock_monotonic_ms() >= since_us / 1000 + time_ms;
+}
+
+/* Nobody enables a static or indirect unit, but an enabled one starts it. */
+static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_others)
+{
+        _cleanup_free_ char *state = systemd_get(systemd, unit, "UnitFileState");
+
+        return text_after(state, "enabled") ||
+               (also_by_others && (strcmp(state, "static") == 0 || strcmp(state, "indirect") == 0));
+}
+
+/* The unit of a job never fails. Its start runs as the job's user, so it can tell of itself only by its status. */
+static void judge_job(struct systemd *systemd, const char *unit, struct bytes *list)
+{
+        uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
+        char words[96] = "";
+
+        if (status == EXIT_NO_SERVER || status == EXIT_REFUSED ||
+            (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST))
+                put_unit(systemd, unit, "systemctl status",
+                         text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status), list);
+}
+
+static void judge_off(struct systemd *systemd, const struct unit *unit, struct bytes *list)
+{
+        const char *name = unit->name;
+
+        if (unit->phase == UNIT_FAILED) {
+                if (is_wanted(systemd, name, true) && is_off_for(systemd, name, FAILED_MS))
+                        put_unit(systemd, name, "systemctl status", "has failed", list);
+        } else if (!unit_is_kind(name, ".service")) {
+                if (is_wanted(systemd, name, false) && is_off_for(systemd, name, DEAD_MS))
+                        put_unit(systemd, name, "systemctl start", "is enabled, but stopped", list);
+        } else if (text_after(name, "dlock-job-")) {
+                judge_job(systemd, name, list);
+        }
+}
+
+/* The units have no start limit, so one that crashes at each start never fails. */
+static void judge_restarts(struct trouble_units *units, const char *unit, struct restarts *now, struct bytes *list)
+{
+        (void)strcpy(now->unit, unit);
+        now->count = unit_get_number(&units->systemd, unit, "Service.NRestarts");
+        for (size_t i = 0; i < units->seen_count; i++)
+                if (strcmp(units->seen[i].unit, unit) == 0 && now->count > units->seen[i].count)
+                        now->rises = units->seen[i].rises + 1;
+        if (now->rises >= LOOP_LOOKS)
+                put_unit(&units->systemd, unit, "journalctl -n 20 -u", "restarts again and again", list);
+}
+
+static void judge_silence(struct trouble_units *units)
+{
+        static const struct trouble silence = { .key = "systemd",
+                                                .command = "journalctl -n 20 _PID=1 + _SYSTEMD_UNIT=dbus.service",
+                                                .text = "systemd does not answer" };
+
+        if (units->silent_ms == 0)
+                units->silent_ms = clock_monotonic_ms();
+        if (clock_monotonic_ms() - units->silent_ms < SILENT_MS)
+                return;
+        bytes_clear(&units->found);
+        trouble_put(&units->found, &silence);
+}
+
+void trouble_look_at_units(struct trouble_units *units)
+{
+        struct systemd *systemd = &units->systemd;
+        _cleanup_free_ struct unit *all = NULL;
+        struct restarts *seen;
+        struct bytes list = {};
+        size_t count;
+
+        /* Tests have their own directory, and must not see the units of the machine. */
+        if (getenv("DLOCK_TROUBLE_DIRECTORY"))
+                return;
+        systemd_retry(systemd);
+        systemd->patience_ms = SYSTEMD_MS;
+        systemd->end_us = bus_now_us() + SYSTEMD_MS * UINT64_C(1000);
+        count = systemd_list_units(systemd, "dlock-*", &all);
+        seen = alloc_zeroed(count + 1, sizeof(*seen));
+        for (size_t i = 0; i < count; i++)
+                if (unit_is_off(&all[i]) && all[i].job == 0)
+                        judge_off(systemd, &all[i], &list);
+                else if (unit_is_kind(all[i].name, ".service"))
+                        judge_restarts(units, all[i].name, &seen[i], &list);
+        if (list.size > 0 && unit_has(systemd, NULL, "Manager.SystemState", "stopping"))
+                bytes_clear(&list);
+        free(units->seen);
+        units->seen = seen;
+        units->seen_count = count;
+        if (systemd->error == -ETIMEDOUT)
+                judge_silence(units);
+        else
+                units->silent_ms = 0;
+        if (!systemd->error) {
+                bytes_clear(&units->found);
+                bytes_put(&units->found, list.data, list.size);
+        }
+        bytes_done(&list);
+}
+
+void trouble_units_done(struct trouble_units *units)
+{
+        systemd_done(&units->systemd);
+        bytes_done(&units->found);
+        free(units->seen);
+}
+
+char *trouble_look(void)
+{
+        struct trouble_units units = {};
+        struct bytes list = {};
+
+        trouble_look_at_reports(&list);
+        trouble_look_at_units(&units);
+        bytes_put(&list, units.found.data, units.found.size);
+        bytes_put_u8(&list, 0);
+        trouble_units_done(&units);
+        return (char *)list.data;
+}

@@ -1,0 +1,24 @@
+/* look.h - finds the troubles of this host: the reports of its programs, and the units of dlock that are down.
+ *
+ * Both functions append to a list of format/trouble.h. Any user may call them. */
+#pragma once
+
+#include "format/trouble.h"
+#include "service/systemd.h"
+
+/* What one look at the units leaves for the next. It begins as all zero. */
+struct trouble_units {
+        struct systemd systemd;
+        struct bytes found;    /* by the last look that systemd answered */
+        uint64_t silent_ms;    /* since when systemd has not answered; 0: it answers */
+        struct restarts *seen; /* of each service */
+        size_t seen_count;
+};
+
+void trouble_look_at_reports(struct bytes *list);
+/* Replaces units->found. It waits up to two seconds for systemd, and finds nothing on a host without the system bus. */
+void trouble_look_at_units(struct trouble_units *units);
+void trouble_units_done(struct trouble_units *units);
+
+/* Both, for a program that looks once. The caller frees the text. */
+char *trouble_look(void);

@@ -1,0 +1,180 @@
+#include "trouble/report.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/stat.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/text.h"
+#include "format/line.h"
+
+struct entry {
+        LIST_ENTRY(entry) link;
+        struct trouble trouble;
+        uint64_t begun_ms, due_ms; /* CLOCK_MONOTONIC. due_ms is 0 once the report is due */
+        int fd;                    /* of its file, which this process has locked; -1: it has none */
+};
+
+static LIST_HEAD(, entry) entries;
+static char directory[PATH_MAX / 2]; /* "": reports are only in memory */
+
+const char *trouble_directory(void)
+{
+        const char *other = getenv("DLOCK_TROUBLE_DIRECTORY");
+
+        return other ? other : "/run/dlock-trouble";
+}
+
+void trouble_open(const char *subdirectory)
+{
+        (void)snprintf(directory, sizeof(directory), "%s/%s", trouble_directory(), subdirectory);
+}
+
+const char *trouble_command(const char *verb, const char *unit, char command[TROUBLE_COMMAND_BYTES])
+{
+        const char *quote = strchr(unit, '\\') ? "'" : "";
+
+        (void)snprintf(command, TROUBLE_COMMAND_BYTES, "%s %s%s%s", verb, quote, unit, quote);
+        return command;
+}
+
+/* --- files --- */
+
+static const char *find_path(const struct entry *entry, char path[PATH_MAX])
+{
+        (void)snprintf(path, PATH_MAX, "%s/+%s", directory, entry->trouble.key);
+        for (char *slash = path + strlen(directory) + 1; (slash = strchr(slash, '/'));)
+                *slash = '+';
+        return path;
+}
+
+static void close_file(struct entry *entry)
+{
+        if (entry->fd >= 0)
+                (void)close(entry->fd);
+        entry->fd = -1;
+}
+
+/* O6: only the owner can open the new file until it is locked, so no reader can keep the lock from it. If the write
+ * fails, the old file loses its lock: a full /run must not look like a program that hangs. */
+static void write_file(struct entry *entry)
+{
+        char path[PATH_MAX], unfinished[PATH_MAX];
+        struct bytes text = {};
+        int fd;
+
+        if (mkdir(directory, 0755) == 0)
+                (void)chmod(directory, 0755);
+        line_printf(&text, "%" PRIu64 " ", entry->due_ms);
+        trouble_put(&text, &entry->trouble);
+        (void)snprintf(unfinished, sizeof(unfinished), "%s/.XXXXXX", directory);
+        fd = mkostemp(unfinished, O_CLOEXEC);
+        if (fd >= 0 &&
+            (fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK }) < 0 || file_write(fd, text.data, text.size) < 0 ||
+             fchmod(fd, 0644) < 0 || rename(unfinished, find_path(entry, path)) < 0)) {
+                (void)unlink(unfinished);
+                (void)close(fd);
+                fd = -1;
+        }
+        close_file(entry);
+        entry->fd = fd;
+        bytes_done(&text);
+}
+
+/* --- reports --- */
+
+static struct entry *find_entry(const char *key)
+{
+        struct entry *entry;
+
+        LIST_FOREACH(entry, &entries, link)
+                if (strncmp(entry->trouble.key, key, sizeof(entry->trouble.key) - 1) == 0)
+                        return entry;
+        return NULL;
+}
+
+static struct entry *add_entry(void)
+{
+        struct entry *entry = alloc_zeroed(1, sizeof(*entry));
+
+        entry->trouble.since_wall_ms = clock_wall_ms();
+        entry->begun_ms = clock_monotonic_ms();
+        entry->fd = -1;
+        LIST_INSERT_HEAD(&entries, entry, link);
+        return entry;
+}
+
+static bool have_same_words(const struct trouble *one, const struct trouble *other)
+{
+        return strcmp(one->kind, other->kind) == 0 && strcmp(one->command, other->command) == 0 &&
+               strcmp(one->text, other->text) == 0;
+}
+
+void trouble_report(struct trouble_report report, const char *format, ...)
+{
+        struct entry *entry = find_entry(report.key);
+        struct trouble trouble = { .since_wall_ms = 0 };
+        uint64_t due_ms;
+        va_list values;
+
+        if (!entry)
+                entry = add_entry();
+        trouble.since_wall_ms = entry->trouble.since_wall_ms;
+        (void)text_add(trouble.kind, sizeof(trouble.kind), "%s", report.kind ? report.kind : "");
+        (void)text_add(trouble.key, sizeof(trouble.key), "%s", report.key);
+        (void)text_add(trouble.command, sizeof(trouble.command), "%s", report.command);
+        va_start(values, format);
+        (void)vsnprintf(trouble.text, sizeof(trouble.text), format, values);
+        va_end(values);
+        due_ms = entry->begun_ms + report.after_ms;
+        if (due_ms <= clock_monotonic_ms())
+                due_ms = 0;
+        if (entry->fd >= 0 && entry->due_ms == due_ms && have_same_words(&entry->trouble, &trouble))
+                return;
+        entry->trouble = trouble;
+        entry->due_ms = due_ms;
+        if (*directory)
+                write_file(entry);
+}
+
+/* The file stays, because another process may have replaced it. Without its lock, it means nothing. */
+void trouble_end(const char *key)
+{
+        struct entry *entry = find_entry(key);
+
+        if (!entry)
+                return;
+        close_file(entry);
+        LIST_REMOVE(entry, link);
+        free(entry);
+}
+
+void trouble_prove_life(const char *unit)
+{
+        const struct entry *entry = find_entry(unit);
+        char command[TROUBLE_COMMAND_BYTES];
+
+        if (entry && clock_monotonic_ms() - entry->begun_ms < TROUBLE_LIFE_MS / 2)
+                return;
+        trouble_end(unit);
+        trouble_report(
+                (struct trouble_report){ .key = unit,
+                                         .command = trouble_command("systemctl restart --no-block", unit, command),
+                                         .after_ms = TROUBLE_HANG_MS },
+                "the process of %s hangs", unit);
+}
+
+void trouble_list_own(struct bytes *list)
+{
+        const struct entry *entry;
+
+        LIST_FOREACH(entry, &entries, link)
+                if (entry->due_ms <= clock_monotonic_ms())
+                        trouble_put(list, &entry->trouble);
+}
