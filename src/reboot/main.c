@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/phrase.h"
+#include "trouble/report.h"
 #include "turns.h"
 
 #define SETTINGS_FILE "/etc/dlock/reboot.ini"
@@ -69,7 +70,13 @@ static void serve_reboots(void)
         char error[SETTINGS_ERROR_BYTES], said[SETTINGS_ERROR_BYTES] = "";
         struct settings settings;
 
+        /* A host may have this package alone. */
+        (void)mkdir(trouble_directory(), 0755);
+        trouble_open("root");
         while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
+                PHRASE_SCOPE;
+
+                turns_report(0, phrase("reboots are stopped: %s", error));
                 (void)sd_notifyf(0, "STATUS=%s", error);
                 if (strcmp(said, error) != 0)
                         (void)print_failure(error);

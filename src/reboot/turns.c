@@ -25,13 +25,13 @@
 #include "config/host.h"
 #include "dlock.h"
 #include "format/note.h"
-#include "format/rule.h"
 #include "health.h"
 #include "nodes.h"
 #include "record.h"
 #include "report/jobs.h"
 #include "report/links.h"
 #include "report/requests.h"
+#include "trouble/report.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
 /* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
@@ -45,8 +45,10 @@
 #define PAUSE_S 10
 /* Nodes notice within 5 seconds that a host is lost (TCP_USER_TIMEOUT in net/stream.c). */
 #define LOSS_S 6
-/* It covers several looks, also if their requests time out. */
-#define LOOP_TTL_MS 120000
+/* A reboot is overdue so long after it was asked for. */
+#define OVERDUE_S 86400
+/* A failed unit or check may be one that restarts. It then counts only if two looks see it. */
+#define FAULT_MS 15000
 /* After its last check, a host is in the queue for up to this time. */
 #define COMPLAINT_S 10
 /* Two looks at the jobs within this time belong to the same wait. The checks between them can take minutes. */
@@ -66,7 +68,8 @@ struct turns {
         char *said; /* the last reason to wait, which is logged once; or NULL */
         /* why this host was not healthy after its reboot; "": it was, or has not looked yet. It becomes a note */
         char problem[DLOCK_NOTE_MAX + 1];
-        uint64_t loop_lease;                  /* of its lock below RULE_REBOOT_LOOP; 0: none */
+        int64_t needed_since; /* the wall time in seconds from which a reboot is needed; 0: it has not looked yet */
+        bool is_blocked;      /* the reboot is overdue, and waits for more than its window, its jobs or its turn */
         uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
@@ -96,6 +99,41 @@ static void log_status(struct turns *turns, const char *reason)
         diag_notice("%s", reason);
         free(turns->said);
         turns->said = alloc_text(reason, strlen(reason));
+}
+
+/* Each upgrade may write the file again, so the earliest time counts. */
+static bool is_overdue(struct turns *turns)
+{
+        static const char *const files[] = { TURNS_REQUIRED, TURNS_NOW };
+        int64_t now = time(NULL);
+        struct statx status;
+
+        if (!is_needed() || turns->needed_since == 0)
+                turns->needed_since = now;
+        for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+                if (statx(AT_FDCWD, files[i], 0, STATX_MTIME, &status) == 0)
+                        turns->needed_since = MIN(turns->needed_since, (int64_t)status.stx_mtime.tv_sec);
+        return now - turns->needed_since >= OVERDUE_S;
+}
+
+/* The obstacle is a problem once the reboot is overdue, and the host has been blocked for least_ms. Returns reason. */
+static const char *report_obstacle(struct turns *turns, const char *reason, uint64_t least_ms)
+{
+        turns->is_blocked = is_overdue(turns) && reason;
+        if (turns->is_blocked)
+                turns_report(least_ms, phrase("a reboot has been needed for more than a day: %s", reason));
+        else
+                trouble_end(TURNS_TROUBLE);
+        return reason;
+}
+
+void turns_report(uint64_t after_ms, const char *text)
+{
+        trouble_report((struct trouble_report){ .key = TURNS_TROUBLE,
+                                                .kind = "reboots-stopped",
+                                                .command = "systemctl status dlock-reboot",
+                                                .after_ms = after_ms },
+                       "%s", text);
 }
 
 /* True: there is an answer. Otherwise the reason was told. */
@@ -348,25 +386,6 @@ static const char *find_loop(const struct turns *turns)
                       count);
 }
 
-/* The list of problems shows the lock. It is a lease, so it does not outlast this process for long. */
-static void publish_loop(struct turns *turns, bool has_loop)
-{
-        struct dlock_request request = { .operation = has_loop ? DLOCK_OP_RENEW : DLOCK_OP_CLOSE,
-                                         .session = turns->loop_lease };
-        struct dlock_answer answer;
-
-        if (turns->loop_lease != 0 && (dlock_ask(turns->dlock, &request, &answer) < 0 || !has_loop ||
-                                       answer.outcome == DLOCK_NO || answer.outcome == DLOCK_REJECTED))
-                turns->loop_lease = 0;
-        if (!has_loop || turns->loop_lease != 0)
-                return;
-        request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
-                                          .lock = phrase(RULE_REBOOT_LOOP "%s", turns->host),
-                                          .ttl_ms = LOOP_TTL_MS };
-        if (dlock_ask(turns->dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES)
-                turns->loop_lease = answer.token;
-}
-
 struct running {
         const char *host;
         const char *node; /* the jobs of a guest have the name of its node */
@@ -405,26 +424,55 @@ static const char *wait_for_jobs(struct turns *turns)
         return NULL;
 }
 
+/* What on this host is in the way. NULL: nothing. */
+static const char *find_own_obstacle(struct turns *turns)
+{
+        const char *reason = reboot_find_activity();
+
+        if (reason)
+                return report_obstacle(turns, reason, turns->settings->patience_ms);
+        if ((reason = reboot_find_fault(CHECKS_DIRECTORY)))
+                return report_obstacle(turns, reason, FAULT_MS);
+        reason = reboot_find_lag(turns->settings->lock);
+        return reason ? report_obstacle(turns, reason, turns->settings->patience_ms) : NULL;
+}
+
 /* Why this host must not reboot now. NULL: it may. token: 0: it does not have its turn yet. */
 static const char *find_obstacle(struct turns *turns, uint64_t token)
 {
+        uint64_t patience_ms = turns->settings->patience_ms;
         const char *reason = find_loop(turns);
         struct holds holds;
 
-        publish_loop(turns, reason != NULL);
-        if (reason || (reason = find_delay(turns->settings)) || (reason = find_problem(turns)))
+        if (reason) {
+                turns_report(0, "reboots are stopped, because it needs another one after each boot");
+                return reason;
+        }
+        if (!window_is_open(turns->settings)) {
+                /* What was in the way in the last window stays a problem until it ends. */
+                if (!turns->is_blocked || !find_own_obstacle(turns))
+                        (void)report_obstacle(turns, turns->is_blocked ? reboot_find_danger(0) : NULL, patience_ms);
+                return find_delay(turns->settings);
+        }
+        if ((reason = find_own_obstacle(turns)))
                 return reason;
         if (!find_holds(turns, &holds) || !find_complaint(turns, &reason))
-                return phrase("%s", turns->said);
-        if (holds.late)
+                return report_obstacle(turns, phrase("%s", turns->said), patience_ms);
+        if (holds.late) {
+                (void)report_obstacle(turns, NULL, 0); /* the list has the late host already */
                 return holds.late;
+        }
         if (holds.own != token)
                 return "the turn of this host was taken away";
         if (!reason && !has_to_queue(turns->settings, &holds))
                 reason = reboot_find_danger(holds.before);
-        if (!reason)
-                reason = find_delay(turns->settings); /* all this may have taken minutes */
-        return reason ? reason : wait_for_jobs(turns);
+        if (reason)
+                return report_obstacle(turns, reason, patience_ms);
+        reason = find_delay(turns->settings); /* all this may have taken minutes */
+        if (reason || !(reason = wait_for_jobs(turns)))
+                return reason;
+        (void)report_obstacle(turns, NULL, 0);
+        return reason;
 }
 
 /* False: the wait goes on after PAUSE_S. */
@@ -448,9 +496,12 @@ static void wait_for_rule(struct turns *turns)
         const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = turns->settings->lock };
         struct dlock_answer answer;
 
-        do
+        do {
+                PHRASE_SCOPE;
+
+                (void)report_obstacle(turns, turns->said, 0);
                 (void)sleep(1);
-        while (is_needed() && dlock_ask(turns->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
+        } while (is_needed() && dlock_ask(turns->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
 }
 
 /* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant, and it is time to try
@@ -471,6 +522,7 @@ static uint64_t wait_for_turn(struct turns *turns)
                 struct holds holds;
                 PHRASE_SCOPE;
 
+                (void)report_obstacle(turns, NULL, 0);
                 if (find_holds(turns, &holds))
                         log_status(turns, holds.late ? holds.late : "waits for its turn");
         }
@@ -515,6 +567,7 @@ static void reboot_now(struct turns *turns)
         /* Without its record a host could reboot for ever. But a person may want a reboot to repair the disk. */
         if (r < 0 && !exists(TURNS_NOW)) {
                 log_status(turns, phrase("cannot write to its state directory: %s", strerror(-r)));
+                (void)report_obstacle(turns, turns->said, 0);
                 return;
         }
         log_status(turns, "reboots now");
@@ -523,6 +576,7 @@ static void reboot_now(struct turns *turns)
                         (void)pause();
         (void)record_save(&turns->record);
         log_status(turns, "systemctl cannot reboot this host");
+        (void)report_obstacle(turns, turns->said, 0);
 }
 
 /* token: of the lock, if this host holds it already. */
@@ -695,6 +749,8 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
         record_load(&turns.record);
         if (r == 0)
                 r = open_client(&turns, turns.machine, error);
+        if (r == 0)
+                trouble_end(TURNS_TROUBLE); /* of wrong settings */
         while (r == 0) {
                 struct holds holds;
                 const char *client;
@@ -703,13 +759,14 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
 
                 find_name_and_keys(&turns);
                 if (!find_last_wait(&turns, &waits) || !find_holds(&turns, &holds)) {
+                        (void)report_obstacle(&turns, turns.said, settings->patience_ms);
                         (void)sleep(PAUSE_S);
                         continue;
                 }
                 if (holds.own == 0 && !is_needed())
                         reset_reboot_count(&turns.record);
                 if (!is_needed())
-                        publish_loop(&turns, false);
+                        (void)report_obstacle(&turns, NULL, 0);
                 client = find_client(&turns, &holds);
                 if (strcmp(turns.client, client) != 0)
                         r = open_client(&turns, client, error);

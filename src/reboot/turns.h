@@ -14,3 +14,7 @@
 /* Returns 0 when this host neither needs a reboot nor has a turn, or -errno with one line for people in error. Does not
  * return after a reboot has begun. */
 int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR_BYTES]);
+
+#define TURNS_TROUBLE "reboot"
+/* Reports why this host does not reboot, under the key TURNS_TROUBLE (trouble/report.h). */
+void turns_report(uint64_t after_ms, const char *text);

@@ -175,10 +175,11 @@ def test_a_host_that_needs_a_reboot_after_each_boot_reboots_twice():
         with host:
             wait_until(lambda: "is back after 2 reboots in a row" in host.log(), host.log)
             assert tool(cluster, "check", "reboot")[0] == 1 and not host.has("reboots")
-            status, out, _ = tool(cluster, "status", "--problems")
-            assert status == 1 and f"Reboots are stopped on {HERE}" in out, out
+            there = {"DLOCK_TROUBLE_DIRECTORY": str(host.directory / "run/dlock-trouble")}
+            status, out, _ = tool(cluster, "status", "--problems", **there)
+            assert status == 1 and f"On {HERE}, reboots are stopped" in out, out
             (host.directory / "run/reboot-required").unlink()
-            wait_until(lambda: tool(cluster, "status", "--problems")[0] == 0, "the problem ends")
+            wait_until(lambda: tool(cluster, "status", "--problems", **there)[0] == 0, "the problem ends")
         (host.directory / "run/dlock-reboot/now").touch()
         reboot(host)
 
