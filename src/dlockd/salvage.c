@@ -8,6 +8,38 @@
 #include "dlockd/daemon.h"
 #include "dlockd/join/copy_check.h"
 #include "store/backup.h"
+#include "trouble/report.h"
+
+#define KEY_BYTES (sizeof("database-of-") + LIMIT_NODE_NAME_BYTES)
+
+static const char *make_key(const struct daemon *daemon, char key[KEY_BYTES])
+{
+        (void)snprintf(key, KEY_BYTES, "database-of-%s", daemon->config.name);
+        return key;
+}
+
+void salvage_report(struct daemon *daemon, bool needs_restart)
+{
+        char key[KEY_BYTES], unit[DAEMON_UNIT_BYTES], command[TROUBLE_COMMAND_BYTES];
+        struct trouble_report report = { .key = make_key(daemon, key), .command = "journalctl -k -p warning" };
+
+        daemon->salvage_shown_until = needs_restart ? 0 : daemon->now + LIMIT_REPAIR_SHOWN_MS;
+        if (needs_restart)
+                report.command = trouble_command("systemctl restart", daemon_unit(&daemon->config, "", unit), command);
+        trouble_report(report, "the database of %s %s: check the disk", daemon->config.name,
+                       needs_restart ? "has damaged history, which a restart drops"
+                                     : "was damaged, and has lost history, but no lock");
+}
+
+void salvage_tick(struct daemon *daemon)
+{
+        char key[KEY_BYTES];
+
+        if (daemon->salvage_shown_until == 0 || daemon->now < daemon->salvage_shown_until)
+                return;
+        daemon->salvage_shown_until = 0;
+        trouble_end(make_key(daemon, key));
+}
 
 /* The damaged file stays as it is, unless the node can start from the copy. */
 static int replace_database(struct daemon *daemon, struct store_content *ret_content, char error[512])
@@ -47,5 +79,6 @@ int salvage_database(struct daemon *daemon, char error[512])
                 "%s/dlock.db was damaged, and this node has copied its sound parts to a new file; "
                 "its history now begins at entry %" PRIu64 ", and no lock is lost: check the disk",
                 config->directory, content.log_first);
+        salvage_report(daemon, false);
         return store_open(config->directory, config->name, daemon_describe, &daemon->store, error);
 }

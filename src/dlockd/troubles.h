@@ -11,5 +11,7 @@ int troubles_start(struct daemon *daemon);
 void troubles_stop(struct daemon *daemon);
 /* Tells the linked members what has changed. */
 void troubles_tick(struct daemon *daemon);
+/* The same, for a report that must not wait for up to a second. */
+void troubles_tell_now(struct daemon *daemon);
 /* Appends the troubles of a member's host, as one word of format/trouble.h. */
 void troubles_write(const struct daemon *daemon, uint64_t node, struct bytes *text);

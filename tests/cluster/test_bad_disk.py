@@ -35,6 +35,10 @@ def flip_old_row(node):
     assert edit(node.data / "dlock.db", "UPDATE log SET kind = 'qreempt' WHERE lock = 'passing/100'") == 2
 
 
+def list_problems(cluster):
+    return " ".join(tool(cluster, "status", "--problems", server=cluster.leader.address)[1].split())
+
+
 def history_of(node):
     with node.client() as client:
         return client.history()
@@ -48,6 +52,7 @@ def test_damage_before_the_base_snapshot_costs_only_the_history_before_it():
             node.stop()
             damage(node)
             assert held_by(node.bring_up()) == held and SALVAGED in node.log()
+            assert "has lost history, but no lock" in list_problems(cluster)
             kept = [event for event in history_of(node) if event[0] <= whole[-1][0]]
             assert 300 < len(kept) < 400 and kept == whole[-len(kept):], kept[0]
             take_locks(node, "later")
@@ -65,7 +70,7 @@ def test_a_backup_of_a_damaged_database_can_be_restored_or_fails():
             node.bring_up()  # now the old rows are only in the file
             damage(node)
             file = backup(cluster, "backup")
-            assert "the backup lacks old history" in node.log()
+            assert "the backup lacks old history" in node.log() and "systemctl restart" in list_problems(cluster)
             edit(node.data / "dlock.db", "UPDATE log SET wall_ms = 1 WHERE idx = (SELECT max(idx) FROM log)")
             done = tool(cluster, "backup", str(file) + "2", server=node.address)
             assert done[0] != 0 and "damaged" in done[2], done

@@ -1,6 +1,8 @@
 """A voter comes back with an older database."""
+import json
 import re
 import shutil
+import subprocess
 
 from commands import tool
 from nodes import Cluster, wait_until
@@ -107,6 +109,10 @@ def test_the_advice_of_status_lets_a_copy_vote():
         second.bring_up()
 
 
+def problems_of(cluster, node):
+    return json.loads(tool(cluster, "--json", "status", "--problems", server=node.address)[1])["problems"]
+
+
 def start_from_copies(cluster, copied):
     cluster.wait_until_equal()
     cluster.kill()
@@ -129,6 +135,12 @@ def test_voters_that_all_start_from_copies_say_that_tokens_may_repeat():
         for node in cluster.nodes:
             wait_for_words(node, "all voters have started from copies")
             assert node.log().count("is up to date now") == (node is not cluster.leader)
+        start_from_copies(cluster, [])  # the problem outlasts a restart
+        for node in cluster.nodes:
+            (problem,) = wait_until(lambda node=node: problems_of(cluster, node), "a problem")
+            assert problem["command"] == "dlockctl recover", problem
+        subprocess.run(re.search(r'dismiss this with "(.*?)"', problem["text"])[1], shell=True, check=True)
+        wait_until(lambda: not problems_of(cluster, cluster.leader), "the problem is over")
 
 
 def test_an_only_voter_that_has_started_from_a_copy_can_be_recovered():
@@ -138,5 +150,7 @@ def test_an_only_voter_that_has_started_from_a_copy_can_be_recovered():
         node.stop()
         assert "all voters have started from copies" in node.log() and recover(node, "--accept-loss")[0] == 0
         assert take_locks(node.bring_up(), "db")["db"] > RAISE
+        tool(cluster, "forget-cluster")
+        assert problems_of(cluster, node) == []
         node.stop()
         assert_said(recover(node), 1, "nothing to recover")

@@ -9,6 +9,7 @@
 #include "base/diag.h"
 #include "base/os/random.h"
 #include "dlock.h"
+#include "dlockd/salvage.h"
 #include "store/backup.h"
 
 struct backup {
@@ -101,9 +102,11 @@ static void was_made(struct daemon *daemon, struct backup *backup, const struct 
         backup->index = event->log_last;
         backup->leader_age_ms = replica_leader_age_ms(daemon->replica);
         diag_info("made a backup of %llu bytes, up to entry %llu", (unsigned long long)event->total, (unsigned long long)event->log_last);
-        if (event->lacks_history)
-                diag_warning("%s/dlock.db is damaged, so the backup lacks old history, but no lock: check the disk, and restart this node",
-                             daemon->config.directory);
+        if (!event->lacks_history)
+                return;
+        diag_warning("%s/dlock.db is damaged, so the backup lacks old history, but no lock: check the disk, and restart this node",
+                     daemon->config.directory);
+        salvage_report(daemon, true);
 }
 
 bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event, const char *why, struct wire_piece *ret_piece)

@@ -16,6 +16,8 @@
 #include "base/message.h"
 #include "base/os/file.h"
 #include "dlockd/daemon.h"
+#include "dlockd/troubles.h"
+#include "trouble/report.h"
 
 #define FILE_NAME "origin"
 #define ALL_COPIES "all-copies"
@@ -100,8 +102,14 @@ static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
         diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
                        "all voters have started from copies of their files; unless they were only moved, "
                        "tokens repeat and a lock can get two holders: see \"dlockctl status --problems\"");
-        if (keeps_problem && file_replace(directory, ALL_COPIES, "", 0, 0600) < 0)
+        if (!keeps_problem)
+                return;
+        if (file_replace(directory, ALL_COPIES, "", 0, 0600) < 0)
                 diag_warning("cannot write %s/" ALL_COPIES ", so no problem is listed", directory);
+        /* Every host lists the problem before the first token repeats. */
+        daemon->lists_all_copies = true;
+        copy_check_tick(daemon);
+        troubles_tell_now(daemon);
 }
 
 static bool are_all_voters_copies(const struct daemon *daemon)
@@ -126,6 +134,7 @@ void copy_check_start(struct daemon *daemon)
         char birth[TEXT_BYTES], known[TEXT_BYTES];
         bool is_known = read_birth(daemon->config.directory, known);
 
+        daemon->lists_all_copies = true; /* until the first tick has looked for its file */
         if (!find_birth(daemon->config.directory, birth) || (is_known && strcmp(birth, known) == 0))
                 return;
         /* A node that has just joined has acknowledged nothing. A learner may have had a vote since the copy was made.
@@ -171,6 +180,23 @@ void copy_check_iterate(struct daemon *daemon)
         else
                 diag_info("the copied database is up to date now");
         write_birth(daemon);
+}
+
+void copy_check_tick(struct daemon *daemon)
+{
+        char path[PATH_BYTES];
+
+        if (!daemon->lists_all_copies)
+                return;
+        daemon->lists_all_copies = access(all_copies_path(daemon->config.directory, path), F_OK) == 0;
+        if (!daemon->lists_all_copies) {
+                trouble_end(ALL_COPIES);
+                return;
+        }
+        trouble_report((struct trouble_report){ .key = ALL_COPIES, .command = "dlockctl recover" },
+                       "%s has seen all voters start from copies. If these were old, tokens repeat: stop all nodes, "
+                       "and recover one. If they were only moved, dismiss this with \"rm %s\"",
+                       daemon->config.name, path);
 }
 
 bool copy_check_lacks_entries(const struct daemon *daemon)

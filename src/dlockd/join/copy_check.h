@@ -15,5 +15,7 @@ void copy_check_pass_on_trust(const char *directory);
 void copy_check_start(struct daemon *daemon);
 /* Logs that the node was set back, or that a copy has caught up. */
 void copy_check_iterate(struct daemon *daemon);
+/* Call it every second. It lists the problem of P14 until a person removes its file. */
+void copy_check_tick(struct daemon *daemon);
 /* The log still lacks an entry that another node remembers as acknowledged by this one. */
 bool copy_check_lacks_entries(const struct daemon *daemon);
