@@ -30,6 +30,11 @@
 #define REDIS_RETRIES_MAX 20
 /* Acquisitions that are still to be undone. Above this number, new ones wait. */
 #define REDIS_UNDOS_MAX 256
+/* The grants that the gateway remembers: 100 KiB. The values of lock libraries are shorter than this. A longer hold
+ * gains nothing from one read less, and its token could be that of a new cluster. */
+#define REDIS_GRANTS_MAX 1024
+#define REDIS_GRANT_VALUE_BYTES_MAX 64
+#define REDIS_GRANT_KEPT_MS 1000
 /* How long the gateway believes that the rule for its locks exists. */
 #define REDIS_RULE_KEPT_MS 100
 

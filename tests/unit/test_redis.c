@@ -171,6 +171,36 @@ TEST(a_lock_that_changes_its_holder_after_the_read_is_not_released)
         ck_assert_str_eq(replied, ":0");
 }
 
+/* Z11 */
+TEST(only_a_release_of_a_recent_grant_needs_no_read)
+{
+        static const char *const others[] = {
+                "return redis.call('get', KEYS[1])",
+                "if redis.call('pttl', KEYS[1]) == 1 then redis.call('del', KEYS[1]) end",
+                "if redis.call('persist', KEYS[1]) == 1 then redis.call('del', KEYS[1]) end",
+                "redis.call('del', KEYS[1]) error('held')",
+        };
+
+        SEND("SETNX", "a", "me");
+        answer("preempt a ms=-1", DLOCK_YES);
+        for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+                SEND("EVAL", others[i], "1", "a", "me");
+                answer("show a", DLOCK_NO);
+        }
+        SEND("EVAL", RELEASE, "1", "a", "me");
+        answer("release a token=9", DLOCK_YES);
+        ck_assert_str_eq(replied, ":1");
+        SEND("EVAL", RELEASE, "1", "a", "me");
+        answer("release a token=9", DLOCK_NO);
+        held("show a", "me", 10);
+        answer("release a token=10", DLOCK_YES);
+        ck_assert_str_eq(replied, ":1");
+        clock_runs = true;
+        SEND("EVAL", RELEASE, "1", "a", "me");
+        answer("show a", DLOCK_NO);
+        ck_assert_str_eq(replied, ":0");
+}
+
 TEST(a_command_begins_again_20_times)
 {
         SEND("PEXPIRE", "a", "500");

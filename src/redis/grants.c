@@ -1,0 +1,41 @@
+#include "redis/grants.h"
+
+#include <string.h>
+
+/* FNV-1a. */
+static uint64_t hash_lock(const char *lock)
+{
+        uint64_t hash = UINT64_C(14695981039346656037);
+
+        for (; *lock; lock++)
+                hash = (hash ^ (uint8_t)*lock) * UINT64_C(1099511628211);
+        return hash;
+}
+
+void grants_remember(struct grants *grants, const struct key *key, uint64_t token, uint64_t now_ms)
+{
+        const uint64_t hash = hash_lock(key->lock);
+        struct grant *grant = &grants->at[hash % REDIS_GRANTS_MAX];
+
+        *grant = (struct grant){ hash, token, .size = key->value.size };
+        if (grant->size > sizeof(grant->value))
+                return;
+        memcpy(grant->value, key->value.data, grant->size);
+        grant->until_ms = now_ms + REDIS_GRANT_KEPT_MS;
+}
+
+bool grants_guess(const struct grants *grants, struct key *key, const struct words *words, uint64_t now_ms)
+{
+        const uint64_t hash = hash_lock(key->lock);
+        const struct grant *grant = &grants->at[hash % REDIS_GRANTS_MAX];
+
+        for (size_t i = 0; grant->lock_hash == hash && now_ms < grant->until_ms && i < words->count; i++) {
+                if (words->at[i].size != grant->size || memcmp(words->at[i].data, grant->value, grant->size) != 0)
+                        continue;
+                key_load(key, &(struct dlock_row){ .token = grant->token, .note = "", .lease = DLOCK_LEASE_FIXED });
+                (void)key_value_set(&key->value, words->at[i]);
+                key->read.value = key->value;
+                return true;
+        }
+        return false;
+}

@@ -1,0 +1,17 @@
+/* grants.h - the last grants of this gateway, as guesses for their releases (Z11). No I/O. */
+#pragma once
+
+#include "redis/key.h"
+
+struct grants {
+        struct grant {
+                uint64_t lock_hash, token, until_ms;
+                size_t size;
+                char value[REDIS_GRANT_VALUE_BYTES_MAX];
+        } at[REDIS_GRANTS_MAX];
+};
+
+/* It may push out another grant. */
+void grants_remember(struct grants *grants, const struct key *key, uint64_t token, uint64_t now_ms);
+/* Sets the key to its last grant, if one of the words is its value, as in a script that releases. */
+bool grants_guess(const struct grants *grants, struct key *key, const struct words *words, uint64_t now_ms);
