@@ -104,3 +104,22 @@ def test_use_gives_back_threads_and_descriptors():
 @takes_long
 def test_use_works_10000_times_with_1024_descriptors():
     check_use(10000)
+
+
+def test_a_release_succeeds_if_its_replaced_thread_has_just_ended():
+    run_alone("""
+        import dlock, os
+        held = dlock.lock("a").acquire()
+        dlock.use(os.environ["DLOCK_SERVER"])
+        engine = held._engine
+
+        def post_late(work):
+            del engine.post
+            engine.post(work)
+            engine.thread.join()
+            engine.post(work)
+
+        engine.post = post_late
+        held.release()
+        assert not dlock.check("a", consistent=True)
+    """)
