@@ -20,13 +20,8 @@
 #define FAILED_MS 5000
 /* An upgrade or a join stops sockets for a moment. */
 #define DEAD_MS 30000
-/* A service is in a loop if systemd has restarted it before so many looks in a row. */
+/* A service is in a loop if so many looks have found a new restart, and no look between them has found it running. */
 #define LOOP_LOOKS 4
-/* The exit statuses of "dlockctl run" for "no server" and "refused", and those of systemd.exec(5). */
-#define EXIT_NO_SERVER 122
-#define EXIT_REFUSED 125
-#define EXIT_SYSTEMD_FIRST 200
-#define EXIT_SYSTEMD_LAST 243
 
 struct restarts {
         char unit[UNIT_NAME_BYTES];
@@ -102,8 +97,7 @@ static void judge_job(struct systemd *systemd, const char *unit, struct bytes *l
         uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
         char words[96] = "";
 
-        if (status == EXIT_NO_SERVER || status == EXIT_REFUSED ||
-            (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST))
+        if (trouble_is_failed_start(status))
                 put_unit(systemd, unit, "systemctl status",
                          text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status), list);
 }
@@ -124,15 +118,19 @@ static void judge_off(struct systemd *systemd, const struct unit *unit, struct b
 }
 
 /* The units have no start limit, so one that crashes at each start never fails. */
-static void judge_restarts(struct trouble_units *units, const char *unit, struct restarts *now, struct bytes *list)
+static void judge_restarts(struct trouble_units *units, const struct unit *unit, struct restarts *now,
+                           struct bytes *list)
 {
-        (void)strcpy(now->unit, unit);
-        now->count = unit_get_number(&units->systemd, unit, "Service.NRestarts");
-        for (size_t i = 0; i < units->seen_count; i++)
-                if (strcmp(units->seen[i].unit, unit) == 0 && now->count > units->seen[i].count)
-                        now->rises = units->seen[i].rises + 1;
+        (void)strcpy(now->unit, unit->name);
+        now->count = unit_get_number(&units->systemd, unit->name, "Service.NRestarts");
+        for (size_t i = 0; i < units->seen_count; i++) {
+                const struct restarts *last = &units->seen[i];
+
+                if (strcmp(last->unit, unit->name) == 0 && (now->count > last->count || unit->phase == UNIT_CRASHED))
+                        now->rises = last->rises + (now->count > last->count);
+        }
         if (now->rises >= LOOP_LOOKS)
-                put_unit(&units->systemd, unit, "journalctl -n 20 -u", "restarts again and again", list);
+                put_unit(&units->systemd, unit->name, "journalctl -n 20 -u", "restarts again and again", list);
 }
 
 static void judge_silence(struct trouble_units *units)
@@ -153,7 +151,7 @@ void trouble_look_at_units(struct trouble_units *units)
 {
         struct systemd *systemd = &units->systemd;
         _cleanup_free_ struct unit *all = NULL;
-        struct restarts *seen;
+        _cleanup_free_ struct restarts *seen = NULL;
         struct bytes list = {};
         size_t count;
 
@@ -169,19 +167,19 @@ void trouble_look_at_units(struct trouble_units *units)
                 if (unit_is_off(&all[i]) && all[i].job == 0)
                         judge_off(systemd, &all[i], &list);
                 else if (unit_is_kind(all[i].name, ".service"))
-                        judge_restarts(units, all[i].name, &seen[i], &list);
+                        judge_restarts(units, &all[i], &seen[i], &list);
         if (list.size > 0 && unit_has(systemd, NULL, "Manager.SystemState", "stopping"))
                 bytes_clear(&list);
-        free(units->seen);
-        units->seen = seen;
-        units->seen_count = count;
-        if (systemd->error == -ETIMEDOUT)
-                judge_silence(units);
-        else
-                units->silent_ms = 0;
         if (!systemd->error) {
+                free(units->seen);
+                units->seen = TAKE_POINTER(seen);
+                units->seen_count = count;
+                units->silent_ms = 0;
+                units->has_answered = true;
                 bytes_clear(&units->found);
                 bytes_put(&units->found, list.data, list.size);
+        } else if (units->has_answered || systemd->error == -ETIMEDOUT) {
+                judge_silence(units);
         }
         bytes_done(&list);
 }

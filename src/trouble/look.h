@@ -11,6 +11,7 @@ struct trouble_units {
         struct systemd systemd;
         struct bytes found;    /* by the last look that systemd answered */
         uint64_t silent_ms;    /* since when systemd has not answered; 0: it answers */
+        bool has_answered;     /* ever. A host may have no system bus */
         struct restarts *seen; /* of each service */
         size_t seen_count;
 };

@@ -14,6 +14,12 @@
 #include "base/text.h"
 #include "format/line.h"
 
+/* The exit statuses of "dlockctl run" for "no server" and "refused", and those of systemd.exec(5). */
+#define EXIT_NO_SERVER 122
+#define EXIT_REFUSED 125
+#define EXIT_SYSTEMD_FIRST 200
+#define EXIT_SYSTEMD_LAST 243
+
 struct entry {
         LIST_ENTRY(entry) link;
         struct trouble trouble;
@@ -42,6 +48,12 @@ const char *trouble_command(const char *verb, const char *unit, char command[TRO
 
         (void)snprintf(command, TROUBLE_COMMAND_BYTES, "%s %s%s%s", verb, quote, unit, quote);
         return command;
+}
+
+bool trouble_is_failed_start(uint64_t status)
+{
+        return status == EXIT_NO_SERVER || status == EXIT_REFUSED ||
+               (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST);
 }
 
 /* --- files --- */
