@@ -9,6 +9,8 @@
 #include "base/limits.h"
 
 #define HOLD_UNIT_PREFIX "dlock-hold@"
+/* The unit that stops only when the disks of a service are free. */
+#define DISK_UNIT_PREFIX "dlock-disk@"
 #define HOLD_UNIT_BYTES (LIMIT_UNIT_BYTES + 1)
 /* The runtime directory of all hold units. It belongs to their user. */
 #define HOLD_UNIT_DIRECTORY "/run/dlock-hold"

@@ -44,6 +44,51 @@ TEST(the_group_has_parts_dependants_mounts_and_their_helpers)
         ck_assert_str_eq(group.refused, "");
 }
 
+TEST(what_a_member_triggers_is_a_member)
+{
+        relate(DB, "ConsistsOf", "dump.timer halt.timer");
+        relate("dump.timer", "Triggers", "dump.service");
+        relate("halt.timer", "Triggers", "poweroff.target");
+        relate("dump.service", "Requires", "dumps.mount");
+        ck_assert_str_eq(find_members(), DB " dump.timer halt.timer dump.service dumps.mount");
+}
+
+static const char *find_mounts(const char *unit)
+{
+        static char text[1024];
+        bool needs[GROUP_MAX];
+
+        *text = 0;
+        group_find_mounts(&fake_systemd, &group, unit, needs);
+        for (size_t i = 0; i < group.count; i++)
+                if (needs[i])
+                        text_add(text, sizeof(text), "%s%s", *text ? " " : "", group.members[i]);
+        return text;
+}
+
+TEST(a_member_starts_on_its_mounts_and_on_those_of_the_members_that_it_requires)
+{
+        relate(DB, "Requires", "srv.mount var.mount");
+        relate(DB, "Wants", "log.mount");
+        relate(DB, "After", "srv.mount log.mount var.mount");
+        fake_set("var.mount", "RequiredBy", "local-fs.target");
+        relate("srv.mount", "Requires", FSCK);
+        relate("srv.mount", "After", FSCK);
+        relate(DB, "ConsistsOf", "app.service db@main.service late.service");
+        relate("app.service", "BindsTo", DB);
+        relate("app.service", "After", DB);
+        relate("late.service", "After", DB " srv.mount");
+        relate("db@dlock.service", "Requires", "srv.mount");
+        relate("db@dlock.service", "After", "srv.mount");
+        (void)find_members();
+        ck_assert_str_eq(find_mounts(DB), "srv.mount log.mount");
+        ck_assert_str_eq(find_mounts("app.service"), "srv.mount log.mount");
+        ck_assert_str_eq(find_mounts("db@.service"), "srv.mount");
+        ck_assert_str_eq(find_mounts("late.service"), "");
+        ck_assert_str_eq(find_mounts("srv.mount"), "");
+        ck_assert_str_eq(find_mounts(FSCK), "");
+}
+
 TEST(what_every_host_needs_stays_outside)
 {
         relate(DB, "Requires", "var.mount home.mount tmp.mount srv.mount");
