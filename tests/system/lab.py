@@ -33,9 +33,12 @@ exec unshare --mount sh -ec '
         mount -t overlay overlay -o lowerdir=$GROUND,upperdir=disk/up,workdir=disk/wk root
         [ ! -d seed ] || { cp -a seed/. root/; sync -f disk; rm -r seed; }
         exec systemd-nspawn -q -D $PWD/root -M $NAME --hostname=$NAME --register=no --keep-unit --kill-signal=SIGRTMIN+3 \\
-                --network-bridge=br0 --link-journal=no --resolv-conf=off --timezone=off --console=pipe /usr/lib/lab-init
+                --network-bridge=br0 --link-journal=no --resolv-conf=off --timezone=off --console=pipe $MORE /usr/lib/lab-init
 '
 """
+# Docker and podman need cgroups version 2, key rings, and BPF for their device rules.
+FOR_CONTAINERS = {"SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1",
+                  "MORE": "--system-call-filter=keyctl --system-call-filter=add_key --system-call-filter=bpf"}
 
 
 class Failed(AssertionError):
@@ -99,7 +102,8 @@ class Host:
         with open(self.directory / "console.log", "ab") as console:
             self.nspawn = subprocess.Popen(
                 ["sh", "-ec", BOOT], cwd=self.directory, stdin=subprocess.DEVNULL, stdout=console, stderr=console,
-                env={**os.environ, "CGROUPS": " ".join(cgroups), "GROUND": str(self.ground), "NAME": self.name},
+                env={**os.environ, "CGROUPS": " ".join(cgroups), "GROUND": str(self.ground), "NAME": self.name,
+                     **(FOR_CONTAINERS if "-containers-" in str(self.ground) else {"MORE": ""})},
             )
 
     def console(self):

@@ -25,6 +25,9 @@ LAYERS = {
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
+    "containers": ("docker.io docker-compose podman busybox-static" + (" docker-cli" if SUITE == "trixie" else ""),
+                   "docker docker.socket containerd podman.socket podman podman-restart podman-auto-update "
+                   "podman-auto-update.timer"),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
                 "needrestart libc6 e2fsprogs psmisc",
                 "postgresql haproxy nginx mariadb postfix dnsmasq"),

@@ -1,4 +1,4 @@
-"""A loop device that all hosts see as the same disk.
+"""A disk that all hosts share. Each host has its own loop device on one file, and so its own page cache.
 
 The hosts have no udev, so systemd knows no devices there. Two changes make it treat this disk as it does a real one.
 """
@@ -6,14 +6,19 @@ import contextlib
 import ctypes
 import fcntl
 import os
+import pathlib
 import struct
+import subprocess
 
-from lab import EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH
+from base import HOME
+from lab import EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH, wait_until
 
 DISK = "/dev/disk/by-id/SHARED"
 FSCK = r"systemd-fsck@dev-disk-by\x2did-SHARED.service"
 FSCK_CGROUP = rf"system-systemd\x2dfsck.slice/{FSCK}"
-LOOP_CTL_GET_FREE, LOOP_CONFIGURE, LO_FLAGS_AUTOCLEAR = 0x4C82, 0x4C0A, 4
+# After a crash, multiple mount protection delays the next mount by up to this time.
+MMP_S = 64
+LOOP_SET_STATUS64, LOOP_GET_STATUS64, SIZE_LIMIT_AT = 0x4C04, 0x4C05, 32
 
 # systemd ignores the devices in /etc/fstab where /sys is read-only.
 GENERATOR = """#!/bin/sh
@@ -25,39 +30,63 @@ CHECK = r"""sed 's/^BindsTo=.*//; s/%i\.device//; s/^Type=oneshot/&\nExecStartPr
     /lib/systemd/system/systemd-fsck@.service >/etc/systemd/system/systemd-fsck@.service"""
 
 
-def attach(image):
-    """An open loop device. The kernel detaches it when nobody has it open, also if this process is killed."""
-    # struct loop_config, with the file and the flags.
-    config = struct.pack("II52xI240x", image.fileno(), 0, LO_FLAGS_AUTOCLEAR)
-    with open("/dev/loop-control", "rb") as control:
-        for _ in range(10):
-            device = open(f"/dev/loop{fcntl.ioctl(control, LOOP_CTL_GET_FREE)}", "r+b")
-            # Another process may take it first.
-            with contextlib.suppress(OSError):
-                fcntl.ioctl(device, LOOP_CONFIGURE, config)
-                return device
-            device.close()
-    raise OSError("no loop device is free")
+def losetup(*words):
+    return subprocess.run(["losetup", *words], capture_output=True, text=True, check=True).stdout
+
+
+def detach_leftovers():
+    """A device that a test kept open would keep its page cache. So the devices outlast a run that is killed."""
+    for file in pathlib.Path("/sys/block").glob("loop*/loop/backing_file"):
+        with contextlib.suppress(OSError, subprocess.CalledProcessError):
+            image = file.read_text()
+            if image.startswith(f"{HOME}/") and image.endswith("/shared.img (deleted)\n"):
+                losetup("--detach", f"/dev/{file.parts[3]}")
+
+
+def is_in_use(host):
+    """The kernel has the file system of this host's device, whatever the mount tables say."""
+    return os.path.exists(f"/sys/fs/ext4/{os.path.basename(host.shared_device)}")
 
 
 @contextlib.contextmanager
 def shared_disk(lab):
-    """While inside, each host has an empty disk at DISK."""
+    """While inside, each host has an empty disk at DISK. At the end it must be unmounted, and without damage."""
     def plug_in(host):
-        host.write("/etc/tmpfiles.d/shared.conf", f"b {DISK} 0660 root disk - {os.major(number)}:{os.minor(number)}\n")
+        number = os.stat(host.shared_device).st_rdev
+        host.write("/etc/tmpfiles.d/shared.conf", f"b+ {DISK} 0660 root disk - {os.major(number)}:{os.minor(number)}\n")
         host.write("/etc/systemd/system-generators/systemd-fstab-generator", GENERATOR, 0o755)
         host.run(f"{CHECK} && systemd-tmpfiles --create shared.conf && sync")
 
-    with open(lab.directory / "shared.img", "w+b") as image:
-        image.truncate(512 << 20)
-        with attach(image) as device:
-            number = os.fstat(device.fileno()).st_rdev
-            lab.each(plug_in)
-            yield
+    image = lab.directory / "shared.img"
+    with open(image, "wb") as file:
+        file.truncate(512 << 20)
+    detach_leftovers()
+    with contextlib.ExitStack() as devices:
+        for host in lab.hosts:
+            host.shared_device = losetup("--find", "--show", image).strip()
+            devices.callback(losetup, "--detach", host.shared_device)
+        lab.each(plug_in)
+        yield
+        wait_until(lambda: not any(map(is_in_use, lab.hosts)), "the disk to be unmounted")
+        done = subprocess.run(["e2fsck", "-fn", image], capture_output=True, text=True, check=False)
+        assert done.returncode == 0 and "? no" not in done.stdout and "with errors" not in done.stdout, done
 
 
-def lose_writes(host, mount):
-    """For a power cut: the disk gets nothing more from this host, so the next one finds an unclean file system."""
+def limit_size(host, size):
+    """0: no limit."""
+    with open(host.shared_device, "rb") as device:
+        status = bytearray(232)
+        fcntl.ioctl(device, LOOP_GET_STATUS64, status)
+        struct.pack_into("Q", status, SIZE_LIMIT_AT, size)
+        fcntl.ioctl(device, LOOP_SET_STATUS64, status)
+
+
+def cut_power(host, mount):
+    """The disk gets nothing more from this host, not even the mark of a clean unmount."""
     directory = os.open(f"/proc/{host.leader}/root{mount}", os.O_RDONLY)
+    limit_size(host, 512)
     fcntl.ioctl(directory, EXT4_IOC_SHUTDOWN, ctypes.c_uint32(NO_LOG_FLUSH))
     os.close(directory)
+    host.power_cut()
+    wait_until(lambda: not is_in_use(host), f"the kernel to forget the mounts of {host.name}")
+    limit_size(host, 0)

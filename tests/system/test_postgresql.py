@@ -24,7 +24,7 @@ from services import (
     wait_for_state,
     within,
 )
-from shared_disk import FSCK, FSCK_CGROUP, lose_writes, shared_disk
+from shared_disk import FSCK, FSCK_CGROUP, MMP_S, cut_power, shared_disk
 from test_guides import here, section, type_in
 from watcher import Watcher, is_mounted, runs, serves, uses
 
@@ -243,9 +243,9 @@ def a_power_cut_moves_it(watcher, hosts):
     wait_for_voters(holder, None, 3)
     begin = time.time()
     holder.lab.cut(holder)
-    lose_writes(holder, PG.mount)
-    holder.power_cut()
-    heir = replaced(watcher, PG, begin, holder)
+    cut_power(holder, PG.mount)
+    start, heir = moved(watcher, PG, begin, holder)
+    within("from the loss to the start", start - begin, 15 + MMP_S)
     assert any("recovering journal" in text for text in heir.messages(FSCK))
     holder.lab.heal()
     holder.boot()
@@ -302,6 +302,7 @@ def test_postgresql_on_a_shared_disk(labs):
                 a_shutdown_moves_it,
                 no_boot_mounts_the_disk_after_remove,
             ], hosts)
+        next(host for host in hosts if uses(host, PG)).run("dlockctl service stop postgresql")
 
 
 test_postgresql_on_a_shared_disk.takes_long = True
