@@ -29,6 +29,7 @@ def test_a_leader_is_replaced_in_the_directory_of_its_settings():
     with Machines(3) as (first, second, third):
         fast = make_directory(first.top / "fast")
         (fast / "not-ours").touch()
+        (fast / "all-copies").touch()  # the new node must not list this problem
         first.lead(more=f"JOIN = none\n[Node]\ndirectory = {fast}\n")
         for host in (second, third):
             host.tool(*first.invite())
@@ -38,6 +39,7 @@ def test_a_leader_is_replaced_in_the_directory_of_its_settings():
         first.tool(*second.invite("leader"))
         second.wait_for_voters("leader", "follower-1", "follower-2")
         assert len(list(fast.glob("before-join-*/dlock.db"))) == 1 and (fast / "not-ours").exists(), os.listdir(fast)
+        assert not (fast / "all-copies").exists()
         assert f"\njoin = {address(2)}:7402\n" in (first.config / "leader.ini").read_text().replace(address(3), address(2))
 
 
