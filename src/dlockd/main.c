@@ -64,6 +64,8 @@ static const char usage[] =
         "                           as ten minutes at most)\n"
         "      --accept-loss        with --restore or --recover: make the cluster;\n"
         "                           otherwise they only print what would be lost\n"
+        "      --facts              with --restore or --recover: print the plan as lines\n"
+        "                           for dlockctl, and change nothing\n"
         "  -h, --help               print this help and exit\n"
         "      --version            print the version and exit\n"
         "\n"
@@ -83,7 +85,7 @@ struct arguments {
         bool known;
         const char *peers;
         const char *restore;                 /* the backup */
-        bool recover, accept_loss;
+        bool recover, accept_loss, facts;
         uint64_t tokens_above;
         bool grants_given;
         uint64_t grants_after_ms;
@@ -147,7 +149,7 @@ static int check_join(const struct arguments *arguments)
 
 static int read_arguments(int argc, char **argv, struct arguments *arguments)
 {
-        enum { CHECK_CONFIG = 256, DEV, JOIN, STATE_DIR, KNOWN, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
+        enum { CHECK_CONFIG = 256, DEV, JOIN, STATE_DIR, KNOWN, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, FACTS, VERSION };
         static const struct option options[] = {
                 { "config-dir", required_argument, NULL, 'c' },
                 { "check-config", no_argument, NULL, CHECK_CONFIG },
@@ -162,6 +164,7 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 { "tokens-above", required_argument, NULL, TOKENS_ABOVE },
                 { "grants-after", required_argument, NULL, GRANTS_AFTER },
                 { "accept-loss", no_argument, NULL, ACCEPT_LOSS },
+                { "facts", no_argument, NULL, FACTS },
                 { "help", no_argument, NULL, 'h' },
                 { "version", no_argument, NULL, VERSION },
                 { 0 },
@@ -215,6 +218,9 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 case ACCEPT_LOSS:
                         arguments->accept_loss = true;
                         break;
+                case FACTS:
+                        arguments->facts = true;
+                        break;
                 case 'h':
                         (void)fputs(usage, stdout);
                         return EXIT_SUCCESS;
@@ -236,6 +242,8 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 return misused("--grants-after alone: expected --restore or --recover with it");
         if (arguments->accept_loss && !arguments->recover && !arguments->restore)
                 return misused("--accept-loss alone: expected --restore or --recover with it");
+        if (arguments->facts && (arguments->accept_loss || (!arguments->recover && !arguments->restore)))
+                return misused("--facts with another task: expected --restore or --recover, without --accept-loss");
         if (arguments->state_directory && !arguments->join)
                 return misused("--state-dir without --join: expected both");
         if (arguments->known && !arguments->join)
@@ -421,7 +429,7 @@ static int rescue(const struct arguments *arguments)
         return rescue_run(&(struct rescue){ .config = &config, .units_settings = has_units ? arguments->directory : NULL,
                                             .backup = arguments->restore, .tokens_above = arguments->tokens_above,
                                             .quiet_ms = arguments->grants_given ? (int64_t)arguments->grants_after_ms : -1,
-                                            .accept_loss = arguments->accept_loss });
+                                            .accept_loss = arguments->accept_loss, .facts = arguments->facts });
 }
 
 /* -1: go on; else the exit status. */

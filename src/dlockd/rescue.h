@@ -13,6 +13,7 @@ struct rescue {
         uint64_t tokens_above;               /* those of another cluster that was made of the same; 0: there was none */
         int64_t quiet_ms;                    /* for how long nothing is granted; -1: the longest time to live of a lease so far */
         bool accept_loss;                    /* false: only tells what would be done */
+        bool facts;                          /* tells it as lines for dlockctl, also while the node runs */
 };
 
 /* Says what it does on stdout, or on stderr in one line why not. What to exit with: 0 done, 1 failed, 2 not without accept_loss. */

@@ -40,7 +40,7 @@ class Machine:
         assert not check or done.returncode == 0, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}{self.logs()}"
         return done
 
-    def at_terminal(self, answer, *words):
+    def at_terminal(self, answer, *words, expected=0):
         """All that dlockctl prints to a person who gives this answer."""
         keyboard, terminal = os.openpty()
         command = self.command(DLOCKCTL, *words)
@@ -55,7 +55,7 @@ class Machine:
         except OSError:  # the end of a terminal
             pass
         os.close(keyboard)
-        assert status == 0, screen.decode()
+        assert status == expected, screen.decode()
         return screen.decode()
 
     def dlockd(self, *words, code):

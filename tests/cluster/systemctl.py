@@ -45,11 +45,25 @@ def stop(unit, number=signal.SIGTERM):
     (RUN / f"{unit}.pid").unlink(missing_ok=True)
 
 
+def interrupt_caller():
+    """The file "interrupt" counts the orders of dlockctl down. At 0, the caller is killed before its order is carried out."""
+    file = RUN / "interrupt"
+    left = int(file.read_text()) if file.exists() else None
+    if left == 0:
+        file.unlink()
+        os.kill(os.getppid(), signal.SIGKILL)
+        sys.exit(1)
+    if left:
+        file.write_text(str(left - 1))
+
+
 def main():
     verb, *names = [word for word in sys.argv[1:] if not word.startswith("-")]
     units = [re.sub(r"-peer|\.socket|\.service", "", name) for name in names]
     now = "--now" in sys.argv
     WANTS.mkdir(parents=True, exist_ok=True)
+    if "--quiet" in sys.argv and verb not in ("is-active", "show"):
+        interrupt_caller()
     if verb == "is-active":
         return 3 if process_of(units[0]) is None else 0
     if verb == "show":

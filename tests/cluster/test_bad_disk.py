@@ -110,7 +110,7 @@ def test_a_refused_recovery_does_not_advise_itself():
         node = cluster.leader
         node.stop()
         lose_page(node.data / "dlock.db", root_page(node.data / "dlock.db", "meta"))
-        assert_said(recover(node), 1, '"dlockd --recover" on another node', "dlockd --restore")
+        assert_said(recover(node), 1, '"dlockctl recover" on another node', "dlockctl restore")
 
 
 @takes_long

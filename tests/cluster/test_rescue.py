@@ -142,7 +142,7 @@ def test_restore_wants_a_flag_a_backup_and_an_empty_directory_of_a_stopped_node_
         assert picture(leader.data) == {}
         shutil.copy(file, leader.data / "dlock.db")
         line = leader.refusal()
-        assert "is a backup" in line and "--restore" in line, line
+        assert "is a backup" in line and "dlockctl restore" in line, line
 
 
 def test_no_restore_once_tokens_would_reach_two_to_the_53rd():

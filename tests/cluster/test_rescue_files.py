@@ -54,7 +54,7 @@ def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_m
         survivor.bring_up()
         take_locks(survivor, "new")
         survivor.kill()
-        rename, delete = undo_of_the_manual(survivor.data)
+        rename, delete, _ = undo_of_the_manual(survivor.data)
         subprocess.run(rename, shell=True, check=True)
         before = picture(survivor.data)
         assert "delete the -wal" in survivor.refusal() and picture(survivor.data) == before

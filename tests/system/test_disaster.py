@@ -1,15 +1,21 @@
 """The steps of dlock-operations(7) for a disaster, by the letter. After a reboot of all hosts there is one cluster."""
+import json
+import re
+import time
+
 from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, ask, install, one_host, owner, preempt, wait_for_voters
 from lab import wait_until
-from test_guides import edit, invite, lose, section, three_hosts_as_printed, type_in
+from services import problems, wait_for_no_problem
+from test_guides import agree, lose, section, three_hosts_as_printed, type_in
+from test_jobs import NOTES, notes, write_programs
 
 (BACK_UP,) = section("dlock-operations", "BACK UP")
-LOOK, RECOVER = section("dlock-operations", "A majority is lost")
+(STOP,) = section("dlock-operations", "DISASTER")
+(RECOVER,) = section("dlock-operations", "A majority is lost")
 (RESTORE,) = section("dlock-operations", "All nodes are lost")
-(FORGET,) = section("dlock-operations", "Afterwards")
-END_FOLLOWER, END_LEADER = section("dlock-operations", "End the old nodes")
 (UNDO,) = section("dlock-operations", "Undo a recovery")
-ADD = section("dlock-operations", "ADD A HOST")[0]
+# A night is a minute here.
+JOBS = {"root": "backup", "alice": "report"}
 
 
 def running(host):
@@ -28,62 +34,109 @@ def reboot_and_expect_one_cluster(lab, hosts, token):
     assert not any(running(host) for host in lab.hosts if host not in hosts)
 
 
-def recover_on(host):
-    assert host.run(f"set -e\n{LOOK}", check=False).returncode == 2
-    type_in(host, RECOVER)
-    type_in(host, FORGET)
-    wait_for_voters(host, AT[FOLLOWER_1], 1)
+def join_line(said):
+    return re.search(r"\n  (dlockctl join .*)\n$", said)[1]
 
 
-def test_a_recovery_is_undone_and_done_again_and_the_lost_hosts_come_back(labs):
+def set_up_work(host):
+    write_programs(host)
+    host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+    host.write("/etc/systemd/system/dlock-alarm.timer.d/short.conf",
+               "[Timer]\nOnBootSec=1s\nOnUnitActiveSec=10s\nAccuracySec=100ms\n")
+    host.write("/etc/dlock/alarm.d/note", '#!/bin/sh\nnote alarm "$DLOCK_SUBJECT $(echo "$DLOCK_TEXT" | head -1)"\n', 0o755)
+    host.run("systemctl daemon-reload && systemctl enable --now dlock-alarm.timer")
+    for user, job in JOBS.items():
+        host.run(f"dlockctl job add {job} --at '* * * * *' --ttl 20s --user {user} -- /usr/local/bin/note {job} ran")
+    host.run("dlockctl service add app", bound=180)
+
+
+def expect_work(hosts):
+    """The service runs once, the next night has one run of each job, and the alarm tells of a new problem."""
+    for host in hosts:
+        wait_for_voters(host, None, len(hosts))
+        host.run("dlockctl status --check", user="alice")
+    wait_until(lambda: sum(host.is_active("app") for host in hosts) == 1, "the service to run on one host", 180)
+    night = (time.time() // 60 + 1) * 60
+
+    def runs():
+        return [sum(night <= when < night + 60 for when, _ in notes(hosts, job)) for job in JOBS.values()]
+    wait_until(lambda: all(runs()), "the jobs of both users to run", 150)
+    wait_for_no_problem(hosts)
+    for job in map(json.loads, hosts[0].out("dlockctl --json jobs").splitlines()):
+        assert job["job"] not in JOBS.values() or len(job["hosts"]) == len(hosts), job
+
+    name = f"fails-{night:.0f}"
+    hosts[-1].run(f"dlockctl run --every 1d {name} false", check=False)
+    wait_until(lambda: any(name in text for _, text in notes(hosts, "alarm")), "the alarm", 120)
+    hosts[0].run(f"dlockctl job remove {name}")
+    assert runs() == [1, 1] and not problems(hosts[0]), hosts[0].read(NOTES)
+
+
+def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
     lab = labs.boot("a", "b", "c")
-    a, b, c = lab.hosts
+    a, b, c = hosts = lab.hosts
     lab.each(install)
     three_hosts_as_printed(lab)
+    for host in hosts:
+        set_up_work(host)
     token = preempt(a, "held", client="owner")
-    wait_until(lambda: owner(b, "held") == "owner", "the survivor to have the lock")
+    expect_work(hosts)
 
-    recover_on(b)
-    b.run(["systemctl", "kill", "--signal=KILL", FOLLOWER_1])  # its WAL stays
-    type_in(b, UNDO)
-    type_in(b, FORGET)
-    reboot_and_expect_one_cluster(lab, lab.hosts, token)
-
-    # One host has lost its files. The other one only seemed lost.
-    lose(a, LEADER)
-    a.run("rm -r /var/lib/dlock/leader")
-    lose(c, FOLLOWER_2)
-    recover_on(b)
-    for host, end in ((a, END_LEADER), (c, END_FOLLOWER)):
-        type_in(host, FORGET)
-        type_in(host, end)
-    reboot_and_expect_one_cluster(lab, [b], token)
+    # The lost hosts return too late, and have a majority of the old cluster.
+    a.power_cut()
+    c.power_cut()
+    join = join_line(agree(b, RECOVER))
     for host in (a, c):
-        type_in(host, invite(b, ADD))
-    reboot_and_expect_one_cluster(lab, lab.hosts, token)
+        host.boot()
+    wait_for_voters(a, None, 3)
+    for host in (a, c):
+        host.run(join, bound=180)
+    expect_work(hosts)
+
+    type_in(b, BACK_UP)
+    b.pull("/var/backups/dlock.db", lab.directory / "dlock.db")
+    c.push(lab.directory / "dlock.db", "/var/backups/dlock.db")
+    for host in hosts:
+        type_in(host, STOP + "rm -r /var/lib/dlock/*\nsync")
+        host.power_cut()
+    lab.each(lambda host: host.boot())
+    join = join_line(agree(c, RESTORE))
+    for host in (a, b):
+        host.run(join, bound=180)
+    expect_work(hosts)
+    reboot_and_expect_one_cluster(lab, hosts, token)
 
 
-def test_a_backup_is_restored_on_a_new_host_and_the_old_hosts_join_it(labs):
+test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three.takes_long = True
+
+
+def test_a_recovery_is_undone_and_a_backup_is_restored_on_a_new_host(labs):
     lab = labs.boot("a", "b", "c", "d")
     a, b, c, d = lab.hosts
     lab.each(install)
     three_hosts_as_printed(lab)
     token = preempt(a, "held", client="owner")
+    wait_until(lambda: owner(b, "held") == "owner", "the survivor to have the lock")
     type_in(a, BACK_UP)
+
+    lose(a, LEADER)
+    lose(c, FOLLOWER_2)
+    agree(b, RECOVER)
+    b.run(["systemctl", "kill", "--signal=KILL", FOLLOWER_1])  # its WAL stays
+    type_in(b, UNDO)
+    reboot_and_expect_one_cluster(lab, [a, b, c], token)
+
     a.pull("/var/backups/dlock.db", lab.directory / "dlock.db")
     d.push(lab.directory / "dlock.db", "/var/backups/dlock.db")
-    for host, node in zip((a, b, c), NODES):
-        lose(host, node)
-
-    edit(d, "leader.ini", f"[listen]\npeers = {d.address}:7402\n")
-    assert "Checksum: right" in type_in(d, RESTORE)
-    wait_for_voters(d, AT[LEADER], 1)
-    for host, end in ((a, END_LEADER), (b, END_FOLLOWER.replace("2", "1")), (c, END_FOLLOWER)):
-        type_in(host, FORGET)
-        type_in(host, end)
+    restore = f"{RESTORE.strip()} {d.address}"
+    assert STOP.strip() in d.run(f"{restore} --yes", check=False).stderr
+    for host in (a, b, c):
+        type_in(host, STOP)
+    join = join_line(agree(d, restore))
     for host in (a, b):
-        type_in(host, invite(d, ADD))
-    reboot_and_expect_one_cluster(lab, [a, b, d], token)
+        type_in(host, join)
+    type_in(c, d.out("dlockctl invite").splitlines()[-1])
+    reboot_and_expect_one_cluster(lab, lab.hosts, token)
 
 
 def test_no_other_node_of_the_same_host_comes_back(labs):
@@ -92,13 +145,10 @@ def test_no_other_node_of_the_same_host_comes_back(labs):
     token = preempt(a, "held", client="owner")
     type_in(a, BACK_UP)
     lose(a, LEADER, FOLLOWER_2)
-    recover_on(a)
+    agree(a, RECOVER)
     reboot_and_expect_one_cluster(a.lab, [a], token)
 
-    # The backup is of the first cluster, so the recovered node is not one of its old nodes.
-    lose(a, FOLLOWER_1)
-    type_in(a, END_FOLLOWER.replace("2", "1"))
-    type_in(a, RESTORE)
-    type_in(a, FORGET)
+    type_in(a, STOP)
+    agree(a, RESTORE)
     reboot_and_expect_one_cluster(a.lab, [a], token)
-    assert running(a) == ["dlock-leader"]
+    wait_for_voters(a, AT[FOLLOWER_1], 1)

@@ -33,6 +33,11 @@ def type_in(host, text, **options):
     return host.run(f"set -e\n{text}", **options).stdout
 
 
+def agree(host, text):
+    """Types one command on a terminal, and answers its question with yes."""
+    return host.run(["script", "-qec", text.strip(), "/dev/null"], stdin="y\n", bound=300).stdout.replace("\r", "")
+
+
 def edit(host, file, block):
     """What the block says goes into the shipped file, as a person would do it."""
     name, values = None, {}
@@ -222,21 +227,17 @@ def test_operations(labs):
     # Two of three are gone for good.
     lose(a, LEADER, FOLLOWER_2)
     wait_until(lambda: a.run(check, check=False).returncode == 1, "the check to fail")
-    look, recover = section("dlock-operations", "A majority is lost")
-    looked = a.run(f"set -e\n{look}", check=False)
-    assert looked.returncode == 2, looked
-    type_in(a, recover)
-    (forget,) = section("dlock-operations", "Afterwards")
-    type_in(a, forget)
+    (recover,) = section("dlock-operations", "A majority is lost")
+    assert a.run(recover, check=False).returncode == 1
+    agree(a, recover)
     wait_for_voters(a, AT[FOLLOWER_1], 1)
     assert owner(a, "held", server=AT[FOLLOWER_1]) == "owner"
 
     lose(a, FOLLOWER_1)
     a.run("rm -r /var/lib/dlock/*")
     (restore,) = section("dlock-operations", "All nodes are lost")
-    type_in(a, restore)
-    type_in(a, forget)
-    wait_for_voters(a, AT[LEADER], 1)
+    agree(a, restore)
+    wait_for_voters(a, AT[FOLLOWER_1], 1)
     assert owner(a, "held") == "owner"
 
 

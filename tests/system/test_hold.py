@@ -286,9 +286,8 @@ def test_a_lock_is_held_again_after_the_steps_for_a_disaster(labs):
     host.run(["systemctl", "stop", *ALL_SOCKETS, *NODES])
     wait_until(lambda: host.unit(HOLD, "ActiveState") == "activating" and host.unit(HOLD, "StatusText").startswith("waits: "), "it to wait for the old cluster")
     host.run("rm -r /var/lib/dlock/*")
-    for heading in ("All nodes are lost", "Afterwards"):
-        (commands,) = section("dlock-operations", heading)
-        host.run(f"set -e\n{commands}")
+    (restore,) = section("dlock-operations", "All nodes are lost")
+    host.run(f"{restore.strip()} {host.address} --yes")
     wait_for_holder([host])
 
 

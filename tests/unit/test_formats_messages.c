@@ -301,6 +301,7 @@ static void expect_node_messages(void)
              .absent = { { .node = 11, .for_ms = 12, .was_seen = true }, { .node = 13, .for_ms = 14 } });
         NODE(NODE_PROMISED, "", .promise = { .log_term = 11, .index = 12 });
         NODE(NODE_USER, "", .id = 11, .node = 12, .uid = 13, .name = "ann");
+        NODE(NODE_SURVEY, "", .log_end = { .log_term = 11, .index = 12 }, .has_majority = true);
         NODE(NODE_SUM, "", .sum = { .index = 11, .sum = 12, .repaired_ago_ms = 13, .is_damaged = true });
 }
 

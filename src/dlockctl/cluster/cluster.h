@@ -4,6 +4,7 @@
  *   the first host   create.c
  *   to add a host    invite.c makes a code, and trial.c ends a trial first. join.c uses the code: see join.h
  *   for operators    transfer.c, remove.c, backup.c
+ *   after a loss     rescue.c: see rescue.h
  *   this client      whoami.c, forget_cluster.c
  *
  * node.h has the steps that create and join share. host/units.h knows the units of this host's nodes. */

@@ -1,12 +1,14 @@
 #include "node.h"
 
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/id128.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "dlockctl/host/program.h"
+#include "dlockctl/host/systemctl.h"
 
 #define ANSWER_MS 1000
 #define LOOK_MS 200
@@ -58,15 +60,41 @@ const char *node_format_address(const struct address *address)
         return phrase("%s", address_format(address, text));
 }
 
-static int run_dlockd(const char *option, unsigned number, const char **ret_output)
+void node_require_root(const char *task)
 {
-        const char *config = phrase("--config-dir=%s", host_config_directory());
-        const char *kind = number ? "follower" : "leader", *digits = number ? phrase("%u", number) : NULL;
-
-        return program_run((const char *[]){ host_dlockd(), config, option, kind, digits, NULL }, NULL, ret_output);
+        if (geteuid() != 0 && !getenv("DLOCK_CONFIG_DIR"))
+                tool_die(EXIT_USAGE, "only root can %s: run this command with sudo", task);
+        if (!systemd_runs() && !getenv("DLOCK_SYSTEMCTL"))
+                tool_die(EXIT_USAGE, "systemd does not run on this host, but the node needs it");
 }
 
-static void require_success(int r)
+/* dlockd gets its state directory as from its unit. */
+int node_run_dlockd(const char *const options[], unsigned number, const char **ret_output)
+{
+        const char *argv[10] = { host_dlockd(), phrase("--config-dir=%s", host_config_directory()) };
+        size_t count = 2;
+        int r;
+
+        while (*options)
+                argv[count++] = *options++;
+        argv[count++] = number ? "follower" : "leader";
+        argv[count] = number ? phrase("%u", number) : NULL;
+        (void)setenv("STATE_DIRECTORY", units_directory(number), 1);
+        r = program_run(argv, NULL, ret_output);
+        (void)unsetenv("STATE_DIRECTORY");
+        return r;
+}
+
+const char *node_find_database(unsigned number, const struct node_settings *node)
+{
+        const char *usual = units_directory(number);
+
+        if (access(phrase("%s/dlock.db", node->directory), F_OK) == 0)
+                return node->directory;
+        return access(phrase("%s/dlock.db", usual), F_OK) == 0 ? usual : NULL;
+}
+
+void node_require_success(int r)
 {
         if (r < 0)
                 tool_die(EXIT_USAGE, "cannot run %s: %s; is the package dlock-server installed?", host_dlockd(),
@@ -78,11 +106,12 @@ static void require_success(int r)
 int node_try_settings(unsigned number, struct node_settings *ret_settings)
 {
         const char *text;
-        int r = run_dlockd("--check-config", number, &text);
+        int r = node_run_dlockd((const char *[]){ "--check-config", NULL }, number, &text);
         const char *clients = fields_get(text, "clients");
 
         *ret_settings = (struct node_settings){
                 .peers = fields_get(text, "peers"),
+                .advertise = fields_get(text, "advertise"),
                 .join = fields_get(text, "join"),
                 .directory = fields_get(text, "directory"),
                 .socket = *clients == '/' ? phrase("%.*s", (int)strcspn(clients, ","), clients) : "",
@@ -94,13 +123,15 @@ struct node_settings node_read_settings(unsigned number)
 {
         struct node_settings settings;
 
-        require_success(node_try_settings(number, &settings));
+        node_require_success(node_try_settings(number, &settings));
         return settings;
 }
 
 void node_write_address(unsigned number, const struct address *address)
 {
-        require_success(run_dlockd(phrase("--peers=%s", node_format_address(address)), number, NULL));
+        const char *options[] = { phrase("--peers=%s", node_format_address(address)), NULL };
+
+        node_require_success(node_run_dlockd(options, number, NULL));
 }
 
 void node_write_generation(const char *cluster)
@@ -119,10 +150,11 @@ void node_write_generation(const char *cluster)
                         host_config_directory(), strerror(-r));
 }
 
-void node_wait_for_cluster(const struct tool *tool, const char *socket)
+void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
         uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
+        const char *unit = units_of(number).service;
         struct dlock_answer answer;
         struct dlock *dlock;
 
@@ -132,8 +164,8 @@ void node_wait_for_cluster(const struct tool *tool, const char *socket)
         while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
                 if (clock_boottime_ms() >= end_ms)
                         tool_die(EXIT_UNKNOWN,
-                                 "dlock-leader is started, but has no working cluster: "
-                                 "\"journalctl -u dlock-leader\" says why");
+                                 "%s is started, but has no working cluster: \"journalctl -u %s\" says why", unit,
+                                 unit);
                 (void)poll(NULL, 0, LOOK_MS);
         }
         node_write_generation(answer.status->cluster);

@@ -10,7 +10,7 @@
 
 /* The settings of a node, with all defaults, as phrases. */
 struct node_settings {
-        const char *peers, *join, *directory;
+        const char *peers, *advertise, *join, *directory;
         const char *socket; /* for clients; "": it has none */
 };
 
@@ -24,6 +24,26 @@ const char *fields_get(const char *text, const char *name);
 bool node_parse_address(const char *text, struct address *ret_address);
 const char *node_format_address(const struct address *address);
 
+/* node_address.c */
+/* Gives the address the form of inet_ntop(3), so that texts can be compared. False: it is not numeric. */
+bool node_make_canonical(struct address *address);
+/* Whether other hosts can reach this one at wanted. *choices is "" at first, and gets some addresses at which they can.
+ */
+bool node_is_reachable_at(const char *wanted, char **choices);
+/* The node tells the others an address of its settings, which need not be on this host. */
+bool node_is_advertised(const struct node_settings *node);
+/* Reads the operand ADDRESS, which must be an address of this host. */
+struct address node_read_address(const char *text);
+
+/* Requires root and systemd. task: "create a cluster". */
+void node_require_root(const char *task);
+/* Runs dlockd for the node, and returns as program_run does. options has up to five words, and ends with NULL. */
+int node_run_dlockd(const char *const options[], unsigned number, const char **ret_output);
+/* Takes the result of that function. */
+void node_require_success(int r);
+/* Looks in the directory of the settings, and then in the usual one. NULL: the node has no database. */
+const char *node_find_database(unsigned number, const struct node_settings *node);
+
 /* Lets dlockd read the files. This does not end the command, but returns as program_run does. */
 int node_try_settings(unsigned number, struct node_settings *ret_settings);
 struct node_settings node_read_settings(unsigned number);
@@ -32,5 +52,5 @@ void node_write_address(unsigned number, const struct address *address);
 /* Lets all users of this host accept this cluster: see libdlock/known_cluster.c. Its id becomes the generation, so a
  * repeated command changes nothing. This only warns if it cannot write. */
 void node_write_generation(const char *cluster);
-/* Waits until dlock-leader, which listens on this socket, knows a leader. Then it writes the generation. */
-void node_wait_for_cluster(const struct tool *tool, const char *socket);
+/* Waits until the node, which listens on this socket, knows a leader. Then it writes the generation. */
+void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket);

@@ -7,6 +7,8 @@
 #include "base/host.h"
 
 #define UNITS_NODES (CONFIG_INSTANCE_MAX + 1)
+/* For people: stops all nodes of a host, with their sockets. */
+#define UNITS_STOP_ALL "systemctl stop 'dlock-leader*' 'dlock-follower*'"
 
 struct units {
         const char *service;         /* "dlock-follower@1" */

@@ -18,6 +18,7 @@
 #include "dlockd/join/joined.h"
 #include "dlockd/join/neighbour.h"
 #include "dlockd/join/with_code.h"
+#include "store/backup.h"
 
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 
@@ -221,6 +222,7 @@ static void print_node(struct node *node)
         const struct config *config = &node->config;
         struct node_message *reply = &node->answer.reply;
         char address[LIMIT_ADDRESS_BYTES + 16], cluster[ID128_TEXT_BYTES];
+        struct id128 own;
 
         node->peers = config->peers;
         (void)printf("standing=%s\n", judge_standing(node));
@@ -228,6 +230,8 @@ static void print_node(struct node *node)
                      node->runs ? "yes" : "no");
         if (config->clients.count > 0 && config->clients.items[0].kind == ADDRESS_UNIX)
                 (void)printf("socket=%s\n", address_format(&config->clients.items[0], address));
+        if (store_read_cluster(config->directory, &own) == 0)
+                (void)printf("own_cluster=%s\n", id128_format(own, cluster));
         if (!node->key)
                 return;
         reply->witness = reply->witness || config->witness;

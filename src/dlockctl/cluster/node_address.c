@@ -1,0 +1,61 @@
+/* node_address.c - the addresses at which other hosts can reach this one. */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <string.h>
+
+#include "node.h"
+
+/* A message names only as many addresses of this host as fit into this. */
+#define CHOICES_BYTES 128
+
+bool node_make_canonical(struct address *address)
+{
+        int family = strchr(address->host, ':') ? AF_INET6 : AF_INET;
+        struct in6_addr bytes;
+
+        return address->kind == ADDRESS_TCP && inet_pton(family, address->host, &bytes) == 1 &&
+               inet_ntop(family, &bytes, address->host, sizeof(address->host));
+}
+
+bool node_is_reachable_at(const char *wanted, char **choices)
+{
+        struct ifaddrs *all = NULL;
+        bool found = false;
+
+        (void)getifaddrs(&all);
+        for (const struct ifaddrs *each = all; each; each = each->ifa_next) {
+                struct address own = { .kind = ADDRESS_TCP };
+                int family = each->ifa_addr ? each->ifa_addr->sa_family : AF_UNSPEC;
+
+                /* A link-local address has the name of its interface behind a percent sign. */
+                if ((family != AF_INET && family != AF_INET6) ||
+                    getnameinfo(each->ifa_addr, sizeof(struct sockaddr_in6), own.host, sizeof(own.host), NULL, 0,
+                                NI_NUMERICHOST) != 0 ||
+                    strchr(own.host, '%') || address_is_local(&own))
+                        continue;
+                found |= strcmp(own.host, wanted) == 0;
+                if (strlen(*choices) + strlen(own.host) + 4 < CHOICES_BYTES)
+                        phrase_join(choices, " or ", own.host);
+        }
+        freeifaddrs(all);
+        return found;
+}
+
+struct address node_read_address(const char *text)
+{
+        struct address address;
+        bool is_numeric = node_parse_address(text, &address) && node_make_canonical(&address);
+        char *choices = "";
+
+        if (!node_is_reachable_at(is_numeric ? address.host : "", &choices))
+                tool_die(EXIT_USAGE,
+                         "invalid address %s: expected an IP address of this host that others can reach%s%s", text,
+                         *choices ? ", such as " : ", but this host has none", choices);
+        return address;
+}
+
+bool node_is_advertised(const struct node_settings *node)
+{
+        return *node->advertise && strcmp(node->advertise, "none") != 0;
+}

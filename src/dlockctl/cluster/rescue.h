@@ -1,0 +1,45 @@
+/* rescue.h - what "dlockctl recover" and "dlockctl restore" will do on this host. All texts are phrases.
+ *
+ * rescue_plan.c finds that out and shows it, and changes nothing. rescue.c carries it out. */
+#pragma once
+
+#include "node.h"
+
+/* In the directory of the settings. It says which backup the last restore has used: see rescue.c. */
+#define RESCUE_NOTE "restored"
+
+struct rescue_options {
+        int64_t grants_after_ms; /* -1: not given */
+        uint64_t tokens_above;
+        bool yes;
+};
+
+struct rescue {
+        const struct tool *tool;
+        const char *backup;  /* NULL: a recovery */
+        const char *address; /* as it was typed; NULL: the node keeps its own */
+
+        unsigned number; /* of the node that begins the new cluster */
+        struct node_settings settings;
+        struct address peers;  /* where it will listen */
+        const char *facts;     /* what "dlockd --facts" says about the source of the new cluster */
+        const char *own_facts; /* the same for the present database of the node; "": it has none that can be read */
+        uint64_t tokens_above;
+        bool is_made;      /* an earlier attempt has made the new cluster */
+        bool changes_wait; /* that cluster still grants nothing, and gets the time of --grants-after */
+};
+
+/* A number in the facts. 0: there is none. */
+uint64_t rescue_fact(const char *facts, const char *name);
+/* Names the backup by its cluster and its last entry. */
+const char *rescue_name_backup(const struct rescue *rescue);
+/* Runs dlockd for the node with the options of the command, as program_run does. backup may be NULL.
+ * task: "--facts" or "--accept-loss". */
+int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
+                      const char **ret_output);
+/* The node is not the one that goes on, and it has a database or can start. */
+bool rescue_ends_node(const struct rescue *rescue, unsigned number);
+
+/* Fills the fields from number on. A refusal ends the command. */
+void rescue_make_plan(struct rescue *rescue);
+void rescue_show_plan(const struct rescue *rescue);

@@ -1,0 +1,341 @@
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/os/clock.h"
+#include "join.h"
+#include "report/words.h"
+#include "rescue.h"
+
+#define NO_NODE UNITS_NODES
+#define HOUR_MS 3600000
+
+uint64_t rescue_fact(const char *facts, const char *name)
+{
+        uint64_t number;
+
+        return parse_u64(fields_get(facts, name), &number) ? number : 0;
+}
+
+const char *rescue_name_backup(const struct rescue *rescue)
+{
+        return phrase("%s/%s", fields_get(rescue->facts, "cluster"), fields_get(rescue->facts, "entry"));
+}
+
+int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
+                      const char **ret_output)
+{
+        const struct rescue_options *options = rescue->tool->options;
+        const char *words[5] = { backup ? phrase("--restore=%s", backup) : "--recover", task };
+        size_t count = 2;
+
+        if (options->grants_after_ms >= 0)
+                words[count++] = phrase("--grants-after=%" PRId64 "ms", options->grants_after_ms);
+        if (backup && rescue->tokens_above > 0)
+                words[count] = phrase("--tokens-above=%" PRIu64, rescue->tokens_above);
+        return node_run_dlockd(words, number, ret_output);
+}
+
+/* --- the node --- */
+
+static bool is_in_use(unsigned number)
+{
+        return units_is_enabled(number) || units_is_active(number);
+}
+
+bool rescue_ends_node(const struct rescue *rescue, unsigned number)
+{
+        struct node_settings node;
+
+        if (number == rescue->number || !units_may_run(number))
+                return false;
+        node = node_read_settings(number);
+        return node_find_database(number, &node) || is_in_use(number);
+}
+
+static bool is_newer(const char *facts, const char *other)
+{
+        const char *name = rescue_fact(facts, "term") == rescue_fact(other, "term") ? "entry" : "term";
+
+        return rescue_fact(facts, name) > rescue_fact(other, name);
+}
+
+static bool are_of_one_cluster(const char *facts, const char *other)
+{
+        return strcmp(fields_get(facts, "cluster"), fields_get(other, "cluster")) == 0;
+}
+
+/* Of two clusters, the one whose node is in use is better. Of equal databases, that of a running node is. */
+static bool is_better(const char *facts, const struct rescue *rescue)
+{
+        if (rescue->number == NO_NODE)
+                return true;
+        if (!are_of_one_cluster(facts, rescue->own_facts))
+                return !is_in_use(rescue->number);
+        return is_newer(facts, rescue->own_facts) ||
+               (!is_newer(rescue->own_facts, facts) &&
+                rescue_fact(facts, "node_runs") > rescue_fact(rescue->own_facts, "node_runs"));
+}
+
+/* dlockd says why it cannot read a database. */
+static void find_newest_node(struct rescue *rescue)
+{
+        for (unsigned number = 0; number < UNITS_NODES; number++) {
+                struct node_settings node;
+                const char *facts;
+
+                if (!units_may_run(number))
+                        continue;
+                node = node_read_settings(number);
+                if (!node_find_database(number, &node) ||
+                    rescue_run_dlockd(rescue, number, NULL, "--facts", &facts) != 0)
+                        continue;
+                if (is_better(facts, rescue)) {
+                        rescue->number = number;
+                        rescue->own_facts = facts;
+                }
+        }
+}
+
+/* For a host that has lost its database. It keeps the name of its node, because rules have such names. */
+static unsigned find_former_node(void)
+{
+        for (unsigned number = 0; number < UNITS_NODES; number++) {
+                struct node_settings node;
+
+                if (!units_may_run(number))
+                        continue;
+                node = node_read_settings(number);
+                if (*node.socket && (node_find_database(number, &node) || is_in_use(number)))
+                        return number;
+        }
+        return NO_NODE;
+}
+
+/* A host that had no node listens on loopback only because nobody has set an address. */
+static void choose_address(struct rescue *rescue, bool had_node)
+{
+        struct address *peers = &rescue->peers;
+        const char *command = rescue->backup ? phrase("restore %s", words_quote(rescue->backup)) : "recover";
+        char *choices = "";
+
+        if (rescue->address) {
+                *peers = node_read_address(rescue->address);
+                return;
+        }
+        if (!address_parse(rescue->settings.peers, NODE_PORT, peers) || !node_make_canonical(peers) ||
+            node_is_advertised(&rescue->settings) || (had_node && address_is_local(peers)) ||
+            node_is_reachable_at(peers->host, &choices))
+                return;
+        tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s",
+                 command, *choices ? ", with an ADDRESS such as " : "", choices);
+}
+
+/* --- the source --- */
+
+static void plan_recovery(struct rescue *rescue)
+{
+        if (rescue->number == NO_NODE)
+                tool_die(EXIT_USAGE,
+                         "this host has no database to recover from: run this command on a surviving host, "
+                         "or \"dlockctl restore FILE\" with a backup");
+        rescue->settings = node_read_settings(rescue->number);
+        rescue->facts = rescue->own_facts;
+        rescue->is_made = !rescue_fact(rescue->facts, "needed") && rescue_fact(rescue->facts, "was_rescued") &&
+                          rescue_fact(rescue->facts, "members") == 1;
+}
+
+static const char *read_note(void)
+{
+        _cleanup_fclose_ FILE *file = fopen(phrase("%s/" RESCUE_NOTE, host_config_directory()), "re");
+        char text[256] = "";
+
+        if (file)
+                text[fread(text, 1, sizeof(text) - 1, file)] = 0;
+        return phrase("%s", text);
+}
+
+/* B3: the tokens are above all that this host knows of. Returns false if the host never had a node. */
+static bool plan_restore(struct rescue *rescue)
+{
+        const struct rescue_options *options = rescue->tool->options;
+        const char *note = read_note(), *own = rescue->own_facts;
+        uint64_t noted = rescue_fact(note, "tokens_above"), entry = rescue_fact(own, "entry");
+        bool had_node;
+
+        if (rescue->number == NO_NODE)
+                rescue->number = find_former_node();
+        if (rescue->number == NO_NODE && *note)
+                rescue->number = (unsigned)MIN(rescue_fact(note, "number"), (uint64_t)NO_NODE);
+        had_node = rescue->number != NO_NODE;
+        if (!had_node)
+                rescue->number = 0;
+        rescue->settings = node_read_settings(rescue->number);
+        rescue->tokens_above = MAX(noted, entry);
+        rescue->tokens_above = MAX(rescue->tokens_above, options->tokens_above);
+        node_require_success(rescue_run_dlockd(rescue, rescue->number, rescue->backup, "--facts", &rescue->facts));
+        rescue->is_made = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0 && entry >= noted &&
+                          !rescue_fact(own, "needed") && rescue_fact(own, "members") == 1;
+        return had_node;
+}
+
+/* --- refusals --- */
+
+static bool has_working_cluster(const struct tool *tool, const char *servers)
+{
+        struct dlock *dlock;
+        bool works;
+
+        tool_require(tool_new_handle(tool, servers, &dlock));
+        works = join_has_caught_up(dlock);
+        (void)dlock_free(dlock);
+        return works;
+}
+
+/* B1 */
+static void refuse_living_cluster(const char *facts)
+{
+        if (fields_find(facts, "works"))
+                tool_die(EXIT_USAGE,
+                         "a majority of the cluster still works, with %s: to give this host a new node, run "
+                         "\"dlockctl invite\" there; to begin anew, first run \"" UNITS_STOP_ALL "\" on all hosts",
+                         fields_get(facts, "works"));
+        if (fields_find(facts, "succeeded"))
+                tool_die(EXIT_USAGE,
+                         "%s is in a new cluster already: run \"dlockctl invite\" there, and the printed command here",
+                         fields_get(facts, "succeeded"));
+}
+
+static void refuse_needless_rescue(const struct rescue *rescue)
+{
+        const char *own = rescue->own_facts, *unit = units_of(rescue->number).service;
+        /* The only voter always has a majority, also if it is damaged or has repeated tokens. */
+        bool is_alone_and_unsound = rescue_fact(own, "members") == 1 && rescue_fact(own, "needed");
+
+        refuse_living_cluster(rescue->facts);
+        refuse_living_cluster(own);
+        if (!is_alone_and_unsound && has_working_cluster(rescue->tool, rescue->tool->servers))
+                tool_die(EXIT_USAGE,
+                         "a majority of this host's cluster still works: \"dlockctl invite\" adds hosts to it; "
+                         "to begin anew, first run \"" UNITS_STOP_ALL "\" on all hosts");
+        if (rescue->backup || rescue_fact(own, "node_runs"))
+                return;
+        if (!rescue_fact(own, "needed") ||
+            (fields_find(own, "runs") && rescue_fact(own, "enough_voters") && !rescue_fact(own, "damaged")))
+                tool_die(EXIT_USAGE,
+                         "the cluster has a majority with the node of this host: run \"systemctl start %s\"", unit);
+}
+
+void rescue_make_plan(struct rescue *rescue)
+{
+        const struct rescue_options *options = rescue->tool->options;
+        bool had_node = true;
+
+        rescue->number = NO_NODE;
+        rescue->own_facts = "";
+        find_newest_node(rescue);
+        if (rescue->backup)
+                had_node = plan_restore(rescue);
+        else
+                plan_recovery(rescue);
+        if (!*rescue->settings.socket)
+                tool_die(EXIT_USAGE, "%s: expected the path of a socket at the start of clients",
+                         units_settings_file(rescue->number));
+        if (!rescue->is_made)
+                refuse_needless_rescue(rescue);
+        rescue->changes_wait =
+                rescue->is_made && options->grants_after_ms >= 0 && rescue_fact(rescue->own_facts, "waits");
+        choose_address(rescue, had_node);
+}
+
+/* --- what is shown --- */
+
+static void show_source(const struct rescue *rescue)
+{
+        const char *facts = rescue->facts;
+        uint64_t wall_ms = rescue_fact(facts, "wall_ms"), now_ms = clock_wall_ms();
+
+        tool_say("This makes a new cluster on this host, from %s.",
+                 rescue->backup ? phrase("the backup %s", rescue->backup)
+                                : phrase("its node %s", fields_get(facts, "name")));
+        tool_say("It keeps the rules, the jobs and the held locks (%s), up to entry %s%s.", fields_get(facts, "locks"),
+                 fields_get(facts, "entry"),
+                 wall_ms ? phrase(" of %s, %s ago", words_time(wall_ms), words_duration(now_ms - MIN(now_ms, wall_ms)))
+                         : "");
+        tool_say("Later changes are lost. So a job may run again, and a lock in use may be granted again.");
+        if (rescue_fact(facts, "damaged"))
+                tool_say("The data is damaged, so a lock may be missing or wrong. Prefer another node or backup.");
+        if (rescue_fact(facts, "unchecked"))
+                tool_say("The backup has no checksum that can be compared, so damage may go unnoticed.");
+        if (rescue->backup && rescue->tokens_above == 0)
+                tool_say("If another host has restored this backup before, add --tokens-above with its highest token.");
+}
+
+/* NULL: no node is known to have more than the source. */
+static const char *find_newer(const struct rescue *rescue)
+{
+        if (fields_find(rescue->facts, "newer"))
+                return fields_get(rescue->facts, "newer");
+        if (are_of_one_cluster(rescue->facts, rescue->own_facts) && is_newer(rescue->own_facts, rescue->facts))
+                return phrase("%s on %s", fields_get(rescue->own_facts, "name"), host_own_name());
+        return NULL;
+}
+
+static void show_new_cluster(const struct rescue *rescue)
+{
+        const char *newer = find_newer(rescue);
+
+        show_source(rescue);
+        if (newer)
+                tool_say("%s has newer data. To lose less, run \"dlockctl recover\" there instead.", newer);
+        else if (fields_find(rescue->facts, "runs"))
+                tool_say("%s still runs, without a majority.", fields_get(rescue->facts, "runs"));
+        if (node_find_database(rescue->number, &rescue->settings))
+                tool_say("The present database of %s is kept under another name.", units_of(rescue->number).service);
+}
+
+/* The lock-delay adds some seconds to a lease of whole hours. */
+static const char *format_wait(uint64_t ms)
+{
+        return ms >= HOUR_MS && ms % HOUR_MS < 60000 ? phrase("%" PRIu64 " h", ms / HOUR_MS) : words_duration(ms);
+}
+
+static void show_wait(const struct rescue *rescue)
+{
+        const struct rescue_options *options = rescue->tool->options;
+        uint64_t wait_ms = rescue_fact(rescue->facts, "grants_after_ms");
+        const char *time = format_wait(wait_ms);
+
+        if (wait_ms == 0)
+                tool_say("Grants do not wait.");
+        else if (options->grants_after_ms >= 0)
+                tool_say("Grants wait for %s, as --grants-after says.", time);
+        else
+                tool_say("Grants wait for %s, until all earlier leases have expired. --grants-after changes that.",
+                         time);
+}
+
+void rescue_show_plan(const struct rescue *rescue)
+{
+        const char *facts = rescue->facts;
+
+        if (rescue->tool->json) {
+                tool_put_json(JSON_OBJECT(JSON_STRING("unit", units_of(rescue->number).service),
+                                          JSON_BOOL("repeated", rescue->is_made),
+                                          JSON_NUMBER("index", rescue_fact(facts, "entry")),
+                                          JSON_NUMBER("locks", rescue_fact(facts, "locks")),
+                                          JSON_BOOL("damaged", rescue_fact(facts, "damaged") != 0),
+                                          JSON_TEXT("newer", find_newer(rescue)),
+                                          JSON_NUMBER("grants_after_ms", rescue_fact(facts, "grants_after_ms"))));
+                return;
+        }
+        if (rescue->is_made)
+                tool_say("This host has its new cluster already. This starts it if necessary, and makes a new code.");
+        else
+                show_new_cluster(rescue);
+        if (!rescue->is_made || rescue->changes_wait)
+                show_wait(rescue);
+        for (unsigned number = 0; number < UNITS_NODES; number++)
+                if (rescue_ends_node(rescue, number))
+                        tool_say("%s is disabled, and its state directory is renamed.", units_of(number).service);
+}

@@ -1,0 +1,197 @@
+"""dlockctl recover and restore, and the join that follows them."""
+import itertools
+import json
+import re
+import shutil
+import signal
+
+from kinds import needs_root, takes_long
+from machines import Machines, make_cluster
+from network import address
+from nodes import wait_until
+
+STOP_ALL = "systemctl stop 'dlock-leader*' 'dlock-follower*'"
+
+
+def acquire(host, lock, *options):
+    return json.loads(host.tool("--json", "--client", "owner", "lock", lock, *options).stdout)["token"]
+
+
+def token_of(host, lock):
+    return json.loads(host.tool("--json", "check", "--consistent", lock, check=False).stdout).get("token")
+
+
+def cluster_of(host):
+    return json.loads(host.tool("--json", "status").stdout)["cluster"]
+
+
+def join_line(said):
+    """The words of the last line."""
+    return re.search(r"\n  dlockctl (join \S+ \S+)\n$", said)[1].split()
+
+
+def refusal(host, *words):
+    done = host.tool(*words, check=False)
+    assert done.returncode == 2, done
+    return done.stderr
+
+
+def files_of(host):
+    return sorted(str(path) for path in host.top.rglob("*") if "home" not in path.parts)
+
+
+@takes_long
+def test_a_survivor_recovers_and_the_old_majority_joins_it():
+    with Machines(3) as (first, second, third):
+        make_cluster(first, second, third)
+        acquire(first, "leased", "--ttl", "1h")
+        token = acquire(first, "held")
+        assert token_of(second, "held") == token
+        old = cluster_of(second)
+        first.cut_power()
+        third.cut_power()
+
+        before = files_of(second)
+        shown = second.tool("recover", check=False)
+        assert shown.returncode == 1 and "add --yes" in shown.stderr, shown
+        assert "Later changes are lost" in shown.stdout and "Grants wait for 1 h" in shown.stdout, shown.stdout
+        assert re.search(r"up to entry \d+ of 2\d{3}-.* ago", shown.stdout), shown.stdout
+        assert files_of(second) == before and cluster_of(second) == old
+
+        said = second.tool("recover", "--yes").stdout
+        new = cluster_of(second)
+        assert new != old and token_of(second, "held") == token
+        assert list((second.state / "follower-1").glob("dlock.db.before-recover-*"))
+        assert "Grants do not wait" in second.tool("recover", "--yes", "--grants-after", "0s").stdout
+        assert cluster_of(second) == new and acquire(second, "new") > token
+
+        # The others only seemed lost, and have a majority again.
+        for host in (first, third):
+            host.systemctl("boot")
+        third.wait_for_leader()
+        for host in (third, first):
+            assert "kept its state directory" in host.tool(*join_line(said)).stderr
+            assert cluster_of(host) == new and len(host.running()) == len(host.enabled()) == 1
+        second.wait_for_voters("follower-1", "follower-2", "follower-3")
+
+
+@takes_long
+def test_no_second_cluster_is_made_beside_a_majority_or_a_new_cluster():
+    with Machines(4) as (first, second, third, fresh):
+        make_cluster(first, second, third)
+        backup = first.site.directory / "backup.db"
+        first.tool("backup", backup)
+        restore = "restore", backup, address(fresh.number), "--yes"
+        assert "still works" in refusal(third, "recover", "--yes")
+        third.cut_power()
+        for host, words in ((third, ("recover", "--yes")), (fresh, restore)):
+            assert re.search(f"still works, with leader on host1.*{re.escape(STOP_ALL)}", refusal(host, *words))
+        assert "no database to recover from" in refusal(fresh, "recover", "--yes")
+
+        acquire(first, "late")
+        assert token_of(second, "late")
+        first.cut_power()
+        assert '"systemctl start dlock-follower@2"' in refusal(third, "recover", "--yes")
+        assert "follower-1 on host2 has newer data" in fresh.tool(*restore[:-1], check=False).stdout
+        assert "follower-1 on host2 has newer data" in second.tool("restore", backup, check=False).stdout
+
+        assert "nothing was changed" in second.at_terminal("n", "recover", expected=1)
+        assert "dlockctl join" in second.at_terminal("y", "recover")
+        for host, words in ((third, ("recover", "--yes")), (fresh, restore)):
+            assert "follower-1 on host2 is in a new cluster already" in refusal(host, *words)
+        assert fresh.directories() == fresh.enabled() == []
+
+
+@takes_long
+def test_a_recovery_names_a_newer_survivor():
+    with Machines(4) as (first, second, third, guest):
+        make_cluster(first, second, third)
+        guest.tool(*first.invite("--guest"))
+        third.cut_power()
+        acquire(guest, "late")
+        first.cut_power()
+        second.cut_power()
+        third.systemctl("boot")
+        wait_until(third.members, "the node answers")
+        said = third.tool("recover", "--yes").stdout
+        assert re.search(r"on host4 has newer data", said) and "dlockctl invite --guest" in said, said
+        guest.tool(*third.invite("--guest"))
+        assert cluster_of(guest) == cluster_of(third)
+
+
+@needs_root
+def test_a_new_host_restores_a_backup_once_and_never_repeats_tokens():
+    with Machines(2) as (old, new):
+        old.lead()
+        token = acquire(old, "held")
+        backup = old.site.directory / "backup.db"
+        old.tool("backup", backup)
+        assert "still works" in refusal(old, "restore", backup, "--yes")
+        assert "still works" in refusal(old, "recover", "--yes")
+        old.cut_power()
+        assert f"ADDRESS such as {address(new.number)}" in refusal(new, "restore", backup, "--yes")
+
+        restore = "restore", backup, address(new.number), "--yes", "--grants-after", "0s"
+        assert " ago." in new.tool(*restore).stdout
+        later, cluster = acquire(new, "later"), cluster_of(new)
+        assert token_of(new, "held") == token < later
+        assert "has its new cluster already" in new.tool(*restore).stdout
+        assert (cluster_of(new), token_of(new, "later")) == (cluster, later)
+
+        new.cut_power()
+        (new.state / "leader").rename(new.top / "lost")
+        said = new.tool("restore", backup, "--yes", "--grants-after", "0s").stdout
+        assert acquire(new, "later") > later
+        old.tool(*join_line(said))
+        assert cluster_of(old) == cluster_of(new)
+
+
+@takes_long
+def test_voters_that_all_start_from_copies_are_stopped_and_recovered():
+    with Machines(3) as hosts:
+        make_cluster(*hosts)
+        for host in hosts:
+            host.cut_power()
+        for host in hosts:
+            shutil.copytree(host.state.rename(host.top / "original"), host.state)
+            host.systemctl("boot")
+        wait_until(lambda: "dlockctl recover" in hosts[0].tool("status", "--problems", check=False).stdout, "the problem")
+        assert STOP_ALL in refusal(hosts[0], "recover", "--yes")
+        for host in hosts:
+            host.systemctl("stop", *host.running())
+        said = hosts[0].tool("recover", "--yes").stdout
+        for host in hosts[1:]:
+            host.tool(*join_line(said))
+        assert "dlockctl recover" not in hosts[0].tool("status", "--problems", check=False).stdout
+
+
+def interrupt_at_each_order(words_for):
+    for orders in itertools.count():
+        with Machines(2) as (first, second):
+            make_cluster(first, second)
+            token = acquire(second, "held")
+            backup = first.site.directory / "backup.db"
+            second.tool("backup", backup)
+            first.cut_power()
+            (second.run_directory / "interrupt").write_text(str(orders))
+            done = second.tool(*words_for(backup), "--yes", check=False)
+            if done.returncode == 0:
+                assert orders >= 4
+                return
+            assert done.returncode == -signal.SIGKILL, done
+            second.cut_power()
+            second.systemctl("boot")
+            said = second.tool(*words_for(backup), "--yes").stdout
+            assert token_of(second, "held") == token and second.enabled() == ["dlock-follower@1"]
+            assert len([*second.state.glob("*/dlock.db"), *second.state.glob("*/dlock.db.before-*")]) == 2
+            first.tool(*join_line(said))
+
+
+@takes_long
+def test_a_recovery_is_repeated_after_an_interruption_at_each_step():
+    interrupt_at_each_order(lambda _: ["recover"])
+
+
+@takes_long
+def test_a_restore_is_repeated_after_an_interruption_at_each_step():
+    interrupt_at_each_order(lambda backup: ["restore", backup])
