@@ -123,6 +123,23 @@ TEST(a_salvage_on_a_disk_that_fails_loses_no_entry)
         ck_assert_uint_eq(loaded.content.log_first, 21);
 }
 
+/* A person who puts this file back may leave the WAL of the new database beside it. */
+TEST(the_damaged_file_that_a_recovery_keeps_is_refused_beside_a_wal)
+{
+        char kept[128], database[128];
+        struct loaded loaded = {};
+        struct store *store;
+
+        make_history(&loaded);
+        ck_assert_int_eq(store_salvage_open(directory, NODE, describe, true, &store, error), 0);
+        ck_assert_int_eq(store_keep_copy(store, "kept", error), 0);
+        ck_assert_int_eq(store_restore_close(store, true, error), 0);
+        crash_after(append_and_crash, NULL);
+        ck_assert_int_eq(rename(path_of("kept", kept), path_of("dlock.db", database)), 0);
+        ck_assert_int_eq(store_open(directory, NODE, describe, &store, error), -EBADMSG);
+        ck_assert_msg(strstr(error, "is a copy that was put back"), "%s", error);
+}
+
 TEST(a_backup_leaves_damaged_history_out)
 {
         struct loaded loaded = {};
