@@ -44,7 +44,7 @@ bool calendar_repeats_after(const struct calendar *calendar, int minutes);
 /* The zone in the next January and the next July after time_s. */
 struct due_zone calendar_zone(const struct calendar *calendar, int64_t time_s);
 
-/* The minutes of the schedule in UTC, a bit for each, in all seasons of the year after time_s. */
+/* The minutes of its due times in UTC, a bit for each, in all seasons of the year after time_s. */
 uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s);
 /* "Sun 2027-03-28 03:00 CEST". Returns buffer. */
 const char *calendar_format(const struct calendar *calendar, int64_t time_s, char buffer[48]);

@@ -143,7 +143,19 @@ TEST(minutes_in_utc_cover_all_seasons)
         struct calendar island = parse("10 2 * * *", LORD_HOWE);
         int64_t now = utc("2027-01-01 00:00");
 
-        ck_assert_uint_eq(calendar_utc_minutes(&berlin, now), UINT64_C(1) << 10);
+        ck_assert_uint_eq(calendar_utc_minutes(&berlin, now), UINT64_C(1) << 10 | 1);
         ck_assert_uint_eq(calendar_utc_minutes(&india, now), UINT64_C(1) << 40);
-        ck_assert_uint_eq(calendar_utc_minutes(&island, now), UINT64_C(1) << 10 | UINT64_C(1) << 40);
+        ck_assert_uint_eq(calendar_utc_minutes(&island, now), UINT64_C(1) << 10 | UINT64_C(1) << 40 | 1 << 30);
+}
+
+TEST(minutes_in_utc_have_the_jump_only_if_it_makes_a_time_due)
+{
+        struct calendar rare = parse("45 2 29 3 *", BERLIN), later = parse("45 3 * * *", BERLIN);
+        struct calendar hourly = parse("45 * * * *", BERLIN);
+
+        for (int64_t now = utc("2027-01-01 00:00"); now < utc("2028-01-01 00:00"); now += 1000003) {
+                ck_assert_uint_eq(calendar_utc_minutes(&rare, now), UINT64_C(1) << 45 | 1);
+                ck_assert_uint_eq(calendar_utc_minutes(&later, now), UINT64_C(1) << 45);
+                ck_assert_uint_eq(calendar_utc_minutes(&hourly, now), UINT64_C(1) << 45);
+        }
 }
