@@ -243,6 +243,8 @@ static void expect_job_with_hosts(void)
         };
 
         expect_image("hosts and pause", &job);
+        (void)strcpy(job.runs[1].state, "killed=sleep");
+        expect_image("states of runs", &job);
 }
 
 /* --- the store's own formats --- */

@@ -297,6 +297,25 @@ TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
         lock_table_free(all);
 }
 
+TEST(run_keeps_a_short_state_of_its_hold_from_level_7_on)
+{
+        static const struct {
+                uint32_t level;
+                size_t size, kept;
+        } cases[] = { { LEVEL_1_3, 5, 0 }, { LEVEL_1_4, 63, 63 }, { LEVEL_1_4, 64, 0 } };
+        struct lock_job_view view;
+
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                lock_table_set_level(table, cases[i].level);
+                (void)memset(holder.state, 'x', cases[i].size);
+                now_ms += DAY_MS;
+                run("backup", HOUR_MS, 0, RUN_EXITED);
+                ck_assert(find(table, "backup", &view));
+                ck_assert_uint_eq(strlen(view.job.runs->state), cases[i].kept);
+        }
+        ck_assert_uint_eq(strlen(view.job.runs[1].state), 63);
+}
+
 TEST(lock_without_a_begin_leaves_no_record)
 {
         end("plain", acquire("plain"), RUN_EXITED);
