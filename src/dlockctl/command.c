@@ -101,6 +101,14 @@ const struct command_verb *command_find_verb(const struct command *command, char
         return NULL;
 }
 
+static bool verb_has_option(const struct command_verb *verb, const char *name)
+{
+        for (const char *const *own = verb->options; *own; own++)
+                if (strcmp(*own, name) == 0)
+                        return true;
+        return false;
+}
+
 void command_check_verb(const struct tool *tool, const char *name, const struct command_verb *verb)
 {
         for (const struct command_verb *other = tool->command->verbs; other->name; other++) {
@@ -110,7 +118,7 @@ void command_check_verb(const struct tool *tool, const char *name, const struct 
 
                 for (size_t i = 0; other != verb && names[i]; i++) {
                         phrase_join(&list, names[i + 1] ? ", " : " and ", phrase("--%s", names[i]));
-                        is_given = is_given || options_is_given(tool, names[i]);
+                        is_given = is_given || (options_is_given(tool, names[i]) && !verb_has_option(verb, names[i]));
                 }
                 if (is_given)
                         tool_die(EXIT_USAGE, "misplaced option: %s %s to %s %s", list, names[1] ? "belong" : "belongs",
