@@ -39,12 +39,12 @@ def check_webhook(client):
             assert "K7Q4M" not in said + pathlib.Path(path, "seen").read_text(), said
             return status, said
 
-        assert post("json", MENTIONS, "dlock-hold@app\nnext") == (0, "the webhook answered with status 200\n")
+        assert post("json", MENTIONS, "dlock-hold@app openvpn@alliance\nnext") == (0, "the webhook answered with status 200\n")
         assert server.posts[0][1:3] == (SECRET, "application/json"), server.posts
         (text,) = json.loads(server.posts[0].body).values()
-        assert not re.search(r"[<>]|@(?!\u200b|app)", text), text
+        assert not re.search(r"[<>]|@(?!\u200b|app|alliance)", text), text
         assert text.replace("\u200b", "").replace("&lt;", "<").replace("&gt;", ">") == \
-            f"{MENTIONS}\n\ndlock-hold@app\nnext", text
+            f"{MENTIONS}\n\ndlock-hold@app openvpn@alliance\nnext", text
 
         post("text", MENTIONS, ("\u00e4" * 99 + "\n") * 100)
         assert server.posts[1][2:] == ("text/plain; charset=utf-8", f"{MENTIONS}\n\n" + ("\u00e4" * 99 + "\n") * 19)

@@ -76,7 +76,9 @@ def test_mail_arrives_with_exim4(labs):
     host = one_host(labs)
     make_root_an_alias(host)
     check_mailer(host, lambda: mailbox(host))
-    host.run(section("dlock-jobs", "ALARMS")[0])
+    said = host.out(section("dlock-jobs", "ALARMS")[0])
+    assert len(mailbox(host)) == 2, said
+    host.run(said.partition("To send a test message: ")[2])
     assert len(mailbox(host)) == 3 and host.out("exim4 -bpc") == "0"
     # On a terminal, the command asks for the URL and does not show it.
     join_bridge()

@@ -89,3 +89,15 @@ int file_replace(const char *directory, const char *name, const void *data, size
                 (void)unlinkat(at, unfinished, 0);
         return r;
 }
+
+bool file_has_text(const char *path, const char *text)
+{
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
+
+        if (!file)
+                return false;
+        for (; *text; text++)
+                if (getc(file) != (unsigned char)*text)
+                        return false;
+        return getc(file) == EOF;
+}

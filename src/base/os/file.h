@@ -1,6 +1,7 @@
 /* file.h - small files that are written whole. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -8,6 +9,8 @@
  * there keeps its owner and mode, and a new one gets mode. Blocks on the disk. */
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode);
 
+/* The file can be read, and has exactly this text. */
+bool file_has_text(const char *path, const char *text);
 /* Writes all of data, but does not sync. 0 or -errno. */
 int file_write(int fd, const void *data, size_t size);
 /* Syncs the directory that contains path, so that a new name survives a crash. 0, or -errno with errno set. */

@@ -20,6 +20,7 @@
 /* Below /etc/dlock. A program gets the file of its name in the second directory as its standard input. */
 #define ALARM_PROGRAMS "alarm.d"
 #define ALARM_DESTINATIONS "alarm-to"
+#define ALARM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
 
@@ -67,7 +68,11 @@ int alarm_deliver(const struct delivery *delivery);
 
 /* --- trial.c --- */
 
-/* Lets the unit send a test message, and prints the result. program NULL: all. */
-int trial_ask(const struct tool *tool, const char *program);
+/* Lets the unit send a test message, and prints the result. program NULL: all. changed: for the JSON of add; else NULL.
+ */
+int trial_ask(const struct tool *tool, const char *program, const bool *changed);
+/* "alarm add" owes a test message until one was sent. So a repetition does not hide that the first test has failed. */
+int trial_set_owed(const char *program, bool is_owed);
+bool trial_is_owed(const char *program);
 /* In the unit: sends the test message, if somebody has asked for one. */
 void trial_serve(void);

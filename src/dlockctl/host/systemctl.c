@@ -54,6 +54,11 @@ bool systemctl_is(const char *unit, const char *active_state)
         return strcmp(systemctl_get(unit, "ActiveState"), active_state) == 0;
 }
 
+bool systemctl_is_on(const char *unit)
+{
+        return systemctl_is(unit, "active") && strcmp(systemctl_get(unit, "UnitFileState"), "disabled") != 0;
+}
+
 void systemctl_sync(void)
 {
         _cleanup_close_ int fd = open(SERVICES_UNITS, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

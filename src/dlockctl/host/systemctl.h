@@ -16,6 +16,8 @@ int systemctl_try(const char *const words[], const char **ret_output);
 /* A property of a unit, as a phrase. "": systemd did not answer, and a message has said so. */
 const char *systemctl_get(const char *unit, const char *property);
 bool systemctl_is(const char *unit, const char *active_state);
+/* The unit is active, and is not disabled. So "enable --now" would change nothing. */
+bool systemctl_is_on(const char *unit);
 
 /* Writes the unit files and their links to disk. systemctl does not, so a power cut would undo its work. */
 void systemctl_sync(void);
