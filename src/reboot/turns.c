@@ -24,6 +24,7 @@
 #include "base/sanitize.h"
 #include "config/host.h"
 #include "dlock.h"
+#include "format/mark.h"
 #include "format/note.h"
 #include "health.h"
 #include "nodes.h"
@@ -35,7 +36,7 @@
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
 /* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
-#define GRANTED TURNS_DIRECTORY "/granted"
+#define GRANTED MARK_REBOOT
 #define CONFIG_DIRECTORY "/etc/dlock"
 /* Nodes of this host whose keys count. */
 #define KEYS_MAX 16

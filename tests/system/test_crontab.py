@@ -97,7 +97,8 @@ def under_dlock(host):
     host.run(["sh", "-ec", *section("dlock-jobs", "FROM A CRONTAB")])
     for name, (user, line) in LINES.items():
         said = host.run(["dlockctl", "job", "add", name, schedule, "--user", user, "--", line]).stderr
-        assert "warning: " not in said.replace("warning: dlock-", ""), said
+        warnings = re.findall("warning: (?!dlock-)(.{12})", said)
+        assert warnings == ["/etc/environ"] + ["with a final"] * line.endswith("&"), said
     wait_until(inside(host, "/out/waits").exists, "the timers to run the lines", 240)
     wait_until(lambda: not {job["result"] for job in jobs(host).values()} & {None, "runs"}, "the jobs to end")
     return take_files(host)

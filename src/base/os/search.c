@@ -20,7 +20,12 @@ static int check_executable(const char *path, bool in_path)
 
 int search_program(const char *file, char ret_path[PATH_MAX])
 {
-        const char *directories = getenv("PATH"), *end;
+        return search_program_in(getenv("PATH"), file, ret_path);
+}
+
+int search_program_in(const char *directories, const char *file, char ret_path[PATH_MAX])
+{
+        const char *end;
         int result = -ENOENT;
 
         if (strchr(file, '/')) {
