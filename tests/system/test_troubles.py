@@ -50,8 +50,12 @@ def test_units_jobs_gateways_and_reboots(labs):
     a.run("systemctl stop dlock-web.socket")
     a.write("/etc/dlock/watch.d/bad", "COMMAND=\n")
     a.run("systemctl -q enable --now dlock-watch@bad")
-    b.run("useradd otto && dlockctl job add --user otto sync '30 2 * * *' true && userdel otto")
+    b.run("useradd otto && dlockctl job add --user otto sync '30 2 * * *' true && systemctl stop dlock-job-sync && userdel otto")
     b.run("systemctl start dlock-job-sync", check=False)
+    b.run("dlockctl job add own '30 2 * * *' sh -c 'test -e /run/well || exit 125'")
+    assert "125" in advise(b, "dlockctl job run own")
+    c.run("systemctl -q enable dlock-alarm.timer && systemctl stop dlock-alarm.timer")
+    c.write("/etc/systemd/system/dlock-alarm.timer.d/bad.conf", "[Timer]\nOnCalendar=\n")
     b.run(["systemd-run", "-u", "crowd", "-p", "User=ann", "-p", "LimitNOFILE=2048", "python3", "-c", CROWD])
     c.run("systemd-run -u broken --wait false", check=False)
     c.run("touch -d '30 days ago' /run/reboot-required && systemctl start dlock-reboot")
@@ -64,6 +68,9 @@ def test_units_jobs_gateways_and_reboots(labs):
     assert "FAILURE" in advise(c, listed(hosts, "dlock-web.service/c", "restarts again and again"))
     assert "LIMITS in dlock-web(8)" in advise(b, listed(hosts, "limits/dlock-web/b", "keeps refusing"))
     cure = listed(hosts, "dlock-web.socket/a", "is enabled, but stopped")
+    assert "bad unit file setting" in advise(c, listed(hosts, "dlock-alarm.timer/c", "is enabled, but stopped"))
+    # This job did start, and the status is that of its command.
+    assert "dlock-job-own.service/b" not in [each["subject"] for each in problems(b)]
 
     for directory in ("", "root", "hold", "dlock-web"):
         assert not b.ok(f"touch /run/dlock-trouble/{directory}/forged", user="ann")
@@ -76,7 +83,9 @@ def test_units_jobs_gateways_and_reboots(labs):
 
     a.run(f"{cure} && systemctl disable -q dlock-watch@bad && systemctl reset-failed")
     b.run("systemctl stop crowd && useradd otto && systemctl start dlock-job-sync")
-    c.run("rm -r /run/reboot-required /run/systemd/system/dlock-web.service.d && systemctl daemon-reload")
+    b.run("touch /run/well && dlockctl job run own")
+    c.run("rm -r /run/reboot-required /run/systemd/system/dlock-web.service.d /etc/systemd/system/dlock-alarm.timer.d")
+    c.run("systemctl daemon-reload && systemctl start dlock-alarm.timer")
     wait_for_no_problem(hosts)
 
 
