@@ -13,6 +13,10 @@
 
 /* The alarm looks every 5 minutes. It must also see a scheduler that loses a task in only some of its runs. */
 #define KILLS_KEPT_MS 1800000
+/* A job is unreliable with so many failures, in so many series, until so many runs in a row have succeeded. */
+#define UNRELIABLE_FAILURES 5
+#define UNRELIABLE_SERIES 3
+#define RELIABLE_SUCCESSES 10
 
 const struct job_run *job_last_ended(const struct job *job)
 {
@@ -105,6 +109,54 @@ uint64_t job_failing_since(const struct job *job)
         while (run + 1 < job->runs + job->run_count && run[1].result != JOB_OK)
                 run++;
         return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
+}
+
+/* With --until-success, a failure is planned for. It counts only if no retry has done the work of its due time. */
+static bool is_retried(const struct job *job, const struct job_run *run)
+{
+        for (const struct job_run *later = job->runs; job->until_success && run->due_wall_ms != 0 && later < run;
+             later++)
+                if (later->result == JOB_OK && later->due_wall_ms == run->due_wall_ms)
+                        return true;
+        return false;
+}
+
+/* One host has failed in every run for a while. That is a problem of its own, which ends with the host's repair. */
+static bool is_outage_of_one_host(const struct job_record *record)
+{
+        for (const struct job_run *run = record->newest; run <= record->oldest; run++)
+                if (job_run_has_failed(run) != (strcmp(run->host, record->newest->host) == 0))
+                        return false;
+        return true;
+}
+
+/* O13: one series of failures ends with a success. Only failures that keep coming back make a job unreliable. */
+struct job_record job_read_record(const struct job *job, const struct job_run *broken)
+{
+        const struct job_run *last = job_last_ended(job);
+        struct job_record record = { .reliability = JOB_RELIABLE };
+        size_t series = 0, counted = 0;
+        bool is_in_series = false;
+
+        for (const struct job_run *run = last; run && run < job->runs + job->run_count; run++) {
+                record.ended++;
+                is_in_series = is_in_series && job_run_has_failed(run);
+                if (!job_run_has_failed(run))
+                        continue;
+                record.failed++;
+                counted += !is_retried(job, run);
+                if (!broken || run > broken || strcmp(run->host, broken->host) != 0) {
+                        series += !is_in_series;
+                        is_in_series = true;
+                }
+                record.newest = record.newest ? record.newest : run;
+                record.oldest = run;
+        }
+        if (!record.newest || series < UNRELIABLE_SERIES || counted < UNRELIABLE_FAILURES || job->unwatched_age_ms != 0 ||
+            record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
+                return record;
+        record.reliability = 4 * counted >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
+        return record;
 }
 
 const struct job_run *job_find_killing_run(const struct job *job)

@@ -1,5 +1,6 @@
 /* O1: nothing counts as well unless it was seen. cluster/test_problems.py has the kinds with real nodes. */
 #include <check.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -116,6 +117,72 @@ TEST(only_a_success_makes_a_job_well)
         ck_assert_int_eq(judge_job((struct job){ .run_count = 1, .runs = { failed }, .removed = true }), VERDICT_GONE);
         ck_assert_int_eq(judge_job((struct job){ .run_count = 1, .runs = { ok }, .unwatched_age_ms = 1 }),
                          VERDICT_GONE);
+}
+
+/* runs: newest first. A small letter is a success on that host, and a capital one a failure. */
+static struct job job_of(const char *runs)
+{
+        struct job job = { .name = "backup", .run_count = strlen(runs) };
+
+        for (size_t i = 0; i < job.run_count; i++)
+                job.runs[i] = (struct job_run){ .result = isupper(runs[i]) ? JOB_FAILED : JOB_OK,
+                                                .host = { (char)tolower(runs[i]) } };
+        return job;
+}
+
+TEST(a_job_that_keeps_failing_between_successes_is_one_lasting_problem)
+{
+        struct job retried = job_of("aAaAaAaAaA");
+
+        ck_assert_int_eq(judge_job(job_of("aAaAaAaAaA")), VERDICT_LASTS);
+        ck_assert_int_eq(judge_job(job_of("aAaAaAaA")), VERDICT_WELL);
+        ck_assert_int_eq(judge_job(job_of("aaaaaaaaaAAAbBBBaAAA")), VERDICT_LASTS);
+        ck_assert_int_eq(judge_job(job_of("aaaaaaaaaaAAAbBBBaAAA")), VERDICT_WELL);
+        ck_assert_int_eq(judge_job(job_of("aAaaaaAaaaaAaaaaAaaaaAaaaa")), VERDICT_UNKNOWN);
+        /* An outage that was repaired, of all hosts or of one. */
+        ck_assert_int_eq(judge_job(job_of("aABABABABABab")), VERDICT_WELL);
+        ck_assert_int_eq(judge_job(job_of("abAbAbAbAbAb")), VERDICT_WELL);
+        retried.until_success = true;
+        for (size_t i = 0; i < retried.run_count; i++)
+                retried.runs[i].due_wall_ms = 100 - i / 2;
+        ck_assert_int_eq(judge_job(retried), VERDICT_WELL);
+}
+
+/* The host "b" has a second node, which has been absent for an hour. */
+static enum problem_verdict judge_hold(struct dlock_row hold, int64_t absent_ms, const char *first_host)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct members *members = calloc(1, sizeof(*members) + 3 * sizeof(struct member));
+
+        members->count = 3;
+        members->all[0].linked = true;
+        (void)strcpy(members->all[0].link.host_name, first_host);
+        members->all[1].linked = absent_ms == 0;
+        members->all[1].link = (struct member_link){ .host_name = "b", .absent_ms = absent_ms };
+        members->all[2].link = (struct member_link){ .host_name = "b", .absent_ms = 3600000 };
+        problems->members = members;
+        problems->seen[TOPIC_LOCK] = true;
+        hold.lock = "shipment";
+        hold.owner = "alice";
+        hold.held_ms = 7200000;
+        problems_find_lock(problems, &hold);
+        return problems_judge(problems, TOPIC_LOCK, "shipment");
+}
+
+TEST(a_wait_is_a_problem_only_behind_a_hold_without_a_lease_whose_host_is_gone)
+{
+        const struct dlock_row of_b = { .host = "b", .host_verified = true, .waiting = 1 };
+        const struct dlock_row of_c = { .host = "c", .host_verified = true, .waiting = 1 };
+
+        ck_assert_int_eq(judge_hold(of_b, 0, "a"), VERDICT_WELL);
+        ck_assert_int_eq(judge_hold(of_b, LIMIT_AWAY_MS - 1, "a"), VERDICT_UNKNOWN);
+        ck_assert_int_eq(judge_hold(of_b, LIMIT_AWAY_MS, "a"), VERDICT_LASTS);
+        ck_assert_int_eq(judge_hold(of_c, 0, "a"), VERDICT_LASTS);
+        ck_assert_int_eq(judge_hold(of_c, 0, ""), VERDICT_WELL);
+        ck_assert_int_eq(judge_hold((struct dlock_row){ .host = "c", .waiting = 1 }, 0, "a"), VERDICT_WELL);
+        ck_assert_int_eq(judge_hold((struct dlock_row){ .host = "b" }, LIMIT_AWAY_MS, "a"), VERDICT_UNKNOWN);
+        ck_assert_int_eq(judge_hold((struct dlock_row){ .host = "b", .waiting = 1, .session = 4 }, LIMIT_AWAY_MS, "a"),
+                         VERDICT_WELL);
 }
 
 TEST(a_service_that_starts_may_heal_for_five_minutes)

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "dlockctl/lost_holder.h"
 #include "lease.h"
 
 #define SILENT_MS 1000
@@ -56,6 +57,19 @@ static void print_reason(struct waiting *waiting, const char *text)
                 tool_warn("waiting: %s", text);
 }
 
+static void print_loss(struct waiting *waiting, const struct dlock_row *hold)
+{
+        PHRASE_SCOPE;
+        const char *loss = NULL;
+
+        if (waiting_is_watched(waiting->tool) && waiting->lost_token != hold->token)
+                loss = lost_holder_describe(hold);
+        if (!loss)
+                return;
+        waiting->lost_token = hold->token;
+        tool_warn("%s: %s", hold->lock, loss);
+}
+
 /* The holder is another run of this job, or this run, whose grant is on its way. */
 static void tell_run(struct waiting *waiting, const struct dlock_row *row)
 {
@@ -100,6 +114,7 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
         } else if (answer->count > 0) {
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
                 print_reason(waiting, text);
+                print_loss(waiting, answer->rows);
         } else if (answer->free_in_ms > 0) {
                 (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,
                                tool_free(answer, words));

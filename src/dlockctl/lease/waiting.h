@@ -23,6 +23,8 @@ struct waiting {
         size_t looked_at; /* which of the locks */
         uint64_t look_ms; /* when a node is asked next; UINT64_MAX: never */
         char told[1024];  /* the last reason */
+
+        uint64_t lost_token; /* of the last hold whose host was said to be gone */
 };
 
 /* Somebody at a terminal reads standard error, and did not ask for silence. */

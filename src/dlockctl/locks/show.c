@@ -5,6 +5,7 @@
 #include "allow.h"
 #include "base/cleanup.h"
 #include "locks.h"
+#include "dlockctl/lost_holder.h"
 #include "dlockctl/user_text.h"
 #include "last_hold.h"
 #include "locks.h"
@@ -75,6 +76,7 @@ static void print_user(const struct dlock_row *row)
 static void print_hold(const struct tool *tool, const struct dlock_row *row, const char *state)
 {
         char held[48], since[48], host[USER_TEXT_SIZE];
+        const char *loss;
 
         print_line("owner", row->owner);
         (void)printf("  %-8s%" PRIu64 "\n", "token", row->token);
@@ -90,6 +92,8 @@ static void print_hold(const struct tool *tool, const struct dlock_row *row, con
         print_line("host", user_text_host(row->host, row->host_verified, host));
         if (row->host_verified == DLOCK_HOST_REMOVED && row->session == 0)
                 (void)printf("  %-8sthe host was removed from the cluster, so only \"dlockctl break\" frees the lock\n", "");
+        else if ((loss = lost_holder_describe(row)))
+                print_line("", loss);
         print_line("unit", row->unit);
         if (row->pid != 0)
                 (void)printf("  %-8s%" PRIu32 "\n", "process", row->pid);

@@ -1,0 +1,57 @@
+#include "report/lost_host.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "report/job_words.h"
+
+/* The holds of a guest have the name of its node. */
+static const char *name_in_holds(const struct member *member)
+{
+        return member->link.guest ? member->name : member->link.host_name;
+}
+
+/* O12: a host is here while any of its nodes is. It counts as removed only if the hosts of all members are known. */
+struct lost_host lost_host_find(const struct members *members, const struct dlock_row *hold)
+{
+        bool knows_all = members->count > 0;
+        int64_t absent_ms = INT64_MAX;
+
+        if (hold->session != 0 || !*hold->host)
+                return (struct lost_host){ .presence = PRESENCE_HERE };
+        if (hold->host_verified == DLOCK_HOST_REMOVED)
+                return (struct lost_host){ .presence = PRESENCE_REMOVED };
+        for (const struct member *member = members->all; member < members->all + members->count; member++) {
+                knows_all = knows_all && *name_in_holds(member);
+                if (strcmp(name_in_holds(member), hold->host) != 0)
+                        continue;
+                if (member->linked && member->link.absent_ms <= 0)
+                        return (struct lost_host){ .presence = PRESENCE_HERE };
+                absent_ms = MIN(absent_ms, member->link.absent_ms);
+        }
+        if (absent_ms == INT64_MAX)
+                return (struct lost_host){ .presence = knows_all && hold->host_verified ? PRESENCE_REMOVED
+                                                                                        : PRESENCE_HERE };
+        /* A client that got the lock through another host's node has shown that its own host was up then. */
+        if (!hold->host_verified)
+                absent_ms = MIN(absent_ms, (int64_t)hold->held_ms);
+        if (absent_ms < LIMIT_AWAY_MS)
+                return (struct lost_host){ .presence = PRESENCE_MISSING };
+        return (struct lost_host){ PRESENCE_AWAY, (uint64_t)absent_ms };
+}
+
+const char *lost_host_describe(struct lost_host lost, const struct dlock_row *hold)
+{
+        if (lost.presence == PRESENCE_AWAY)
+                return phrase("%s has been away for %s", hold->host, jobs_span(lost.absent_ms));
+        if (lost.presence != PRESENCE_REMOVED)
+                return NULL;
+        /* Except for a guest, only the name tells the host. */
+        return phrase("%s was removed from the cluster%s", hold->host,
+                      hold->host_verified == DLOCK_HOST_REMOVED ? "" : " or renamed");
+}
+
+const char *lost_host_break_command(const struct dlock_row *hold)
+{
+        return phrase("dlockctl break --token %" PRIu64 " --reason lost %s", hold->token, jobs_quote(hold->lock));
+}
