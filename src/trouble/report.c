@@ -14,9 +14,11 @@
 #include "base/text.h"
 #include "format/line.h"
 
-/* The exit statuses of "dlockctl run" for "no server" and "refused", and those of systemd.exec(5). */
+/* The exit statuses of "dlockctl run" for "no server", "refused", "cannot execute" and "not found", and those of
+ * systemd.exec(5). */
 #define EXIT_NO_SERVER 122
 #define EXIT_REFUSED 125
+#define EXIT_NOT_FOUND 127
 #define EXIT_SYSTEMD_FIRST 200
 #define EXIT_SYSTEMD_LAST 243
 
@@ -52,7 +54,7 @@ const char *trouble_command(const char *verb, const char *unit, char command[TRO
 
 bool trouble_is_failed_start(uint64_t status)
 {
-        return status == EXIT_NO_SERVER || status == EXIT_REFUSED ||
+        return status == EXIT_NO_SERVER || (status >= EXIT_REFUSED && status <= EXIT_NOT_FOUND) ||
                (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST);
 }
 
