@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
@@ -133,6 +134,37 @@ static void judge_restarts(struct trouble_units *units, const struct unit *unit,
                 put_unit(&units->systemd, unit->name, "journalctl -n 20 -u", "restarts again and again", list);
 }
 
+/* systemd calls a socket active even if its file is gone. A directory that this user cannot enter proves nothing, and
+ * the sandbox of a node hides the places outside /run. */
+static bool is_socket_gone(const char *path)
+{
+        struct stat status;
+
+        if (!text_after(path, "/run/") || text_after(path, "/run/user/"))
+                return false;
+        return stat(path, &status) == 0 ? !S_ISSOCK(status.st_mode) : errno == ENOENT;
+}
+
+/* A socket unit opens its files only while its service is stopped. */
+static void judge_socket(struct systemd *systemd, const char *unit, struct bytes *list)
+{
+        _cleanup_free_ char *addresses = systemd_get(systemd, unit, "Socket.Listen"), *service = NULL;
+        struct trouble trouble = { .since_wall_ms = 0 };
+
+        FOREACH_LINE(path, addresses) {
+                /* The unit may have stopped since it was listed. */
+                if (!is_socket_gone(path) || !unit_has(systemd, unit, "ActiveState", "active") || !is_socket_gone(path))
+                        continue;
+                service = systemd_get(systemd, unit, "Triggers");
+                (void)text_add(trouble.key, sizeof(trouble.key), "%s", unit);
+                (void)text_add(trouble.command, sizeof(trouble.command),
+                               "systemctl stop %s %s && systemctl start %s %s", unit, service, unit, service);
+                (void)text_add(trouble.text, sizeof(trouble.text), "%s is active, but %s is gone", unit, path);
+                trouble_put(list, &trouble);
+                return;
+        }
+}
+
 static void judge_silence(struct trouble_units *units)
 {
         static const struct trouble silence = { .key = "systemd",
@@ -168,6 +200,8 @@ void trouble_look_at_units(struct trouble_units *units)
                         judge_off(systemd, &all[i], &list);
                 else if (unit_is_kind(all[i].name, ".service"))
                         judge_restarts(units, &all[i], &seen[i], &list);
+                else if (unit_is_kind(all[i].name, ".socket") && all[i].phase == UNIT_ACTIVE && all[i].job == 0)
+                        judge_socket(systemd, all[i].name, &list);
         if (list.size > 0 && unit_has(systemd, NULL, "Manager.SystemState", "stopping"))
                 bytes_clear(&list);
         if (!systemd->error) {
