@@ -1,4 +1,4 @@
-/* What dlock reads from a disk (V8). tests/system/test_service_disk.py has real devices. */
+/* What dlock reads from a disk (V15). tests/system/test_service_disk.py has real devices. */
 #include <errno.h>
 #include <sys/resource.h>
 
