@@ -119,6 +119,28 @@ TEST(only_a_success_makes_a_job_well)
                          VERDICT_GONE);
 }
 
+/* The unit of the job has ended on web1 at this time, with a status that also stands for a failed start. */
+static bool lists_failed_start(enum job_result result, uint64_t unit_wall_ms)
+{
+        PHRASE_SCOPE;
+        _cleanup_problems_ struct problems *problems = problems_new();
+        const struct job_run run = { .result = result, .since_wall_ms = 1000000, .took_ms = 5000, .host = "web1" };
+        const struct job job = { .name = "sync", .unit = "dlock-job-sync.service", .run_count = 1, .runs = { run } };
+
+        problems->own_host = "web1";
+        problems->own_troubles = phrase(",dlock-job-sync.service,%llu,true,failed;", (unsigned long long)unit_wall_ms);
+        problems_find_job(problems, &job);
+        problems_find_hosts(problems, NULL);
+        return problems_judge(problems, TOPIC_HOST, "dlock-job-sync.service/web1") == VERDICT_LASTS;
+}
+
+TEST(the_status_of_a_command_is_no_failed_start_of_its_job)
+{
+        ck_assert(!lists_failed_start(JOB_FAILED, 1005100));
+        ck_assert(lists_failed_start(JOB_FAILED, 1005000 + 3600000));
+        ck_assert(lists_failed_start(JOB_OK, 1005100));
+}
+
 /* runs: newest first. A small letter is a success on that host, and a capital one a failure. */
 static struct job job_of(const char *runs)
 {
