@@ -14,7 +14,7 @@ SYSTEMCTL = """#!/bin/sh
 shift
 cd /etc/systemd/system
 case $1 in
-show) case "$*" in *dlock-job-*.timer*) echo active ;; *) echo inactive ;; esac; exit ;;
+show) case "$*" in *.timer*) echo active ;; *) echo inactive ;; esac; exit ;;
 start) [ "$2" != dlock-alarm.service ] || exec "$DLOCKCTL" jobs --alarm
         sh -c "$(sed -n 's/[\\]x20/" "/g; s/^ExecStart=-://p' "$2")" >>output 2>&1 ;;
 esac

@@ -2,6 +2,7 @@
 import json
 import re
 import shlex
+import shutil
 import subprocess
 
 from days import NIGHTLY, Days
@@ -63,6 +64,29 @@ def test_only_a_change_of_a_rule_counts():
         host = Host(days)
         lines = ["allow backup root"] * 2 + ["allow backup 'root daemon'"] + ["allow --remove backup"] * 2
         assert [changed(host, line) for line in lines] == [(0, True), (0, False), (0, True), (0, True), (1, False)]
+
+
+@needs_root
+def test_a_repeated_alarm_add_sends_nothing_once_its_test_has_succeeded():
+    with Site(1) as site:
+        host, prefix, sent = site.hosts[0], site.directory / "usr", site.directory / "sent"
+        (prefix / "libexec/dlock").mkdir(parents=True)
+        (prefix / "bin").mkdir()
+        shutil.copy(DLOCKCTL, prefix / "bin")
+        program = prefix / "libexec/dlock/alarm-mail"
+        program.write_text(f"#!/bin/sh\ncat >>{sent}\n")
+        program.chmod(0o755)
+
+        def results(*lines):
+            done = [host.type(f"DLOCKCTL={DLOCKCTL} {prefix}/bin/dlockctl --json alarm {line} 2>/dev/null") for line in lines]
+            return [(status, json.loads(out)["changed"]) for status, out in done]
+
+        assert results("add --print mail", "add mail", "add mail") == [(0, True), (1, True), (1, False)]
+        sent.touch()
+        sent.chmod(0o666)
+        assert results("add mail", "add mail", "add --print mail", "add mail ann") == [(0, False)] * 3 + [(0, True)]
+        assert sent.read_text() == "root\nann\n"
+        assert results("remove --print mail", "remove mail", "remove mail") == [(0, True), (0, True), (1, False)]
 
 
 @needs_root
