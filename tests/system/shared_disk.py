@@ -18,6 +18,8 @@ FSCK = r"systemd-fsck@dev-disk-by\x2did-SHARED.service"
 FSCK_CGROUP = rf"system-systemd\x2dfsck.slice/{FSCK}"
 # After a crash, multiple mount protection delays the next mount by up to this time.
 MMP_S = 64
+# It delays fsck by this time, even after a clean unmount.
+MMP_FSCK_S = 11
 LOOP_SET_STATUS64, LOOP_GET_STATUS64, SIZE_LIMIT_AT = 0x4C04, 0x4C05, 32
 
 # systemd ignores the devices in /etc/fstab where /sys is read-only.

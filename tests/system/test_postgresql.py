@@ -16,7 +16,6 @@ from services import (
     listed,
     moved,
     play,
-    replaced,
     service_hosts,
     settle,
     started,
@@ -24,7 +23,7 @@ from services import (
     wait_for_state,
     within,
 )
-from shared_disk import FSCK, FSCK_CGROUP, MMP_S, cut_power, shared_disk
+from shared_disk import FSCK, FSCK_CGROUP, MMP_FSCK_S, MMP_S, cut_power, shared_disk
 from test_guides import here, section, type_in
 from watcher import Watcher, is_mounted, runs, serves, uses
 
@@ -174,7 +173,7 @@ def a_bad_configuration_moves_it(watcher, hosts):
     holder = forgive(hosts, PG)[0]
     begin = time.time()
     holder.run(f"echo 'nonsense = 1' >>{SETTINGS}; systemctl restart {CLUSTER}", check=False)
-    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 20)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 20 + MMP_FSCK_S)
     settle_with_data(hosts, ill=[holder])
     wait_until(lambda: is_calm(holder), "the old host not to be degraded")
     # This host loses power in a later step.
@@ -204,7 +203,7 @@ def a_killed_hold_moves_it(watcher, hosts):
     holder = forgive(hosts, PG)[0]
     begin = time.time()
     holder.run(["kill", "-KILL", holder.unit(PG.hold, "MainPID")])
-    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 5)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 5 + MMP_FSCK_S)
     settle_with_data(hosts)
 
 
@@ -222,7 +221,7 @@ def a_hung_hold_moves_it_without_a_supervisor(watcher, hosts):
     begin = time.time()
     holder.run(["kill", "-STOP", holder.unit(PG.hold, "MainPID")])
     within("the stop", stopped(holder, PG) - begin, 10)
-    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 15)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 15 + MMP_FSCK_S)
     holder.run(["systemctl", "start", PG.supervisor])
     settle_with_data(hosts)
 
@@ -232,7 +231,7 @@ def a_network_cut_moves_it(watcher, hosts):
     begin = time.time()
     holder.lab.cut(holder)
     within("the stop", stopped(holder, PG) - begin, 10)
-    replaced(watcher, PG, begin, holder)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 15 + MMP_FSCK_S)
     wait_until(lambda: holder.run("dlockctl --timeout 2s service", check=False).returncode == 3, "it not to know")
     holder.lab.heal()
     settle_with_data(hosts)
@@ -256,7 +255,7 @@ def a_shutdown_moves_it(watcher, hosts):
     holder = settle(hosts, PG)[0]
     begin = time.time()
     holder.reboot()
-    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 4)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 4 + MMP_FSCK_S)
     assert "ordering cycle" not in holder.out("journalctl -q -o cat")
     settle_with_data(hosts)
 
