@@ -6,19 +6,14 @@
 #include "suggest.h"
 
 const struct command *const commands[] = {
-        &lock_command,           &unlock_command,   &check_command,
-        &list_command,           &run_command,      &show_command,
-        &renew_command,          &hold_command,     &fence_command,
-        &observe_command,        &watch_command,    &top_command,
-        &history_command,        &job_command,      &jobs_command,
-        &service_command,        &drain_command,    &undrain_command,
-        &status_command,         &members_command,  &alarm_command,
-        &metrics_command,        &create_command,   &invite_command,
-        &join_command,           &transfer_command, &remove_command,
-        &allow_command,          &break_command,    &evict_command,
-        &reset_period_command,   &backup_command,   &restore_command,
-        &recover_command,        &bench_command,    &whoami_command,
-        &forget_cluster_command, &help_command,     NULL,
+        &lock_command,     &unlock_command,       &check_command,          &list_command,    &run_command,
+        &show_command,     &renew_command,        &hold_command,           &fence_command,   &observe_command,
+        &watch_command,    &top_command,          &history_command,        &job_command,     &jobs_command,
+        &service_command,  &drain_command,        &undrain_command,        &status_command,  &members_command,
+        &alarm_command,    &metrics_command,      &create_command,         &invite_command,  &join_command,
+        &transfer_command, &leave_command,        &remove_command,         &allow_command,   &break_command,
+        &evict_command,    &reset_period_command, &backup_command,         &restore_command, &recover_command,
+        &bench_command,    &whoami_command,       &forget_cluster_command, &help_command,    NULL,
 };
 
 /* Words of other tools, such as etcdctl, consul, redis-cli, terraform and systemctl. Each has a space on both sides. */
@@ -38,7 +33,7 @@ static const struct {
         { "members", " hosts list-members list-nodes list-peers member-list node nodes peers servers " },
         { "metrics", " stats " },
         { "observe", " elect " },
-        { "remove", " force-leave leave member-remove remove-node remove-peer " },
+        { "remove", " force-leave member-remove remove-node remove-peer " },
         { "remove (for a node) or unlock (for a lock)", " del delete rm " },
         { "renew", " extend keep-alive keepalive lease refresh " },
         { "run", " exec " },

@@ -13,6 +13,7 @@
 
 #include "base/cleanup.h"
 #include "dlockd/survey.h"
+#include "lock/rules.h"
 
 /* --- a directory for copies --- */
 
@@ -69,7 +70,17 @@ void scratch_remove(const char *scratch)
         (void)rmdir(scratch);
 }
 
-/* --- the other members --- */
+/* --- the rules and the other members --- */
+
+void rescue_print_rules(struct replica *replica)
+{
+        const struct lock_rules *rules = lock_table_rules(replica_table(replica));
+
+        (void)printf("rules=");
+        for (size_t i = 0; i < rules->count; i++)
+                (void)printf("%s%s", i > 0 ? ", " : "", rules->sorted[i]->name.text);
+        (void)printf("\n");
+}
 
 static bool is_newer(struct raft_acked one, struct raft_acked other)
 {

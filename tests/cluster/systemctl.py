@@ -72,7 +72,7 @@ def main():
         if verb == "enable":
             (WANTS / f"{unit}.service").touch()
         if verb == "disable":
-            (WANTS / f"{unit}.service").unlink(missing_ok=True)
+            (WANTS / (unit if unit.endswith(".timer") else f"{unit}.service")).unlink(missing_ok=True)
         if verb in ("start", "boot") or (verb == "enable" and now):
             start(unit)
         if verb in ("stop", "kill") or (verb == "disable" and now):

@@ -27,9 +27,9 @@ def prepare(lab):
     lab.each(admit)
 
 
-def play(host, options=""):
+def play(host, command=COMMAND):
     """(its output, the number of changed tasks for each host, the same for failed ones). It logs all that it can."""
-    done = host.run(f"cd && ANSIBLE_LOG_PATH=ansible.log {COMMAND} -vvv {options}", user="alice", check=False, bound=1200)
+    done = host.run(f"cd && ANSIBLE_LOG_PATH=ansible.log {command} -vvv", user="alice", check=False, bound=1200)
     recap = re.findall(r"^\S+ +: ok=\d+ +changed=(\d+) +unreachable=0 +failed=(\d+)", done.stdout, re.M)
     assert recap and not re.search(CODE, done.stdout + done.stderr), done.stdout[-4000:] + done.stderr
     return done.stdout, [int(changed) for changed, _ in recap], [int(failed) for _, failed in recap]
@@ -61,7 +61,7 @@ def test_the_play_creates_a_cluster_and_leaves_no_code(labs):
     # The next run adds it, and keeps the code of somebody else.
     c.run(re.search(r"systemctl disable --now [\w@. -]+", said)[0])
     other = json.loads(a.out("dlockctl --json invite --guest"))
-    said, changed, failed = play(a)
+    said, changed, failed = play(a, COMMAND.removesuffix(" -e create=true"))
     assert (changed, failed) == ([0, 0, 1], [0, 0, 0]), said[-4000:]
     wait_for_voters(c, None, 3)
     assert open_codes(a) == [other["id"]]

@@ -46,7 +46,7 @@ def set_up_work(host):
     host.write("/etc/dlock/alarm.d/note", '#!/bin/sh\nnote alarm "$DLOCK_SUBJECT $(echo "$DLOCK_TEXT" | head -1)"\n', 0o755)
     host.run("systemctl daemon-reload && systemctl enable --now dlock-alarm.timer")
     for user, job in JOBS.items():
-        host.run(f"dlockctl job add {job} --at '* * * * *' --ttl 20s --user {user} -- /usr/local/bin/note {job} ran")
+        host.run(f"dlockctl job add {job} '* * * * *' --ttl 20s --user {user} -- /usr/local/bin/note {job} ran")
     host.run("dlockctl service add app", bound=180)
 
 
@@ -70,6 +70,18 @@ def expect_work(hosts):
     wait_until(lambda: any(name in text for _, text in notes(hosts, "alarm")), "the alarm", 120)
     hosts[0].run(f"dlockctl job remove {name}")
     assert runs() == [1, 1] and not problems(hosts[0]), hosts[0].read(NOTES)
+
+
+def take_out_the_holder(hosts):
+    holder = wait_until(lambda: next((host for host in hosts if host.is_active("app")), None), "the service", 180)
+    others = [host for host in hosts if host is not holder]
+    refused = others[0].run(["script", "-qec", f"dlockctl remove {holder.name}", "/dev/null"], check=False)
+    assert refused.returncode == 1 and '"dlockctl drain"' in refused.stdout, refused
+    assert "has left the cluster" in agree(holder, "dlockctl leave")
+    assert any(host.is_active("app") for host in others)
+    holder.reboot()
+    assert holder.out("systemctl list-units --plain --no-legend --state=active,activating,failed 'dlock-*' app.service") == ""
+    expect_work(others)
 
 
 def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
@@ -105,6 +117,7 @@ def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
         host.run(join, bound=180)
     expect_work(hosts)
     reboot_and_expect_one_cluster(lab, hosts, token)
+    take_out_the_holder(hosts)
 
 
 test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three.takes_long = True

@@ -246,10 +246,10 @@ def test_hosts_leave_join_again_and_are_replaced(labs):
     a, b, c = lab.hosts
     lab.each(install)
     three_hosts_as_printed(lab)
-    remove, stop = section("dlock-operations", "TAKE A NODE OUT")
+    leave, remove = section("dlock-operations", "TAKE A NODE OUT")
     type_in(a, remove)
     wait_for_voters(a, AT[LEADER], 2)
-    type_in(c, stop)
+    agree(c, leave)
     assert not any(c.is_active(unit) for unit in (FOLLOWER_2, *SOCKETS[FOLLOWER_2]))
     (add,) = section("dlock-operations", "ADD A HOST")
     type_in(c, invite(a, add))

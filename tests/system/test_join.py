@@ -4,14 +4,14 @@ import re
 
 from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, SOCKETS, ask, install, preempt, wait_for_voters
 from lab import wait_until
-from test_guides import create, edit, here, invite, section, three_hosts_as_printed, type_in
+from test_guides import agree, create, edit, here, invite, section, three_hosts_as_printed, type_in
 
 (TRIAL,) = section("dlock-cluster", "ONE HOST")
 RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
 (NEW_ADDRESS,) = section("dlock-cluster", "Move a host")
 ADD = section("dlock-operations", "ADD A HOST")[0]
-REMOVE, END_FOLLOWER = section("dlock-operations", "TAKE A NODE OUT")
-END_LEADER, REPLACE = section("dlock-operations", "Replace a node")
+LEAVE, REMOVE = section("dlock-operations", "TAKE A NODE OUT")
+STOP, REPLACE = section("dlock-operations", "Replace a node")
 
 AT_TERMINAL = "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)"
 
@@ -66,13 +66,14 @@ def test_hosts_are_added_replaced_and_taken_out(labs):
     token = preempt(a, "held", client="owner")
 
     # On another host. The old one has lost its files, and would make a second cluster.
-    type_in(a, END_LEADER)
+    type_in(a, STOP)
     a.run("rm -r /var/lib/dlock/leader")
     type_in(d, invite(b, REPLACE))
+    agree(a, LEAVE)
     reboot_all(lab, [b, c, d], token)
 
     # On the same host, whose files are still there.
-    type_in(d, END_LEADER)
+    type_in(d, STOP)
     type_in(d, invite(b, REPLACE))
     reboot_all(lab, [b, c, d], token)
 
@@ -80,7 +81,7 @@ def test_hosts_are_added_replaced_and_taken_out(labs):
     reboot_all(lab, [a, b, c, d], token)
 
     type_in(b, REMOVE)
-    type_in(c, END_FOLLOWER)
+    agree(c, LEAVE)
     reboot_all(lab, [a, b, d], token)
 
 

@@ -3,7 +3,7 @@
  *   to look          status.c, status_problems.c, members.c
  *   the first host   create.c
  *   to add a host    invite.c makes a code, and trial.c ends a trial first. join.c uses the code: see join.h
- *   for operators    transfer.c, remove.c, backup.c
+ *   for operators    transfer.c, remove.c, leave.c, backup.c
  *   after a loss     rescue.c: see rescue.h
  *   this client      whoami.c, forget_cluster.c
  *

@@ -9,6 +9,7 @@
 #include "base/os/file.h"
 #include "dlockctl/host/program.h"
 #include "dlockctl/host/systemctl.h"
+#include "join.h"
 
 #define ANSWER_MS 1000
 #define LOOK_MS 200
@@ -127,6 +128,17 @@ struct node_settings node_read_settings(unsigned number)
         return settings;
 }
 
+void node_end(unsigned number, const char *spared, const char *why)
+{
+        const struct node_settings node = node_read_settings(number);
+        const char *directory = node_find_database(number, &node);
+
+        tool_require(units_end(number, NULL, NULL));
+        if (directory && !units_move_away(number, directory, spared, why))
+                tool_exit(EXIT_USAGE);
+        units_sync();
+}
+
 void node_write_address(unsigned number, const struct address *address)
 {
         const char *options[] = { phrase("--peers=%s", node_format_address(address)), NULL };
@@ -150,18 +162,42 @@ void node_write_generation(const char *cluster)
                         host_config_directory(), strerror(-r));
 }
 
+/* Only the status for systemd tells a node that has met its former cluster from one that still listens for it. */
+static void refuse_former_member(const struct dlock_status *status, const char *unit)
+{
+        PHRASE_SCOPE;
+
+        if (strcmp(status->role, "removed") == 0)
+                tool_die(EXIT_USAGE,
+                         "this host was removed from a cluster: to join it again, run \"dlockctl invite\" on a "
+                         "member; for a new cluster, run \"dlockctl leave\" here first");
+        if (strcmp(status->role, "joining") == 0 && status_line_parse(join_read_status(unit)).role == STATUS_JOINING)
+                tool_die(EXIT_USAGE,
+                         "this host was a member of a cluster that still runs, so it makes no second one: run "
+                         "\"dlockctl invite leader\" on a member, and the printed command here");
+}
+
 void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
         uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
         const char *unit = units_of(number).service;
-        struct dlock_answer answer;
+        struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
         struct dlock *dlock;
+        bool is_told = false;
 
         tool_require(tool_new_handle(tool, socket, &dlock));
         /* Root's clients on this host belong to this cluster from now on. */
         (void)dlock_forget_cluster(dlock);
         while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
+                if (answer.outcome == DLOCK_YES)
+                        refuse_former_member(answer.status, unit);
+                if (answer.outcome == DLOCK_YES && answer.status->members > 1 && !is_told) {
+                        tool_warn(
+                                "this host is a member of a cluster already, and waits for its majority; "
+                                "if that is lost for good, run \"dlockctl recover\"");
+                        is_told = true;
+                }
                 if (clock_boottime_ms() >= end_ms)
                         tool_die(EXIT_UNKNOWN,
                                  "%s is started, but has no working cluster: \"journalctl -u %s\" says why", unit,

@@ -32,6 +32,8 @@ bool node_make_canonical(struct address *address);
 bool node_is_reachable_at(const char *wanted, char **choices);
 /* The node tells the others an address of its settings, which need not be on this host. */
 bool node_is_advertised(const struct node_settings *node);
+/* Warns if a node of this host has this address in its settings, but the host has not. It never ends the command. */
+void node_warn_of_lost_address(const char *text);
 /* Reads the operand ADDRESS, which must be an address of this host. */
 struct address node_read_address(const char *text);
 
@@ -44,6 +46,10 @@ void node_require_success(int r);
 /* Looks in the directory of the settings, and then in the usual one. NULL: the node has no database. */
 const char *node_find_database(unsigned number, const struct node_settings *node);
 
+/* Disables the node, and renames its directory to DIRECTORY.WHY-TIME. spared: the directory of a node that goes on,
+ * which its settings may have taken from this one; or NULL. */
+void node_end(unsigned number, const char *spared, const char *why);
+
 /* Lets dlockd read the files. This does not end the command, but returns as program_run does. */
 int node_try_settings(unsigned number, struct node_settings *ret_settings);
 struct node_settings node_read_settings(unsigned number);
@@ -52,5 +58,6 @@ void node_write_address(unsigned number, const struct address *address);
 /* Lets all users of this host accept this cluster: see libdlock/known_cluster.c. Its id becomes the generation, so a
  * repeated command changes nothing. This only warns if it cannot write. */
 void node_write_generation(const char *cluster);
-/* Waits until the node, which listens on this socket, knows a leader. Then it writes the generation. */
+/* Waits until the node, which listens on this socket, knows a leader. Then it writes the generation.
+ * It ends the command at once if the node is no member, and will make no cluster. */
 void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket);

@@ -50,12 +50,40 @@ struct address node_read_address(const char *text)
 
         if (!node_is_reachable_at(is_numeric ? address.host : "", &choices))
                 tool_die(EXIT_USAGE,
-                         "invalid address %s: expected an IP address of this host that others can reach%s%s", text,
-                         *choices ? ", such as " : ", but this host has none", choices);
+                         "invalid address %s: expected an IP address of this host that others can reach%s%s%s", text,
+                         *choices ? ", such as " : ", but this host has none", choices,
+                         is_numeric && !address_is_local(&address)
+                                 ? phrase("; behind NAT, also set \"advertise = %s\" under [peer] in leader.ini",
+                                          address.host)
+                                 : "");
         return address;
 }
 
 bool node_is_advertised(const struct node_settings *node)
 {
         return *node->advertise && strcmp(node->advertise, "none") != 0;
+}
+
+/* A socket unit listens even on an address that the host does not have, so the node itself notices nothing. */
+void node_warn_of_lost_address(const char *text)
+{
+        struct address address, peers;
+        struct node_settings node;
+        char *choices = "";
+
+        if (!address_parse(text, NODE_PORT, &address) || !node_make_canonical(&address) || address_is_local(&address) ||
+            node_is_reachable_at(address.host, &choices))
+                return;
+        for (unsigned number = 0; number < UNITS_NODES; number++) {
+                if (!units_is_enabled(number) || node_try_settings(number, &node) != 0 || node_is_advertised(&node) ||
+                    !address_parse(node.peers, NODE_PORT, &peers) || !node_make_canonical(&peers) ||
+                    strcmp(peers.host, address.host) != 0)
+                        continue;
+                (void)fflush(stdout);
+                tool_warn(
+                        "warning: other hosts cannot reach %s at %s, because this host has %s: set peers in %s, "
+                        "as in CHANGE ADDRESSES of dlock-cluster(7)",
+                        units_of(number).service, address.host, *choices ? choices : "no address",
+                        units_settings_file(number));
+        }
 }

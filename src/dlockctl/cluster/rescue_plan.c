@@ -38,11 +38,6 @@ int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *
 
 /* --- the node --- */
 
-static bool is_in_use(unsigned number)
-{
-        return units_is_enabled(number) || units_is_active(number);
-}
-
 bool rescue_ends_node(const struct rescue *rescue, unsigned number)
 {
         struct node_settings node;
@@ -50,7 +45,7 @@ bool rescue_ends_node(const struct rescue *rescue, unsigned number)
         if (number == rescue->number || !units_may_run(number))
                 return false;
         node = node_read_settings(number);
-        return node_find_database(number, &node) || is_in_use(number);
+        return node_find_database(number, &node) || units_is_in_use(number);
 }
 
 static bool is_newer(const char *facts, const char *other)
@@ -71,7 +66,7 @@ static bool is_better(const char *facts, const struct rescue *rescue)
         if (rescue->number == NO_NODE)
                 return true;
         if (!are_of_one_cluster(facts, rescue->own_facts))
-                return !is_in_use(rescue->number);
+                return !units_is_in_use(rescue->number);
         return is_newer(facts, rescue->own_facts) ||
                (!is_newer(rescue->own_facts, facts) &&
                 rescue_fact(facts, "node_runs") > rescue_fact(rescue->own_facts, "node_runs"));
@@ -106,7 +101,7 @@ static unsigned find_former_node(void)
                 if (!units_may_run(number))
                         continue;
                 node = node_read_settings(number);
-                if (*node.socket && (node_find_database(number, &node) || is_in_use(number)))
+                if (*node.socket && (node_find_database(number, &node) || units_is_in_use(number)))
                         return number;
         }
         return NO_NODE;

@@ -1,20 +1,22 @@
 #include "cluster.h"
+#include "dlockctl/host/host.h"
 
 static int command_transfer(struct tool *tool, char **operands)
 {
         _cleanup_members_ struct members *members = NULL;
         const struct member *member;
+        const char *node = host_ask_for_node(tool, operands[0], true);
         struct dlock_answer answer;
 
-        tool_require(tool_ask_node(tool, DLOCK_OP_TRANSFER, operands[0], &answer));
+        tool_require(tool_ask_node(tool, DLOCK_OP_TRANSFER, node, &answer));
         members = tool->json ? NULL : members_ask(tool->dlock);
-        member = members ? members_find(members, operands[0]) : NULL;
+        member = members ? members_find(members, node) : NULL;
         if (tool->json)
-                tool_put_json(JSON_OBJECT(JSON_STRING("leader", operands[0])));
+                tool_put_json(JSON_OBJECT(JSON_STRING("leader", node)));
         else if (member && *member->link.host_name)
-                tool_say("%s is the leader now, until it stops; its host is %s", operands[0], member->link.host_name);
+                tool_say("%s is the leader now, until it stops; its host is %s", node, member->link.host_name);
         else
-                tool_say("%s is the leader now, until it stops", operands[0]);
+                tool_say("%s is the leader now, until it stops", node);
         return EXIT_YES;
 }
 
