@@ -16,7 +16,7 @@
         DO(sd_bus_is_open) DO(sd_bus_is_ready) DO(sd_bus_match_signal_async) DO(sd_bus_message_append) \
         DO(sd_bus_message_close_container) DO(sd_bus_message_enter_container) \
         DO(sd_bus_message_new_method_call) DO(sd_bus_message_open_container) DO(sd_bus_message_peek_type) \
-        DO(sd_bus_message_read) \
+        DO(sd_bus_message_exit_container) DO(sd_bus_message_read) DO(sd_bus_message_skip) \
         DO(sd_bus_message_unref) DO(sd_bus_open_system) DO(sd_bus_open_user) DO(sd_bus_path_encode) \
         DO(sd_bus_process) DO(sd_bus_wait) DO(sd_pid_get_slice) DO(sd_pid_get_user_slice)
 /* clang-format on */

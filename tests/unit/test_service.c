@@ -242,6 +242,57 @@ TEST(the_third_restart_by_systemd_makes_the_host_unhealthy)
         ck_assert_int_eq(supervisor.mark, MARK_DOWN);
 }
 
+static const char *const workers[] = { APP, "w1.service", "w2.service" };
+
+static void start_workers(const char *result)
+{
+        get_lock_and_start();
+        fake_set(HOLD, "PropagatesStopTo", APP " w1.service w2.service");
+        for (size_t i = 0; i < ARRAY_SIZE(workers); i++) {
+                fake_set(workers[i], "UnitFileState", "enabled");
+                fake_set(workers[i], "Service.Result", result);
+                change(workers[i], UNIT_ACTIVE);
+        }
+        (void)look_after(0);
+}
+
+/* The workers end after this time, and systemd restarts them. True: one of the looks makes the host unhealthy. */
+static bool restart_workers(uint64_t after_ms, unsigned restarts)
+{
+        bool is_marked = false;
+        char number[16];
+
+        (void)snprintf(number, sizeof(number), "%u", restarts);
+        for (size_t i = 0; i < ARRAY_SIZE(workers); i++) {
+                fake_set(workers[i], "Service.NRestarts", number);
+                (void)look_after(i == 0 ? after_ms : 1000);
+                is_marked = is_marked || (supervisor.mark != MARK_KEEP && supervisor.mark != MARK_HEALTHY);
+        }
+        return is_marked;
+}
+
+TEST(workers_that_crash_together_count_once)
+{
+        start_workers("exit-code");
+        ck_assert(!restart_workers(20000, 1) && !restart_workers(20000, 2) && restart_workers(20000, 3));
+}
+
+TEST(clean_exits_are_no_failures_unless_they_loop)
+{
+        unsigned restarts = 0;
+
+        start_workers("success");
+        while (restarts < 20)
+                ck_assert(!restart_workers(10000, ++restarts));
+        change(APP, UNIT_CRASHED);
+        ck_assert_str_eq(look_after(0), "starting; unit=" APP "; reason=it waits for " APP);
+        change(APP, UNIT_ACTIVE);
+        while (restarts < 26)
+                ck_assert(!restart_workers(2000, ++restarts));
+        ck_assert(restart_workers(2000, ++restarts));
+        ck_assert_str_eq(supervisor.mark_reason, "it keeps exiting, and systemd restarts it");
+}
+
 TEST_LOOP(a_member_that_keeps_failing_takes_the_service_down_only_if_nothing_else_works, 0, 2)
 {
         bool is_umbrella = _i == 1;
