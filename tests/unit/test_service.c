@@ -116,6 +116,10 @@ TEST(a_standby_reports_a_late_or_failed_stop_but_resets_a_failed_start_and_its_a
         change(supervisor.address, UNIT_FAILED);
         ck_assert_str_eq(look_after(100), "starting");
         ck_assert_str_eq(fake_actions(), "reset " APP ", reset dlock-address@app.service");
+        change(APP, UNIT_INACTIVE);
+        change(supervisor.address, UNIT_CRASHED);
+        (void)look_after(100);
+        ck_assert_str_eq(fake_actions(), "stop dlock-address@app.service");
 }
 
 TEST(without_an_answer_of_systemd_nothing_is_stopped)
