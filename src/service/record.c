@@ -3,9 +3,14 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "base/cleanup.h"
+#include "base/os/clock.h"
 #include "base/text.h"
+
+/* More than the files of all holds, so that a hold which deletes its own does not make the host look healthy. */
+#define FREE_BLOCKS_MIN 64
 
 /* The directory belongs to the user of the hold. So this follows no link, and waits for no pipe. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
@@ -29,6 +34,32 @@ bool record_has_gate(const char *path, const char *gate)
         struct stat status;
 
         return lstat(gate, &status) == 0 && lstat(path, &status) == 0;
+}
+
+bool record_lacks_space(const char *path)
+{
+        struct statvfs disk;
+
+        return statvfs(path, &disk) == 0 && ((disk.f_blocks > 0 && disk.f_bavail < FREE_BLOCKS_MIN) ||
+                                             (disk.f_files > 0 && disk.f_favail < FREE_BLOCKS_MIN));
+}
+
+/* The clock is read first. Otherwise a pause of this process would make a good record look expired. */
+FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
+{
+        uint64_t now_ms = clock_boottime_ms();
+        _cleanup_fclose_ FILE *record = record_open(watch->path, &watch->deadline_ms);
+
+        if (record && record_lacks_space(watch->path))
+                watch->doubted_ms = watch->deadline_ms;
+        if (!record || now_ms < watch->deadline_ms)
+                return NULL;
+        if (watch->deadline_ms == watch->doubted_ms) {
+                systemd_retry(systemd);
+                if (unit_get_number(systemd, watch->hold, "Service.MainPID") != 0 || systemd->error)
+                        return NULL;
+        }
+        return TAKE_POINTER(record);
 }
 
 /* A stop command is spared (V9), and the kernel deletes the addresses. */

@@ -9,6 +9,7 @@
 #include "service/check.h"
 #include "service/record.h"
 #include "unit/suite.h"
+#include "unit/systemd_kit.h"
 
 static const char *run_as(const char *user, const char *command, uint64_t limit_ms)
 {
@@ -43,6 +44,32 @@ TEST(the_supervisor_would_kill_only_the_daemons_of_a_record)
         ck_assert_str_eq(cgroup, "/app");
         ck_assert(!record_next_daemon(record, cgroup));
         ck_assert(!record_open(path, &deadline_ms) && deadline_ms == 0);
+}
+
+void systemd_retry(struct systemd *systemd)
+{
+        systemd->error = 0;
+}
+
+/* V13 */
+TEST(the_kill_at_the_deadline_needs_no_answer_of_systemd_unless_the_record_may_be_old)
+{
+        char path[] = "/tmp/dlock-record-XXXXXX";
+        _cleanup_close_ int fd = mkstemp(path);
+        struct record_watch watch = { .path = path, .hold = "dlock-hold@a.service" };
+        struct systemd systemd = { .error = 0 };
+        _cleanup_fclose_ FILE *record = NULL;
+
+        fake_silence(watch.hold, "Service.MainPID", true);
+        (void)dprintf(fd, "a\nclient 7 99999999999999 500 7\n");
+        ck_assert(!record_open_expired(&watch, &systemd));
+        ck_assert(ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0);
+        (void)dprintf(fd, "a\nclient 7 900 500 7\n");
+        record = record_open_expired(&watch, &systemd);
+        ck_assert(record && systemd.error == 0);
+        watch.doubted_ms = 900;
+        ck_assert(!record_open_expired(&watch, &systemd) && systemd.error != 0);
+        ck_assert_int_eq(unlink(path), 0);
 }
 
 /* V14 */
