@@ -18,6 +18,8 @@ static char directory[] = "/tmp/dlock-hold-XXXXXX";
 static const struct hold_options options = { .unit = "dlock-hold@app.service" };
 static const struct tool tool = { .options = &options };
 static struct hold hold;
+/* libdlock keeps the state of a row behind its user. */
+static const char *waiter = "uid:996\0starting";
 
 static void begin(void)
 {
@@ -48,9 +50,7 @@ static void write_file(const char *name, const char *text, uint64_t age_ms)
 /* The hold has had the lock for that time, and hears that this client waits. */
 static bool leaves_for(const char *client, uint64_t held_ms)
 {
-        const struct dlock_row row = {
-                .owner = client, .unit = options.unit, .user = "uid:996", .host_verified = true
-        };
+        const struct dlock_row row = { .owner = client, .unit = options.unit, .user = waiter, .host_verified = true };
 
         hold.granted_ms = clock_boottime_ms() - held_ms;
         hold.leaves = false;
@@ -215,6 +215,18 @@ TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
         ck_assert(!leaves_for("other", 20000));
         write_file("app", "the check fails\n", 0);
         ck_assert(leaves_for("other", 20000));
+}
+
+TEST(a_host_whose_check_fails_leaves_for_one_that_passes_even_if_it_was_chosen_or_has_just_passed_the_lock_on)
+{
+        hold.was_chosen = true;
+        hold.stay_ms = UINT64_MAX;
+        write_file("app.state", "stopped; address=none; check=fails\n", 0);
+        ck_assert(leaves_for("other", 0) && !leaves_for(unhealthy_client(), 20000));
+        waiter = "uid:996\0starting; check=passes";
+        ck_assert(leaves_for(unhealthy_client(), 0));
+        write_file("app.state", "running; address=none; check=passes\n", 0);
+        ck_assert(!leaves_for("other", 0));
 }
 
 TEST(without_a_supervisor_a_standby_is_unhealthy_but_a_holder_stays)

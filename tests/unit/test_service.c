@@ -386,3 +386,37 @@ TEST_LOOP(no_carrier_for_three_seconds_makes_any_host_unhealthy_until_it_is_back
         (void)look_after(1000);
         ck_assert_int_eq(supervisor.mark, MARK_HEALTHY);
 }
+
+/* --- with --check-standbys (V17) --- */
+
+TEST(a_host_whose_check_fails_starts_nothing_until_it_passes)
+{
+        supervisor.has_check = supervisor.checks_standbys = true;
+        ck_assert_str_eq(look_after(0), "starting");
+        ck_assert_str_eq(end_check("no"), "starting; check=fails");
+        change(HOLD, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(4990), "stopped; check=fails; reason=no");
+        ck_assert_str_eq(fake_actions(), "");
+        ck_assert_str_eq(end_check(""), "starting; check=passes");
+        ck_assert_str_eq(fake_actions(), START);
+}
+
+TEST(a_standby_that_has_passed_starts_at_once_and_three_quick_failures_make_it_unfit)
+{
+        supervisor.has_check = supervisor.checks_standbys = true;
+        (void)look_after(0);
+        (void)end_check("");
+        change(HOLD, UNIT_ACTIVE);
+        (void)look_after(90);
+        ck_assert_str_eq(fake_actions(), START);
+        change(APP, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(4900), "running; check=passes");
+        for (int i = 1; i <= 3; i++) {
+                ck_assert_str_eq(end_check("no"),
+                                 i < 3 ? "failing; check=passes; reason=no" : "failing; check=fails; reason=no");
+                (void)look_after(1990);
+        }
+        (void)look_after(600000);
+        ck_assert_str_eq(end_check(""), "running; check=passes");
+        ck_assert_str_eq(fake_actions(), "");
+}
