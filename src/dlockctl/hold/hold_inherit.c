@@ -47,6 +47,7 @@ static bool renew_lease(struct hold *hold)
                                          .consistent = true,
                                          .timeout_ms = ANSWER_MS };
         struct dlock_answer answer;
+        struct service_state state;
         char error[512];
 
         if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, error, sizeof(error)) < 0 ||
@@ -54,6 +55,8 @@ static bool renew_lease(struct hold *hold)
             answer.rows->token != hold->record.token)
                 return false;
         adopt_times(hold, answer.rows);
+        service_state_parse(dlock_answer_state(&answer, 0), &state);
+        hold->was_chosen = state.was_chosen;
         request = (struct dlock_request){ .operation = DLOCK_OP_RENEW,
                                           .session = answer.rows->session,
                                           .ttl_ms = hold->times.ttl_ms,
