@@ -9,6 +9,7 @@ struct service_warning {
         const char *command;
         const char *text; /* the fact and the advice, as sentences */
         bool is_of_stop;  /* a unit has not stopped. Otherwise the setup is wrong */
+        bool is_advice;   /* it needs no alarm */
         bool is_local;    /* only this host knows of it */
 };
 
