@@ -16,6 +16,7 @@ POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
 # Each layer's packages, and the units that they enable.
 LAYERS = {
     "nginx": ("nginx", "nginx"),
+    "haproxy": ("haproxy", "haproxy"),
     "keepalived": ("keepalived", "keepalived"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),

@@ -169,6 +169,7 @@ def an_address_alone_is_probed_and_moves(_, hosts):
     (recipe,) = section("dlock-services", "AN ADDRESS ALONE")
     recipe = f"exec 2>&1\n{recipe}".replace("10.0.0.", "10.77.0.")
     for host in (a, b):
+        host.run("cp /bin/sleep /opt/haproxy && systemd-run /opt/haproxy infinity")
         assert "another machine" not in type_in(host, recipe)
     c.run(f"ping -c 1 -w 20 {ADDRESS}")
     a.power_cut()
