@@ -1,0 +1,13 @@
+/* hasty.c - linked into a dlockctl for which each absence of a member counts 30 times. So five minutes pass in ten
+ * seconds, while the nodes keep their real clocks and leases. */
+#include "report/links.h"
+
+void __real_links_find(const char *links, uint64_t member, struct member_link *ret_link);
+void __wrap_links_find(const char *links, uint64_t member, struct member_link *ret_link);
+
+void __wrap_links_find(const char *links, uint64_t member, struct member_link *ret_link)
+{
+        __real_links_find(links, member, ret_link);
+        if (ret_link->absent_ms > 0)
+                ret_link->absent_ms *= 30;
+}
