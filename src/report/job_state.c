@@ -124,7 +124,7 @@ static bool is_retried(const struct job *job, const struct job_run *run)
 /* One host has failed in every run for a while. That is a problem of its own, which ends with the host's repair. */
 static bool is_outage_of_one_host(const struct job_record *record)
 {
-        for (const struct job_run *run = record->newest; run <= record->oldest; run++)
+        for (const struct job_run *run = record->newest; run && run <= record->oldest; run++)
                 if (job_run_has_failed(run) != (strcmp(run->host, record->newest->host) == 0))
                         return false;
         return true;
@@ -152,8 +152,8 @@ struct job_record job_read_record(const struct job *job, const struct job_run *b
                 record.newest = record.newest ? record.newest : run;
                 record.oldest = run;
         }
-        if (!record.newest || series < UNRELIABLE_SERIES || counted < UNRELIABLE_FAILURES || job->unwatched_age_ms != 0 ||
-            record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
+        if (!record.newest || series < UNRELIABLE_SERIES || counted < UNRELIABLE_FAILURES ||
+            job->unwatched_age_ms != 0 || record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
                 return record;
         record.reliability = 4 * counted >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
         return record;
