@@ -14,6 +14,8 @@ from test_jobs import NOTES, notes, write_programs
 (RECOVER,) = section("dlock-operations", "A majority is lost")
 (RESTORE,) = section("dlock-operations", "All nodes are lost")
 (UNDO,) = section("dlock-operations", "Undo a recovery")
+# Otherwise grants wait for the longest lease so far, which has five minutes.
+SHORT_WAIT = " --grants-after 30s"
 # A night is a minute here.
 JOBS = {"root": "backup", "alice": "report"}
 
@@ -97,7 +99,7 @@ def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
     # The lost hosts return too late, and have a majority of the old cluster.
     a.power_cut()
     c.power_cut()
-    join = join_line(agree(b, RECOVER))
+    join = join_line(agree(b, RECOVER.strip() + SHORT_WAIT))
     for host in (a, c):
         host.boot()
     wait_for_voters(a, None, 3)
@@ -112,7 +114,7 @@ def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
         type_in(host, STOP + "rm -r /var/lib/dlock/*\nsync")
         host.power_cut()
     lab.each(lambda host: host.boot())
-    join = join_line(agree(c, RESTORE))
+    join = join_line(agree(c, RESTORE.strip() + SHORT_WAIT))
     for host in (a, b):
         host.run(join, bound=180)
     expect_work(hosts)
