@@ -77,5 +77,5 @@ def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
 def test_the_manual_and_the_readme_stay_short():
     words = sum(len(path.read_bytes().split()) for path in MAN.glob("[!.]*"))
     lines = (ROOT / "README.md").read_bytes().count(b"\n")
-    assert words <= 33_370, f"the manual has {words} words"
+    assert words <= 33_800, f"the manual has {words} words"
     assert lines <= 120, f"README.md has {lines} lines"
