@@ -31,7 +31,7 @@ static struct told *tell(enum problem_topic topic, const char *subject)
 
 static void see(enum problem_topic topic, const char *name, enum problem_verdict verdict)
 {
-        others[problems.other_count++] = (struct problem_subject){ topic, verdict, (char *)name };
+        others[problems.other_count++] = (struct problem_subject){ topic, verdict, .name = (char *)name };
 }
 
 #define LIST(topic, subject) list(topic, (char *)(subject))

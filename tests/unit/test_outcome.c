@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "dlockd/clients/page.h"
 #include "unit/enum_kit.h"
 #include "unit/suite.h"
 
@@ -36,6 +37,12 @@ bool raft_has_quorum(const struct raft *raft)
 {
         (void)raft;
         return has_majority;
+}
+
+const char *page_why_no_member(const struct daemon *daemon)
+{
+        (void)daemon;
+        return NULL;
 }
 
 static void setup(void)
