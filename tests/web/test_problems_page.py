@@ -62,6 +62,17 @@ def test_a_failed_job_on_the_second_page_is_in_the_headline_and_in_the_tab():
 
 
 @needs_browser
+def test_an_abandoned_lock_and_the_trouble_of_a_host_are_red():
+    def change(web):
+        web.problems = [problem("lock-abandoned", "shipment", "1 client waits for the lock shipment")]
+
+    with opened(change) as (web, page):
+        page.wait_for("#verdict[data-level=bad] h1", "1 client waits for the lock shipment")
+        web.problems = [problem("host-trouble", "dlock-web.socket/web2", "On web2, dlock-web.socket has failed")]
+        page.wait_for("#verdict[data-level=bad] h1", "On web2, dlock-web.socket has failed")
+
+
+@needs_browser
 def test_many_problems_with_any_names_fit_on_a_phone():
     def change(web):
         web.problems = [problem("job-failed", name, f"{name} failed", f"dlockctl jobs {name}") for name in HOSTILE]
