@@ -263,7 +263,9 @@ static void show_source(const struct rescue *rescue)
         if (rescue_fact(facts, "unchecked"))
                 tool_say("The backup has no checksum that can be compared, so damage may go unnoticed.");
         if (rescue->backup && rescue->tokens_above == 0)
-                tool_say("If another host has restored this backup before, add --tokens-above with its highest token.");
+                tool_say(
+                        "If a cluster was restored or recovered since this backup, "
+                        "add --tokens-above with its highest token.");
 }
 
 /* NULL: no node is known to have more than the source. */
