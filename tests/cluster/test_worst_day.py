@@ -103,6 +103,20 @@ def test_no_second_cluster_is_made_beside_a_majority_or_a_new_cluster():
 
 
 @takes_long
+def test_a_backup_is_not_restored_on_a_second_host():
+    """The restored node has another key than the backup names."""
+    with Machines(2) as (first, second):
+        make_cluster(first, second)
+        backup = first.site.directory / "backup.db"
+        first.tool("backup", backup)
+        first.cut_power()
+        second.cut_power()
+        first.tool("restore", backup, "--yes")
+        for words in (("restore", backup), ("recover",)):
+            assert "leader on host1 is in a new cluster already" in refusal(second, *words, "--yes")
+
+
+@takes_long
 def test_a_recovery_names_a_newer_survivor():
     with Machines(4) as (first, second, third, guest):
         make_cluster(first, second, third)
