@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 
+from kinds import takes_long
 from nodes import PATIENCE, ROOT, wait_until
 
 sys.path.append(str(ROOT / "tests"))
@@ -234,6 +235,7 @@ def runners():
             yield tree, Runner(tree, target, step)
 
 
+@takes_long
 def test_a_second_run_does_only_the_tests_that_have_not_passed():
     for tree, runner in runners():
         tree.write("build/plain.py", "assert False")
@@ -250,6 +252,7 @@ def test_a_second_run_does_only_the_tests_that_have_not_passed():
         assert runner.run() == SAMPLE_NAMES
 
 
+@takes_long
 def test_a_change_of_a_document_repeats_only_the_tests_that_read_it():
     for tree, runner in runners():
         runner.run()
@@ -261,6 +264,7 @@ def test_a_change_of_a_document_repeats_only_the_tests_that_read_it():
         assert "0 passed, 5 left out" in tree.said, tree.said
 
 
+@takes_long
 def test_a_test_during_which_its_source_or_document_changed_is_not_remembered():
     for tree, runner in runners():
         for name in "src/a.c", "README.md":
