@@ -224,3 +224,27 @@ def test_a_wrong_setup_is_named(labs):
 
 
 test_a_wrong_setup_is_named.takes_long = True
+
+
+@layer.needs("groups")
+def test_a_part_without_its_mount_is_a_problem(labs):
+    _, hosts = service_hosts(labs)
+    a, b, _ = hosts
+    mount = "echo 'none /srv/data tmpfs noauto,nofail{} 0 0' >/etc/fstab && systemctl daemon-reload"
+    write_units([a, b], app=f"[Unit]\nWants=worker.service\n{SLEEP}",
+                worker=f"[Unit]\nPartOf=app.service\nWants=srv-data.mount\nAfter=srv-data.mount\n{SLEEP}")
+    for host in (a, b):
+        host.run(mount.format(""))
+    add([a, b], APP)
+    wait_until(lambda: runs(a, WORKER), "the worker to run")
+    # The gate comes first, so a standby still skips the start without an error.
+    b.run("systemctl start worker")
+    assert not runs(b, WORKER)
+    b.run("dlockctl service remove app")
+
+    a.run(f"{mount.format(',size=nonsense')} && systemctl stop worker srv-data.mount")
+    wait_for_problem(a, "service-unhealthy", "worker.service keeps failing")
+    assert not runs(a, WORKER)
+    a.run(mount.format(""))
+    wait_until(lambda: runs(a, WORKER), "the worker to run on its mount")
+    wait_for_no_problem(hosts)
