@@ -213,6 +213,25 @@ def keep_disk_busy(site, host):
     wait_until(lambda: site.host3.is_active("store"), "the next host to run it")
 
 
+# A tracer with PTRACE_SEIZE and PTRACE_O_TRACEEXIT keeps a killed process from ending, as a dead NFS server would.
+TRACER = """
+import ctypes, sys, time
+assert ctypes.CDLL(None).ptrace(0x4206, int(sys.argv[1]), None, ctypes.c_long(0x40)) == 0
+open('/run/traced', 'w').close()
+time.sleep(600)
+"""
+
+
+def keep_process_alive(site, host):
+    for each in (host, site.host3):
+        each.write("/etc/systemd/system/stuck.service", "[Service]\nExecStart=sleep infinity\nTimeoutStopSec=2s\n")
+        each.run("systemctl daemon-reload && dlockctl service add stuck", bound=180)
+    host.run(["systemd-run", "-u", "tracer", "python3", "-c", TRACER, host.out("systemctl show --value -p MainPID stuck")])
+    wait_until(lambda: host.ok("test -e /run/traced"), "the tracer to have the process")
+    host.run("dlockctl break --now --reason test stuck")
+    wait_until(lambda: site.host3.is_active("stuck"), "the next host to run it")
+
+
 WORK = (
     Fault("spacetelescope/jwql#1084: the script of a job is not executable", f"chmod -x /usr/local/bin/backup; {fail_job('backup')}",
           f"chmod +x /usr/local/bin/backup; {prove_job('backup')}", "status 126|Permission denied"),
@@ -231,13 +250,15 @@ WORK = (
           says="sync failed in 12 of its last 24 runs", is_of_a_host=False),
     Fault("a hold is wedged, and in no queue", "dlockctl service move app host1 || true; systemctl kill -s STOP dlock-hold@app"),
     Fault("a host cannot unmount the disk of a service that another host runs by now", keep_disk_busy,
-          "systemctl stop shell; systemctl stop srv-disk.mount", "busy"),
+          "systemctl stop shell; while mountpoint -q /srv/disk; do sleep 0.5; done", "busy"),
     Fault("kubereboot/kured#792: a failed unit has kept a host from its reboot for 30 days",
           "! systemd-run -u broken --wait false; touch -d '30 days ago' /run/reboot-required; systemctl restart dlock-reboot",
           "systemctl reset-failed; touch /run/reboot-required", "broken.service", "reboot", "host3"),
     Fault("the settings of dlock-reboot have a typing error",
           "echo 'widnow = always' >>/etc/dlock/reboot.ini; systemctl restart dlock-reboot",
           "sed -i /widnow/d /etc/dlock/reboot.ini", "widnow", "reboot", "host3"),
+    Fault("a host cannot end a process of a service that another host runs by now", keep_process_alive,
+          "systemctl stop tracer; systemctl reset-failed", "sleep", says="stuck"),
 )
 
 
