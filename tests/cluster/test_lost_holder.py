@@ -42,6 +42,11 @@ def lose_holder(cluster, skipped, step_s):
             file.write(bytes(step_s))
         return "has been away" in tool(cluster, "show", "shipment", server=cluster.leader.address)[1]
 
+    def names_hosts():
+        members = tool(cluster, "--json", "members", server=cluster.leader.address)[1]
+        return all(f'"host{number}"' in members for number in range(len(cluster.nodes)))
+
+    wait_until(names_hosts, "each node has told the name of its host")
     assert tool(cluster, "--client", "dead", "lock", "shipment")[0] == 0
     assert "break" not in tool(cluster, "show", "shipment", server=cluster.leader.address)[1]
     cluster.nodes.pop().kill()
