@@ -152,8 +152,9 @@ def test_prometheus_has_data_for_each_panel_and_alert():
         assert len(rules) > 10 and {rule["health"] for rule in rules} == {"ok"}, rules
         for rule in rules:
             # What an alert compares, whether it fires or not.
-            query = re.sub(" (==|>|<) ", r" \1 bool ", rule["query"])
-            wait_until(functools.partial(prometheus.ask, query), f"data for {query}")
+            for side in re.split(r" unless ignoring \(\w+\) ", rule["query"]):
+                query = re.sub(" (==|>|<) ", r" \1 bool ", side)
+                wait_until(functools.partial(prometheus.ask, query), f"data for {query}")
 
 
 def test_the_dashboard_is_as_grafana_documents_it():
