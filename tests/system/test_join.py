@@ -69,7 +69,9 @@ def test_hosts_are_added_replaced_and_taken_out(labs):
     type_in(a, STOP)
     a.run("rm -r /var/lib/dlock/leader")
     type_in(d, invite(b, REPLACE))
-    agree(a, LEAVE)
+    # A stopped node cannot know that it was replaced.
+    left = a.run(f"{LEAVE.strip()} --yes", check=False)
+    assert left.returncode == 1 and "runs no node now" in left.stdout and "may still be a member" in left.stderr, left
     reboot_all(lab, [b, c, d], token)
 
     # On the same host, whose files are still there.
