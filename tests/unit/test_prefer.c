@@ -17,7 +17,7 @@ static void begin(void)
 {
         holder = (struct service_host){ .name = "other", .held_ms = 1000, .state.phase = SERVICE_RUNNING };
         waiter = (struct service_host){ .name = "home" };
-        service = (struct service){ .holders = { &holder, 1 }, .next = { &waiter, 1 } };
+        service = (struct service){ .holders = { &holder, .count = 1 }, .next = { &waiter, .count = 1 } };
         preference = (struct preference){ .failures = 0 };
         now_ms = 1000;
         ck_assert(freopen("/dev/null", "w", stderr));
