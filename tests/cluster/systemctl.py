@@ -75,8 +75,11 @@ def main():
             (WANTS / (unit if unit.endswith(".timer") else f"{unit}.service")).unlink(missing_ok=True)
         if verb in ("start", "boot") or (verb == "enable" and now):
             start(unit)
-        if verb in ("stop", "kill") or (verb == "disable" and now):
-            stop(unit, signal.SIGKILL if verb == "kill" else signal.SIGTERM)
+        if verb == "kill":
+            stop(unit, signal.SIGALRM if "--signal=SIGALRM" in sys.argv else signal.SIGKILL)
+        if (verb == "stop" and not all(name.endswith(".socket") for name in names)) or (verb == "disable" and now):
+            for each in [path.stem for path in RUN.glob(f"{unit}.pid")]:
+                stop(each)
     return 0
 
 

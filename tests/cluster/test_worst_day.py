@@ -58,7 +58,10 @@ def test_a_survivor_recovers_and_the_old_majority_joins_it():
         assert re.search(r"up to entry \d+ of 2\d{3}-.* ago", shown.stdout), shown.stdout
         assert files_of(second) == before and cluster_of(second) == old
 
+        log = second.run_directory / "dlock-follower@1.log"
+        stops = log.read_text().count("stopping")
         said = second.tool("recover", "--yes").stdout
+        assert log.read_text().count("stopping") == stops, "a clean stop can give the vote away"
         new = cluster_of(second)
         assert new != old and token_of(second, "held") == token
         assert list((second.state / "follower-1").glob("dlock.db.before-recover-*"))

@@ -334,5 +334,5 @@ void rescue_show_plan(const struct rescue *rescue)
                 show_wait(rescue);
         for (unsigned number = 0; number < UNITS_NODES; number++)
                 if (rescue_ends_node(rescue, number))
-                        tool_say("%s is disabled, and its state directory is renamed.", units_of(number).service);
+                        tool_say("This disables %s, and renames its state directory.", units_of(number).service);
 }

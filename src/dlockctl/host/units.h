@@ -44,5 +44,7 @@ const char *units_add_to_command(unsigned number, char **command);
 int units_start(unsigned number, const char *done);
 /* Stops the node and its sockets. */
 int units_stop(unsigned number);
+/* Ends the node at once, so that it hands over neither its leadership nor its vote. It stays enabled. */
+int units_kill(unsigned number);
 /* Stops and disables the node and its sockets. Then moves its directory away, unless that is NULL or spared. */
 int units_end(unsigned number, const char *directory, const char *spared);
