@@ -40,9 +40,12 @@ def test_hosts_leave_or_are_removed_by_their_names():
         shown = second.tool("leave", check=False)
         assert shown.returncode == 1 and "removes follower-1" in shown.stdout and OTHER_UNITS[0] in shown.stdout, shown
         assert len(second.enabled()) == 3
-        for _ in range(2):
-            second.tool("leave", "--yes")
-            assert second.running() == second.enabled() == []
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as hold:
+            (second.run_directory / "dlock-hold@site.pid").write_text(str(hold.pid))
+            for _ in range(2):
+                second.tool("leave", "--yes")
+                assert second.running() == second.enabled() == []
+            assert hold.poll() == -signal.SIGTERM
         assert len(list(second.state.glob("follower-1.before-leave-*/dlock.db"))) == 1
         first.wait_for_voters("leader", "follower-2")
         assert hosts_of_job(first) == ["host1", "host3"]

@@ -11,6 +11,7 @@
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/locks/allow.h"
+#include "format/hold_unit.h"
 #include "join.h"
 
 #define LOOKS 5
@@ -120,6 +121,8 @@ static void disable_units(const struct leave *leave)
                 tool_require(SYSTEMCTL("stop", unit));
                 tool_require(SYSTEMCTL("disable", unit));
         }
+        /* A hold is not enabled itself, and would go on waiting for its service. */
+        tool_require(SYSTEMCTL("stop", HOLD_UNIT_PREFIX "*.service"));
         systemctl_sync();
 }
 
