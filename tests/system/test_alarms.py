@@ -299,7 +299,7 @@ class Story:
     def a_job_misses_its_time(self):
         due = time.gmtime(time.time() + 80)
         self.a.run(f"dlockctl job add report '{due.tm_min} {due.tm_hour} * * *' --late-after 1s -- true && "
-                   "systemctl stop dlock-job-report.timer")
+                   "systemctl disable --now dlock-job-report.timer")
         self.a.run(self.begins("job-missed", r"report is late: no run for \w+ \d\d:\d\d"))
         self.ends("report is well again")
 
