@@ -6,10 +6,12 @@
 dlock - distributed lock service, also for cron jobs and services on one of several hosts\
 \
 ## DESCRIPTION
-/^## Run it/,/^## /{/^## One/!d}
+/^## Run it/,/^## /{/^## How/!d}
 s/^From here on, be root .* Then start/As root, start/
 /^    make deb /d
 /^    apt-get /d
+/^    cd build/d
+s/ Copy the packages from .*/ Install the packages on each./
 /^!\[/d
 # A table would break its commands into several lines.
 /^| for |/,/^|-/d

@@ -10,7 +10,7 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- by a programmer -->    by any user, without a cluster: tests/cluster/test_programming.py
 
 A "text" block is the whole output of the example before it, as a reader sees it: see prints().
-A "mail" block shows a message, and nobody runs it.
+Nobody runs a "mail" or a "picture" block.
 
 A reference to a page of dlock links to its file: [dlock-locks(7)](dlock-locks.7.md), [dlockctl(1)](dlockctl.1).
 A reference to a page of other software is **crontab**(5). tests/cluster/test_pages.py checks both.
@@ -40,7 +40,8 @@ def names():
 
 
 def text_of(name):
-    return (ROOT / f"packaging/man/{name}.7.md").read_text(encoding="utf-8")
+    (path,) = (ROOT / "packaging/man").glob(f"{name}.[78].md")
+    return path.read_text(encoding="utf-8")
 
 
 def examples(name, *places):
@@ -49,7 +50,7 @@ def examples(name, *places):
     for block in BLOCK.finditer(text_of(name)):
         if block["heading"]:
             heading = block["heading"]
-        elif block["language"] == "mail":
+        elif block["language"] in ("mail", "picture"):
             continue
         elif block["language"] == "text":
             assert found and found[-1].output is None, f"{name}: output without an example:\n{block['text']}"

@@ -1,4 +1,4 @@
-# Alerts for a dlock cluster. dlock-operations(7) says why each matters. Adapt the limits to your disks and your locks.
+# Alerts for a dlock cluster. Adapt the limits to your disks and your locks.
 #
 # Prometheus gets the numbers from dlock-web on each host, with these settings in prometheus.yml:
 #

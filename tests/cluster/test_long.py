@@ -149,7 +149,7 @@ def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
         tree.run()
         for document, targets in (("src/README.md", set()), ("packaging/README.md", set()), ("packaging/man/README.md", set()),
                                   ("CHANGELOG", {"packages"}), ("README.md", of_manual | {"newcomer"}),
-                                  ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"i386", "ten-minutes"}),
+                                  ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"ten-minutes"}),
                                   ("packaging/man/dlock-operations.7.md", of_manual | {"i386"}),
                                   ("packaging/man/dlock-programming.7.md", of_manual | {"tarball"})):
             tree.write(document)

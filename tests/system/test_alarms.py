@@ -32,7 +32,7 @@ SECRET = "/hooks/K7Q4M2XPRD"
 TICK_S = 10
 TIMER = f"[Timer]\nOnBootSec={TICK_S}s\nOnUnitActiveSec={TICK_S}s\nAccuracySec=100ms\n"
 (ADD_MAIL,) = section("dlock-alarms", "DESCRIPTION")
-LIST_PROBLEMS = section("dlock-operations", "PROBLEMS")[0]
+LIST_PROBLEMS = section("dlock-troubleshooting", "BEGIN HERE")[0]
 CLONE_NEWNET = 0x40000000
 
 

@@ -126,7 +126,7 @@ def compare(host):
 
 def follow_the_guide(host):
     rows = re.findall(r"^\| `[^`]*` \| `(--[^`]*)` \|$", text_of("dlock-jobs"), re.M)
-    assert len(rows) == 5, rows
+    assert len(rows) == 3, rows
     for words in rows:
         host.run(f"dlockctl job add row @yearly {words} && dlockctl job run row")
     host.run(["sh", "-ec", *section("dlock-jobs", "BACKGROUND TASKS")])

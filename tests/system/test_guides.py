@@ -72,7 +72,7 @@ CODE = re.compile(r"\b(?:\w{5}-){6}\w{3}\b")
 
 
 def first_steps():
-    return section("dlock-jobs", "A NIGHTLY JOB ON THREE HOSTS")
+    return section("dlock-cluster", "THREE HOSTS")
 
 
 def here(text):
@@ -87,12 +87,12 @@ def invite(host, text):
 
 
 def create(host):
-    """As dlock-jobs(7) says. The command that it prints for the other hosts."""
+    """As dlock-cluster(7) says. The command that it prints for the other hosts."""
     return invite(host, here(first_steps()[2]))
 
 
 def three_hosts_as_printed(lab):
-    """By the lines of dlock-jobs(7). ten_minutes.py runs the others."""
+    """By the lines of dlock-cluster(7). ten_minutes.py runs the others."""
     a, b, c = lab.hosts[:3]
     start = time.monotonic()
     join = create(a)
@@ -143,7 +143,7 @@ def test_a_witness_a_guest_and_a_host_without_a_node(labs):
     assert not d.ok("dlockctl remove follower-1") and not d.ok("dlockctl break lock")
 
     leader_ini, client_ini = section("dlock-cluster", "HOSTS WITHOUT A NODE")
-    of_leader, _ = section("dlock-cluster", "CHANGE ADDRESSES")
+    _, of_leader, _ = section("dlock-cluster", "CHANGE ADDRESSES")
     edit(a, "leader.ini", leader_ini)
     type_in(a, of_leader)
     edit(e, "client.ini", client_ini)
@@ -156,7 +156,7 @@ def test_a_service_on_one_host(labs):
     hold, app = "dlock-hold@app.service", "app.service"
     a.write(f"/etc/systemd/system/{app}", "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
     a.run(["systemctl", "enable", "-q", "--now", "app"])
-    bind, commands = section("dlock-services", "SET IT UP BY HAND")
+    bind, commands = section("dlock-hold", "SET IT UP BY HAND")
     a.write(f"/etc/systemd/system/{app}.d/hold.conf", bind)
     type_in(a, commands)
     wait_until(lambda: a.is_active(hold, app), "the service to run")
@@ -166,7 +166,7 @@ def test_a_service_on_one_host(labs):
     assert a.is_active(hold, app) and a.unit(app, "BindsTo") == hold and hold in a.unit(app, "WantedBy")
     a.run(["systemctl", "stop", hold])
     assert not a.is_active(app) and owner(a, "app") is None
-    (options,) = section("dlock-services", "HOW LONG IT TAKES")
+    (options,) = section("dlock-hold", "OPTIONS")
     a.write("/etc/systemd/system/dlock-hold@.service.d/options.conf", options)
     a.run("systemctl daemon-reload")
     a.run(["systemctl", "start", "--no-block", hold])
@@ -268,9 +268,22 @@ def test_hosts_leave_join_again_and_are_replaced(labs):
     keys = type_in(a, compare)
     assert keys == type_in(b, compare) and {line.split()[0] for line in keys.splitlines()} == {"leader", "follower-1", "follower-2"}, keys
 
+    # "Rotate a key": the same steps, for a node that runs and has all its files.
+    type_in(a, stop)
+    type_in(a, invite(b, replace))
+    wait_for_voters(a, AT[LEADER], 3)
+    assert [line.split()[0] for line in set(type_in(b, compare).splitlines()) - set(keys.splitlines())] == ["leader"]
+    assert ask(a, "check", "held")[1]["token"] == held
+
+    # "Uninstall"
+    agree(c, leave)
+    c.run("apt-get -q -y purge dlock-server dlockctl", bound=300)
+    assert not c.ok("test -e /etc/dlock || test -e /var/lib/dlock")
+    wait_for_voters(a, AT[LEADER], 2)
+
 
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):
     """By the headings that the tests of booted hosts ask for."""
     source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").glob("*.py"))
-    missing = [(name, example.heading) for name in names() for example in examples(name, HOSTS) if f'section("{name}", "{example.heading}")' not in source]
+    missing = [(name, example.heading) for name in [*names(), "dlock-hold"] for example in examples(name, HOSTS) if f'section("{name}", "{example.heading}")' not in source]
     assert not missing, missing

@@ -118,8 +118,8 @@ def set_options(host):
 
 
 def prepare(host):
-    """As dlock-services(7) says."""
-    lines, commands = section("dlock-services", "SET IT UP BY HAND")
+    """As dlock-hold(8) says."""
+    lines, commands = section("dlock-hold", "SET IT UP BY HAND")
     host.write("/usr/local/bin/app", PROGRAM, 0o755)
     host.write(f"{DROP_INS}/{APP}", "[Service]\nExecStart=/usr/local/bin/app\n[Install]\nWantedBy=multi-user.target\n")
     host.run(["systemctl", "enable", "-q", "app"])  # as it came

@@ -7,8 +7,7 @@ from lab import wait_until
 from test_guides import agree, create, edit, here, invite, section, three_hosts_as_printed, type_in
 
 (TRIAL,) = section("dlock-cluster", "ONE HOST")
-RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
-(NEW_ADDRESS,) = section("dlock-cluster", "Move a host")
+NEW_ADDRESS, RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
 ADD = section("dlock-operations", "ADD A HOST")[0]
 LEAVE, REMOVE = section("dlock-operations", "TAKE A NODE OUT")
 STOP, REPLACE = section("dlock-operations", "Replace a node")

@@ -5,7 +5,7 @@ import sys
 import layer
 from dlock import AT, NODES, ROOT, debs, install, wait_for_voters
 from lab import wait_until
-from test_guides import CODE, here
+from test_guides import CODE, first_steps, here
 
 sys.path.append(str(ROOT / "tests"))
 from guides import prints, readme
@@ -14,6 +14,8 @@ TEXT = (ROOT / "README.md").read_text(encoding="utf-8")
 ONE_HOST, THREE_HOSTS = readme("One host with systemd"), readme("Three hosts")
 TABLE = dict(re.findall(r"^\| (\w+) \| `([^`]*)` \|", TEXT, re.M))
 PROMPT = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", re.M)
+APP = "[Service]\nExecStart=sleep infinity\n"
+WITH_REDIS = 'import redis; db = redis.Redis(port=7479).lock("db", 30); print(db.acquire()); db.release()'
 SOURCE = "/home/alice/dlock"
 _, INSTALL, START = ONE_HOST[0].splitlines()
 (PURGE,) = re.findall(r"`(apt-get purge .*?)`", TEXT)
@@ -60,16 +62,16 @@ def follow_one_host(host):
 
 
 def follow_table(host):
+    host.write("/etc/systemd/system/app.service", APP)
     said = {row: type_in(host, command) for row, command in TABLE.items()}
     assert said.pop("locks") == "deploying\n"
     assert "not enabled" not in said.pop("jobs") + said.pop("services")
-    assert host.is_active("demo.service", "dlock-job-backup.timer") and host.ok("dlockctl check demo")
-    assert said.pop("elections") == "10.0.0.1\n"
-    assert int(said.pop("libraries")) > 0
-    assert said.pop("Redis").endswith("True\n")
-    assert set(said) == {"alarms", "monitoring"}, f"nobody looks at {said}"
+    assert host.is_active("app.service", "dlock-job-backup.timer") and host.ok("dlockctl check app")
+    assert said.pop("problems") == "No problems.\n"
+    assert host.out(["python3", "-c", WITH_REDIS]) == "True"
+    assert set(said) == {"alarms", "Redis", "monitoring"}, f"nobody looks at {said}"
     wait_until(lambda: host.ok("grep -r 'Test of the alarm on web1' /var/mail"), "the mail")
-    for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"demo"')):
+    for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"app"')):
         assert words in host.out(f"wget -qO- http://127.0.0.1:7480/{path}")
 
 
@@ -81,19 +83,22 @@ def count_runs(lab):
 def follow_three_hosts(lab):
     """ten_minutes.py lets the timers start such a job."""
     first, *others = lab.hosts
-    create, join = here(THREE_HOSTS[0]).splitlines()
+    create, join = here(THREE_HOSTS[1]).splitlines()
     (code,) = CODE.findall(printed := type_in(first, create, answer="y\n"))
     join = CODE.sub(code, join)
     assert "End it" in printed and join in printed, printed
     for host in others:
         type_in(host, join)
+    for name, command, comment in re.findall(r"^    (web\d)\$ (.*?) +# (.*)", TEXT, re.M):
+        (host,) = (host for host in lab.hosts if host.name == name)
+        type_in(host, command, status=1 if "refused" in comment else 0)
     for host in lab.hosts:
         type_in(host, TABLE["jobs"])
     before = count_runs(lab)  # The timer of the trial may have run the job in the new cluster.
     type_in(first, "dlockctl job run backup")
     lab.each(lambda host: host.run("systemctl start dlock-job-backup"))
     assert count_runs(lab) == before + 1
-    ((command, table),) = PROMPT.findall(THREE_HOSTS[1])
+    ((command, table),) = PROMPT.findall(THREE_HOSTS[2])
     wait_until_it_reads(first, command, table.replace("12 ms", "...").replace("tomorrow", "..."))
 
 
@@ -123,7 +128,7 @@ def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
         # All that knew the trial goes on in the new cluster.
         lock_as_alice(first)
         type_in(first, "dlockctl job add --user alice her-job '0 3 * * *' -- true && dlockctl job run her-job")
-        wait_until(lambda: first.ok("dlockctl check demo") and first.is_active("demo.service"), "the service")
+        wait_until(lambda: first.ok("dlockctl check app") and first.is_active("app.service"), "the service")
         follow_table(first)
         lab.each(lambda host: host.run("dlockctl status --check", user="alice"))
         lab.each(lambda host: type_in(host, PURGE))
@@ -135,13 +140,16 @@ def test_adding_a_job_or_service_names_the_nodes_that_are_not_enabled(labs):
     install(host)
     host.run(["systemctl", "start", *NODES])
     wait_for_voters(host, None, 3)
+    host.write("/etc/systemd/system/app.service", APP)
     (advice,) = {re.search(r'not enabled.*"(.*)"', type_in(host, TABLE[row]))[1] for row in ("jobs", "services")}
     type_in(host, advice)
     assert "not enabled" not in type_in(host, TABLE["jobs"])
     host.reboot()
-    wait_until(lambda: host.is_active("demo.service"), "the service after the reboot")
+    wait_until(lambda: host.is_active("app.service"), "the service after the reboot")
 
 
 def test_it_has_no_other_commands(_):
     blocks = {heading: len(readme(heading)) for heading in re.findall(r"^## (.*)", TEXT, re.M) if readme(heading)}
-    assert blocks == {"Run it, test it": 1, "One host with systemd": 3, "How it works": 1, "Three hosts": 2}, blocks
+    assert blocks == {"Run it, test it": 1, "One host with systemd": 3, "Three hosts": 3}, blocks
+    # ten_minutes.py runs these, as lines of dlock-cluster(7).
+    assert all(line in "".join(first_steps()) for line in THREE_HOSTS[0].splitlines())

@@ -320,7 +320,7 @@ def test_without_dlockctl_no_timer_fails(labs):
 def test_the_examples_of_dlock_jobs(labs):
     host = one_host(labs)
     host.write("/usr/local/sbin/backup.sh", '#!/bin/sh\necho "$DLOCK_NAME $*" >>/var/log/runs\n', 0o755)
-    for text in (*section("dlock-jobs", "DESCRIPTION"), *section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB"),
+    for text in (*section("dlock-jobs", "ADD A JOB"), *section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB"),
                  *section("dlock-jobs", "LET ANOTHER HOST TAKE OVER"),
                  *section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK")):
         host.run(["sh", "-ec", text])

@@ -24,7 +24,7 @@ ALL_PACKAGES = (*PACKAGES, "dlock-web", "dlock-redis", "dlock-reboot")
 APP, ADDRESS = Service("app"), "10.77.0.100"
 # A canary has failed if its last success is older.
 LOCK_S, JOB_S = 10 + SLACK_S, 90
-# dlock-operations(7) states at most a minute for a report, and ten seconds for its way. A look takes some time too.
+# dlock-troubleshooting(7) states at most a minute for a report, and ten seconds for its way. A look takes some time too.
 STATED_S = 80
 WANTED = "[Install]\nWantedBy=multi-user.target\n"
 FILES = {

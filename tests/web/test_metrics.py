@@ -88,10 +88,9 @@ def test_alerts_fire_for_what_they_are_about():
     promtool("test", "rules", "alerts.yml")
 
 
-def test_every_alert_has_its_line_in_the_manual():
-    manual = (ROOT / "packaging/man/dlock-operations.7.md").read_text(encoding="utf-8")
-    described = re.findall(r"^\| (Dlock\w+) \|", manual, re.M)
-    assert sorted(described) == sorted(re.findall(r"- alert: (\w+)", ALERTS.read_text(encoding="utf-8")))
+def test_every_alert_says_what_to_do():
+    alerts = ALERTS.read_text(encoding="utf-8").split("- alert: ")[1:]
+    assert alerts and all(" action: " in alert for alert in alerts)
 
 
 class Prometheus:
