@@ -90,7 +90,7 @@ const char *no_leader_explain(const struct dlock_status *status, const struct me
                            members_label(members, copy->name));
         else if (set_back)
                 phrase_add(&text,
-                           "%s was set back to an older copy. "
+                           "%s was rolled back to an older copy. "
                            "That node votes only for a node that has the entries it lost.",
                            members_label(members, set_back->name));
         else

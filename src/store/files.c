@@ -30,7 +30,7 @@ static bool fail_for_file(struct store *store, enum store_file file, const char 
                 return false;
         event_post_text(store, STORE_FAILED, 0,
                         "%s%s was %s while this node ran, so the node ends; it may have lost acknowledged changes: "
-                        "see \"A host was set back\" in dlock-operations(7)",
+                        "see \"A host was rolled back\" in dlock-troubleshooting(7)",
                         store->path, suffixes[file], how);
         return true;
 }

@@ -176,7 +176,7 @@ static void keep_spool(struct reader *reader, struct spool *spool, struct event 
 
 void snapshot_post_damage(struct store *store, uint64_t cookie)
 {
-        static const char text[] = "this node's database is damaged, so it sends no snapshot or backup: see \"A map is damaged\" in dlock-operations(7)";
+        static const char text[] = "this node's database is damaged, so it sends no snapshot or backup: see \"A map is damaged\" in dlock-troubleshooting(7)";
         struct event *event = event_new(STORE_READ_FAILED, cookie);
 
         event->event.is_damaged = true;

@@ -129,7 +129,7 @@ def run_trials(seed, count):
                     assert {bob.preempt(name).outcome for name in held} == {wire.NO}
                 wait_for_equal_rows(cluster.nodes)
                 for each, said in healthy.items():
-                    assert held_by(each) == held and "damaged" not in each.log()[said:] and "set back" not in each.log()[said:]
+                    assert held_by(each) == held and "damaged" not in each.log()[said:] and "rolled back" not in each.log()[said:]
             except Exception as error:
                 raise AssertionError(f"seed {seed}: {what} of {node.name}\n{node.log()[-2000:]}") from error
     return outcomes

@@ -54,7 +54,7 @@ def test_a_voter_that_was_set_back_hears_of_it_and_catches_up():
         cluster.leader.stop()               # it remembers over a restart
         cluster.leader.start()
         second.start()
-        wait_for_words(second, "this node was set back to a snapshot or an older copy: leader remembers")
+        wait_for_words(second, "this node was rolled back to a snapshot or an older copy: leader remembers")
         cluster.wait_until_equal()
         assert "owner first" in tool(cluster, "check", "job", server=second.address)[1]
 
