@@ -77,5 +77,25 @@ def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
 def test_the_manual_and_the_readme_stay_short():
     words = sum(len(path.read_bytes().split()) for path in MAN.glob("[!.]*"))
     lines = (ROOT / "README.md").read_bytes().count(b"\n")
-    assert words <= 33_800, f"the manual has {words} words"
+    assert words <= 33_000, f"the manual has {words} words"
     assert lines <= 120, f"README.md has {lines} lines"
+    for path in MAN.glob("*.7.md"):
+        words = len(path.read_bytes().split())
+        assert words <= (1200 if "concepts" in path.name else 2000), f"{path.name} has {words} words"
+
+
+def test_each_kind_of_problem_has_its_entry():
+    kinds = re.findall(r'^ +\[PROBLEM_\w+\] = \{ "([\w-]+)"', (ROOT / "src/report/problems.c").read_text(encoding="utf-8"), re.M)
+    page = (MAN / "dlock-troubleshooting.7.md").read_text(encoding="utf-8").partition("\n## LOCKS\n")[2]
+    assert len(kinds) > 20 and not [kind for kind in kinds if f"`{kind}`" not in page], kinds
+
+
+def test_each_section_that_a_page_or_a_message_names_exists():
+    reference = re.compile(r'(?:"([^"\n]+?)\\?"|\b([A-Z][A-Z ,]+[A-Z]))\s(?:in|of)\s\[?(dlock-\w+\([78]\))')
+    found = 0
+    for path in [*MARKDOWN, *ROOT.glob("src/**/*.c"), *ROOT.glob("systemd/*.catalog")]:
+        for quoted, capitals, page in reference.findall(path.read_text(encoding="utf-8")):
+            headings = re.findall(r"^#+ (.*)", file_of(page).read_text(encoding="utf-8"), re.M)
+            assert (quoted or capitals) in headings, f"{path.name}: {page} has no section {quoted or capitals}"
+            found += 1
+    assert found > 10, found
