@@ -285,5 +285,6 @@ def test_hosts_leave_join_again_and_are_replaced(labs):
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):
     """By the headings that the tests of booted hosts ask for."""
     source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").glob("*.py"))
-    missing = [(name, example.heading) for name in [*names(), "dlock-hold"] for example in examples(name, HOSTS) if f'section("{name}", "{example.heading}")' not in source]
+    missing = [(name, example.heading) for name in [*names(), "dlock-hold"] for example in examples(name, HOSTS)
+               if f'section("{name}", "{example.heading}")' not in source]
     assert not missing, missing
