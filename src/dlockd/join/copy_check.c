@@ -165,8 +165,8 @@ void copy_check_iterate(struct daemon *daemon)
         if (witness != 0 && !daemon->is_set_back)
                 diag_explained(
                         DIAG_WARNING, MESSAGE_SET_BACK,
-                        "this node was rolled back to a snapshot or an older copy: %s remembers that it had entry %" PRIu64
-                        ", which it has lost; it votes only for nodes that have this entry",
+                        "this node was rolled back to a snapshot or an older copy: %s remembers that it had entry "
+                        "%" PRIu64 ", which it has lost; it votes only for nodes that have this entry",
                         daemon_node_name(daemon, witness), acked.index);
         daemon->is_set_back = witness != 0;
         if (!daemon->is_copy)
