@@ -258,7 +258,7 @@ def test_live_dead_and_leading_nodes_are_removed_and_join_again():
         first.start()
         comes_back_as_a_new_node(cluster, first, leader)
         # The leader itself, asked at itself: it hands over, and is taken out by the next.
-        said(tool(cluster, "--json", "remove", "leader", server=leader.address), 0, '{"removed":"leader"}')
+        said(tool(cluster, "--json", "remove", "leader", server=leader.address), 0, '{"removed":"leader","changed":true}')
         next_leader = wait_for_leader(cluster)
         assert next_leader is not leader and set(members(cluster, next_leader)) == {"follower-1", "follower-2"}
         assert tool(cluster, "preempt", "after", server=first.address)[0] == 0

@@ -61,6 +61,21 @@ def test_hosts_leave_or_are_removed_by_their_names():
 
 
 @takes_long
+def test_a_repetition_says_that_it_has_changed_nothing():
+    def changed(host, *words):
+        return json.loads(host.tool("--json", *words, check=False).stdout.splitlines()[-1])["changed"]
+
+    with Machines(3) as (first, second, third):
+        make_cluster(first, second)
+        join = first.invite()
+        assert [changed(third, *join, *dry) for dry in (["--print"], []) * 2] == [True, True, False, False]
+        for words in (["drain"], ["drain", "--reason", "disk"], ["undrain"], ["leave", "--yes"]):
+            assert [changed(third, *words) for _ in range(2)] == [True, False], words
+        assert [changed(first, "remove", "follower-1", *dry) for dry in (["--dry-run"], []) * 2] == \
+            [True, True, False, False]
+
+
+@takes_long
 def test_leave_is_repeated_after_an_interruption_at_each_step():
     with Machines(3) as (first, second, third):
         make_cluster(first, second)

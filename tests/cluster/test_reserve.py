@@ -31,7 +31,7 @@ def test_remove_tells_before_and_after_what_may_still_fail():
         assert "warning" not in error and "Now 3 of 3 voters are connected, and 1 more may fail" in out, out
         out, _ = remove("--dry-run", "follower-2")
         assert "none may fail" in out and cluster.leader.status()["voters"] == 3, out
-        assert json.loads(remove("--json", "--dry-run", "follower-2")[0]) == {"removed": None, "may_fail": 0}
+        assert json.loads(remove("--json", "--dry-run", "follower-2")[0]) == {"removed": None, "changed": True, "may_fail": 0}
         out, error = remove("follower-2")
         assert "warning: without follower-2, 2 of 2 voters are connected, and none may fail" in error, error
         assert out.startswith("follower-2 is removed") and "Now 2 of 2 voters are connected, and none may fail" in out, out

@@ -155,19 +155,30 @@ static void remove_members(struct tool *tool, const struct leave *leave)
         }
 }
 
-static void end_nodes(void)
+/* False: this host had none. */
+static bool end_nodes(void)
 {
-        for (unsigned number = 0; number < UNITS_NODES; number++)
-                if (units_may_run(number))
-                        node_end(number, NULL, "before-leave");
+        bool had_any = has_node_in_use();
+
+        for (unsigned number = 0; number < UNITS_NODES; number++) {
+                struct node_settings node;
+
+                if (!units_may_run(number))
+                        continue;
+                node = node_read_settings(number);
+                had_any = had_any || node_find_database(number, &node);
+                node_end(number, NULL, "before-leave");
+        }
+        return had_any;
 }
 
-static int print_result(const struct tool *tool, const struct leave *leave)
+static int print_result(const struct tool *tool, const struct leave *leave, bool had_nodes)
 {
         bool is_out = leave->standing == LEAVE_GONE || leave->standing == LEAVE_MEMBER;
 
         if (tool->json) {
-                tool_put_json(JSON_OBJECT(JSON_BOOL("left", is_out), JSON_TEXT("node", leave->node)));
+                tool_put_json(JSON_OBJECT(JSON_BOOL("left", is_out), JSON_TEXT("node", leave->node),
+                                          JSON_BOOL("changed", had_nodes || *leave->units)));
         } else {
                 tool_say("This host %s. Delete its crontab lines that use dlockctl.",
                          leave->standing == LEAVE_MEMBER ? "has left the cluster" : "runs no node now");
@@ -197,8 +208,7 @@ static int command_leave(struct tool *tool, _unused_ char **operands)
         give_up_work(tool, &leave);
         if (leave.standing == LEAVE_MEMBER)
                 remove_members(tool, &leave);
-        end_nodes();
-        return print_result(tool, &leave);
+        return print_result(tool, &leave, end_nodes());
 }
 
 static const struct command_option option_table[] = {
@@ -214,5 +224,5 @@ const struct command leave_command = {
                  "After an interruption, run it again. Only root can do this.\n"
                  "A guest, a witness or a stopped node cannot remove itself. The command then does\n"
                  "the rest, names the command for another host, and exits with 1.\n",
-        .notes = "--json: the objects of drain and undrain, and then left, node.\n",
+        .notes = "--json: the objects of drain and undrain, and then left, node, changed.\n",
 };

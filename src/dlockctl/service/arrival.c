@@ -50,16 +50,18 @@ bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
 }
 
 int arrival_tell(const struct tool *tool, const char *name, const struct service_host *holder, uint64_t begin_ms,
-                 const char *problem)
+                 const char *problem, const bool *changed)
 {
         bool has_moved = !problem && holder && service_phase_serves(holder->state.phase);
         uint64_t after_ms = clock_boottime_ms() - begin_ms;
 
         if (tool->json) {
-                tool_put_json(JSON_OBJECT(JSON_STRING("service", name), JSON_BOOL("moved", has_moved),
-                                          JSON_TEXT("host", holder ? holder->name : NULL),
-                                          JSON_NUMBER("after_ms", after_ms),
-                                          JSON_TEXT("state", holder ? service_phase_name(holder->state.phase) : NULL)));
+                struct json_object *object =
+                        JSON_OBJECT(JSON_STRING("service", name), JSON_BOOL("moved", has_moved),
+                                    JSON_TEXT("host", holder ? holder->name : NULL), JSON_NUMBER("after_ms", after_ms),
+                                    JSON_TEXT("state", holder ? service_phase_name(holder->state.phase) : NULL));
+
+                tool_put_json(changed ? JSON_ADD(object, JSON_BOOL("changed", *changed)) : object);
         } else if (problem || !holder) {
                 tool_say("%s: %s", name, problem ? problem : "was stopped, but no other host has it yet");
         } else if (has_moved) {
