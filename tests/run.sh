@@ -42,10 +42,18 @@ now_ms() {
         date +%s%3N
 }
 
+# dlockctl tells a terminal more about a lock than a pipe, and the README shows what a terminal gets.
+on_terminal() {
+        SHELL=/bin/sh NO_COLOR=1 script -qec "stty columns 77 -onlcr; $1" /dev/null
+}
+
 # gives STATUS PATTERN COMMAND: whether the command ends with that status, and its whole output matches the pattern.
 gives() {
         status=0
-        eval "$3" >output 2>&1 </dev/null || status=$?
+        case $3 in
+        dlockctl*' db') on_terminal "$3" ;;
+        *) eval "$3" ;;
+        esac >output 2>&1 </dev/null || status=$?
         # shellcheck disable=SC2254 # It is a pattern.
         case $(cat output) in
         $2) [ "$status" = "$1" ] ;;
@@ -58,7 +66,7 @@ show() {
         printf '%s\n' "$3" | sed '1s/^/   $ /; 2,$s/^/   > /'
         is_expected=true
         gives "$@" || is_expected=false
-        fold -s -w 77 output | sed 's/^/   /'
+        sed "s|$leader|\$leader|" output | fold -s -w 77 | sed 's/^/   /'
         $is_expected || fail "expected status $1 and the output '$2', but the status was $status."
 }
 
@@ -89,7 +97,7 @@ await_equal_logs() {
 cat >"$here/env" <<END
 cd '$here'
 unset DLOCK_CLIENT
-leader='$here/leader.sock' follower1='$here/follower-1.sock' follower2='$here/follower-2.sock'
+export leader='$here/leader.sock' follower1='$here/follower-1.sock' follower2='$here/follower-2.sock'
 export PATH='$build':"\$PATH" XDG_STATE_HOME='$here/state' DLOCK_SERVER="\$leader,\$follower1,\$follower2"
 END
 # shellcheck disable=SC1091 # It was written just now.
@@ -108,12 +116,12 @@ for node in follower1 follower2; do
         await 0 '*"role":"follower"*"leader":"leader"*"voters":3,*' "dlockctl -s \$$node --json status"
 done
 printf '\nA leader and two followers run in %s.\n' "$here"
-echo 'In the commands, -s names the node to ask, and -c the client that asks.'
+echo 'In the commands, -s names the node to ask, and --client says who asks.'
 
 tell 'alice preempts a lock at follower 1, which forwards it to the leader.'
-show 0 'db: granted, token *, owner alice' 'dlockctl -s $follower1 -c alice preempt db'
+show 0 'db: granted, token *, owner alice' 'dlockctl -s $follower1 --client alice preempt db'
 token=$(sed 's/.*token \([0-9]*\).*/\1/' output)
-owned="db: owner alice, token $token (*"
+owned="db: held by *@*alice*for*token*$token"
 await 0 "$owned" 'dlockctl -s $leader check db'
 
 tell 'Follower 2 answers a check from its own map of the locks.'
@@ -121,8 +129,8 @@ await 0 "$owned" 'dlockctl -s $follower2 check db'
 show 0 "$owned" 'dlockctl -s $follower2 check db'
 
 tell 'bob is refused, and he cannot release the lock of alice.'
-show 1 "db: held, token $token, owner alice" 'dlockctl -s $follower2 -c bob preempt db'
-show 1 "db: not released, token $token, owner alice" 'dlockctl -s $leader -c bob release db'
+show 1 "db: held, token $token, owner alice?dlockctl: db is held by *" 'dlockctl -s $follower2 --client bob preempt db'
+show 1 "db: not released*alice*" 'dlockctl -s $leader --client bob release db'
 echo '   Both answers are "no", as they must be.'
 
 tell 'The three SQLite files have the same entries, and the nodes have equal maps.'
@@ -142,7 +150,7 @@ show 0 '' 'kill -9 $(cat leader.pid)'
 wait "$(cat leader.pid)" 2>/dev/null || :
 rm leader.pid
 show 0 "$owned" 'dlockctl -s $follower1 check --consistent db'
-show 0 "db: released, token $token" 'dlockctl -s $follower1 -c alice release db'
+show 0 "db: released, token $token" 'dlockctl -s $follower1 --client alice release db'
 took_ms=$(($(now_ms) - killed_ms))
 await 0 '*"leader":"follower-[12]"*' 'dlockctl -s $follower1 --json status'
 echo "   $(sed 's/.*"leader":"\([^"]*\)".*/\1/' output) leads now. From the kill to the release, it took $took_ms ms."
@@ -150,7 +158,7 @@ echo "   $(sed 's/.*"leader":"\([^"]*\)".*/\1/' output) leads now. From the kill
 tell 'The old leader comes back, and catches up on the release that it missed.'
 show 0 '' "$start_leader"
 await_equal_logs
-await 1 'db: free (*' 'dlockctl -s $leader check db'
+await 1 'db: free' 'dlockctl -s $leader check db'
 show 0 "$token|preempt|db|alice*|release|db|alice" 'sqlite3 -readonly leader/dlock.db "$query"'
 
 tell 'Three hosts, here the three nodes, start the same daily job, and one runs it.'

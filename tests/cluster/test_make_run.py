@@ -58,6 +58,20 @@ def test_its_commands_fit_80_columns_and_can_be_typed_again():
     assert "not found" not in again and "dlockctl:" not in again, again
 
 
+def test_it_prints_what_the_readme_shows_also_into_a_pipe():
+    def shape(text):
+        """Without what differs from run to run, and from host to host."""
+        text = re.sub(r"\S+@[^\s,]+", "USER@HOST", " ".join(text.split()))
+        return re.sub(r"\d+", "N", re.sub(r"for [\d.]+ m?s", "for TIME", text))
+
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    *outputs, jobs = re.findall(r"^    \$ .*\n((?:    [^$].*\n)+)", readme, re.M)
+    with story_on_a_terminal() as told:
+        assert len(outputs) == 5 and "\r" not in told and "\033" not in told, told
+        for output in (*outputs, jobs.splitlines()[0]):
+            assert f" {shape(output)} " in shape(told), f"{output}\nis not in\n{told}"
+
+
 def story_with(bug):
     """What it prints before it fails."""
     with tempfile.TemporaryDirectory() as programs:
