@@ -83,6 +83,7 @@ def test_jobs_services_and_reboots_are_listed_worst_first_until_they_are_repaire
         assert "failing on" in problems[1]["text"] and "the check exited with 3" in problems[1]["text"], problems
         status, out, _ = tool(cluster, "--problems")
         assert status == 1 and out.startswith(problems[0]["text"] + "\n") and "|" not in out, out
+        assert out.endswith(f"(7) for: {', '.join(each['kind'] for each in problems)}\n"), out
         assert tool(cluster, "status", "--check")[0] == tool(cluster, "jobs", "--check")[0] == 0
         for problem in problems:
             follow(cluster, problem)
@@ -103,11 +104,13 @@ def test_a_job_with_a_schedule_that_misses_its_time_fails_or_hangs():
         days.go_to("01-03 03:40")
         assert kinds() == [("job-missed", False)]
         out = days.ctl("--problems")[1]
-        assert out == "backup is late: no run for today 02:30\n    since today 02:30; try: dlockctl job run backup\n"
+        assert out == ("backup is late: no run for today 02:30\n    since today 02:30; try: dlockctl job run backup\n"
+                       "For help, search dlock-troubleshooting(7) for: job-missed\n"), out
         assert days.night("01-04 02:30") == 1 and kinds() == []
         days.go_to("01-05 02:30")
         assert days.start("--until-success", command=["false"])[0] == 1
         assert kinds() == [("job-failed", True)]
+        assert ", and may still end by itself; try: " in days.ctl("--problems")[1]
         days.go_to("01-05 03:40")
         assert kinds() == [("job-failed", False)]
         assert days.night("01-06 02:30") == 1 and kinds() == []
@@ -194,6 +197,8 @@ def test_a_terminal_shows_the_problems_and_then_the_nodes_and_a_pipe_keeps_its_l
         assert lines[3].startswith("NAME ") and not [line for line in lines if line.startswith(("term", "commit"))]
         for words in ("--verbose", "status --verbose"):
             assert [line for line in shown(words) if line.startswith("term ")] and shown(words)[0] == lines[0]
+        assert tool(cluster, "run", "--every=1d", "import", "--", "false")[0] == 1
+        assert shown("status --problems")[4] == "For help, search dlock-troubleshooting(7) for: job-failed"
         piped = tool(cluster)[1]
         assert piped.startswith("majority yes") and "\nterm " in piped and "backup" not in piped, piped
         assert tool(cluster, "--verbose", "list")[0] == 2 and tool(cluster, "--ver")[0] == 0

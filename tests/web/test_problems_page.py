@@ -81,7 +81,9 @@ def test_many_problems_with_any_names_fit_on_a_phone():
         page.wait_for("h1", f"{len(HOSTILE)} problems")
         text = page.text("#problems")
         assert f"{HOSTILE[0]} failed" in text and f"{len(HOSTILE) - 10} more: dlockctl status --problems" in text, text
+        assert page.text("#help").endswith("dlock-troubleshooting(7) for: job-failed") and "by itself" not in text, text
         assert page.run("document.documentElement.scrollWidth") <= 360
         web.problems = [web.problems[7] | {"may_heal": True}]
         page.wait_for("#verdict[data-level=warning] h1", "x" * 255)
+        assert "may still end by itself" in page.text("#problems")
         assert page.run("document.documentElement.scrollWidth") <= 360
