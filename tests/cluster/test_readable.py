@@ -8,6 +8,7 @@ from commands import tool
 from kinds import needs_root
 from nodes import Cluster, wait_until
 from screen import on_terminal
+from stand_in_holds import ask_as_hold, set_state
 
 RED = "\033[31m{}\033[0m"
 HOSTS = {"leader": "web1", "follower-1": "web2", "follower-2": "a-host-with-a-long-name.example"}
@@ -167,6 +168,31 @@ def test_a_terminal_gets_no_internal_entries_but_each_grant():
         assert tool(cluster, "-c", "ann", "lock", "--ttl", "1s", "--lock-delay", "100ms", "lost")[0] == 0
         assert tool(cluster, "lock", "--wait", "lost")[0] == 0
         assert kinds("lost") == [kind for kind in kinds("--all", "lost") if kind not in ("keep", "grant")]
+
+
+def test_a_terminal_shows_the_bookkeeping_of_jobs_services_and_alarms_only_if_asked():
+    def shown(*words):
+        return on_terminal(cluster, *words, node=cluster.leader, columns=200, lines=100)
+
+    alarm, told = "dlock/alarm/mail", "dlock/alarm/mail/job/backup"
+    with Cluster(followers=0) as cluster:
+        assert tool(cluster, "run", "--at=@daily", "backup", "true")[0] == 0
+        ask_as_hold(cluster.leader, "holder", "app", "dlock-hold@app.service")
+        set_state(cluster, "holder", "app", "running")
+        assert tool(cluster, "lock", "--wait=50ms", "app")[0] == 1
+        assert tool(cluster, "run", "--every=1d", alarm, "true")[0] == tool(cluster, "lock", told)[0] == 0
+        assert tool(cluster, "lock", "--shared", "dlock/drained")[0] == 0
+        ask_as_hold(cluster.leader, "next", told, "dlock-alarm.service")
+        assert tool(cluster, "unlock", told)[0] == 0
+        for word in (" due ", " state ", " leave ", alarm):
+            assert word not in shown("history") and word not in shown("history", "-n", "50"), word
+            assert word in shown("history", "--all") and word in tool(cluster, "history")[1], word
+        assert " granted " in shown("history", told) and " due " not in shown("history", "backup")
+        assert all(word in shown("history") for word in (" backup ", " wait ", "dlock/drained"))
+        for command, asked in (("list", "dlock/"), ("jobs", alarm)):
+            assert alarm not in shown(command) and alarm in shown(command, asked), command
+            assert alarm in tool(cluster, command)[1] and alarm in shown("--json", command), command
+        assert shown("list").endswith("use dlockctl list dlock/)\n")
 
 
 def test_check_on_a_terminal_names_the_holder_first_and_warns_of_an_old_answer():

@@ -5,6 +5,7 @@ import os
 import wire
 from asking import pipelined
 from browser import Browser
+from commands import tool
 from dashboard import HOSTILE
 from kinds import needs_browser
 from nodes import STEADY, Cluster
@@ -77,3 +78,20 @@ def test_keys_crowd_out_no_lock_change_or_service():
         page.wait_for("#found", "search for redis-key/")
         page.run("document.querySelector('#search-text').value = 'redis-key/'; document.querySelector('#search').requestSubmit()")
         page.wait_for("#locks", "redis-key/0/0-0")
+
+
+@needs_browser
+def test_the_locks_and_jobs_of_the_alarm_are_shown_only_by_a_search():
+    with Cluster(followers=0) as cluster, Web(cluster) as web, Browser() as page:
+        page.open(f"http://127.0.0.1:{web.port}/")
+        page.wait_for("#locks", "No lock is held")
+        assert tool(cluster, "lock", "dlock/alarm/mail/job/backup")[0] == 0
+        for job in ("dlock/alarm/mail", "backup"):
+            assert tool(cluster, "run", "--every=1d", job, "true")[0] == 0
+        for card, text in (("#changes", "backup"), ("#jobs", "backup"), ("#found", "search for dlock/")):
+            page.wait_for(card, text)
+        text = page.text("main")
+        assert "dlock/alarm/" not in text and page.text("#jobs-count") == "1", text
+        assert web.get("/v1/jobs")["count"] == 2 and web.ask("GET", "/v1/jobs?internal=x").status == 400
+        page.run("document.querySelector('#search-text').value = 'dlock/'; document.querySelector('#search').requestSubmit()")
+        page.wait_for("#locks", "dlock/alarm/mail/job/backup")

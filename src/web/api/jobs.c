@@ -5,6 +5,7 @@
 
 #include "base/parse.h"
 #include "format/line.h"
+#include "format/rule.h"
 #include "report/job_state.h"
 #include "report/json.h"
 #include "web/api/merge.h"
@@ -19,16 +20,18 @@
 struct query {
         const char *after;
         uint64_t limit;
-        bool only_late;
+        bool only_late, wants_internal;
 };
 
 /* Returns NULL, or what is wrong. */
 static const char *read_query(const struct server_request *request, struct query *ret_query)
 {
         const char *after = server_query(request, "after"), *limit = server_query(request, "limit"),
-                   *late = server_query(request, "late");
+                   *late = server_query(request, "late"), *internal = server_query(request, "internal");
 
-        *ret_query = (struct query){ .after = after ? after : "", .limit = JOBS_MAX };
+        *ret_query = (struct query){ .after = after ? after : "", .limit = JOBS_MAX, .wants_internal = true };
+        if (internal && !parse_bool(internal, &ret_query->wants_internal))
+                return "internal must be 1 or 0.";
         if (late && !parse_bool(late, &ret_query->only_late))
                 return "late must be 1 or 0.";
         if (limit && (!parse_u64(limit, &ret_query->limit) || ret_query->limit == 0 || ret_query->limit > JOBS_MAX))
@@ -52,7 +55,7 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
 
         line_put(out, "{\"jobs\":[");
         while (jobs_next(&text, &job)) {
-                if (job.is_hidden)
+                if (job.is_hidden || (!query->wants_internal && rule_is_reserved(job.name)))
                         continue;
                 all++;
                 late += job.late;

@@ -1,23 +1,27 @@
 // locks.js - the table of held locks: searched and paged by the server.
 
 const PAGE = 25;
+/** The names of dlock's own locks begin with this. Only a search shows them. */
+const INTERNAL = 'dlock/';
 
-let locks = null;                   // { rows, next, at, search, skipped } as last answered
+let locks = null;                   // { rows, next, at, search, skipped, hasInternal } as last answered
 let before = [];                    // where the earlier pages began
 let start = '';                     // where this one begins
 
 /** One answer may have few rows although more follow, because the server looks at a limited number of locks for each. */
 async function findLocks(query, limit, signal) {
     const rows = [];
-    let next = query.after, answers = 0, skipped = '';
+    let next = query.after, answers = 0, skipped = '', hasInternal = false;
     do {
         const answer = await ask('v1/locks', { ...query, after: next, limit: limit - rows.length }, signal);
-        rows.push(...answer.locks);
+        const wanted = answer.locks.filter((row) => query.search || !row.lock.startsWith(INTERNAL));
+        rows.push(...wanted);
+        hasInternal ||= wanted.length < answer.locks.length;
         next = answer.next;
         skipped ||= answer.skipped_prefix;
         answers++;
     } while (next && rows.length < limit);
-    return { rows, next, skipped, at: Date.now(), wasMuch: answers > 1 };
+    return { rows, next, skipped, hasInternal, at: Date.now(), wasMuch: answers > 1 };
 }
 
 const locksLoad = new Repeated(async (signal) => {
@@ -66,6 +70,8 @@ function found() {
         return locksLoad.trouble.message;
     if (!text && locks?.skipped)
         return `To see the keys of dlock-redis, search for ${locks.skipped}`;
+    if (!text && locks?.hasInternal)
+        return `To see dlock's own locks, search for ${INTERNAL}`;
     if (!locks || (!text && locks.rows.length))
         return '';
     if (locks.search !== text)
@@ -83,7 +89,7 @@ function showLocks() {
     show(by('held'), cluster?.locks ? `${count(cluster.locks)} held` : '');
     if (!locks)
         return;
-    const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && isFirst;
+    const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && !locks.hasInternal && isFirst;
     show(by('locks-table').tBodies[0], ...locks.rows.map((row) => lockRow(row, locks.at)));
     show(by('locks-hint'), ...isEmpty ? firstLock() : []);
     by('locks-table').hidden = !locks.rows.length;
