@@ -11,7 +11,7 @@
  * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
 #pragma once
 
-#include "dlockctl/tool.h"
+#include "dlockctl/host/host.h"
 #include "changes.h"
 #include "format/rule.h"
 
@@ -56,7 +56,6 @@ struct delivery {
 /* These return phrases. name NULL: the directory itself. */
 const char *alarm_config_path(const char *directory, const char *name);
 const char *alarm_state_path(const char *name);
-const char *alarm_host_name(void);
 /* Replaces a file that only root can read, and makes its directory. */
 int alarm_write_private(const char *directory, const char *name, const char *text);
 /* Returns the number of programs, and their sorted names. The caller frees the array. A missing directory is empty.
@@ -68,8 +67,7 @@ int alarm_deliver(const struct delivery *delivery);
 
 /* --- trial.c --- */
 
-/* Lets the unit send a test message, and prints the result. program NULL: all. changed: for the JSON of add; else NULL.
- */
+/* Lets the unit send a test message, and prints the result. program NULL: all. changed is only for the JSON of add. */
 int trial_ask(const struct tool *tool, const char *program, const bool *changed);
 /* "alarm add" owes a test message until one was sent. So a repetition does not hide that the first test has failed. */
 int trial_set_owed(const char *program, bool is_owed);
