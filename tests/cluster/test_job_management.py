@@ -34,7 +34,7 @@ ADD, REMOVE = f"job add backup '{NIGHTLY}' -- false", "job remove backup"
 
 
 @needs_root
-def test_a_job_stays_watched_until_its_last_host_removes_it():
+def test_a_job_stays_monitored_until_its_last_host_removes_it():
     with Site(3) as site:
         web1, web2, web3 = site.hosts
         assert changed(web3, REMOVE) == (1, False)
@@ -44,7 +44,7 @@ def test_a_job_stays_watched_until_its_last_host_removes_it():
         assert web1.job("run", "backup")[0] == 1
         assert [changed(web1, REMOVE) for _ in range(2)] == [(0, True), (0, False)]
         assert site.names() == ["web2"] and len(site.job()["runs"]) == 1 and site.message().startswith("backup failed")
-        assert web1.follow(web1.job("remove", "backup")[1], "If that host is gone")[0] == 0
+        assert web1.follow(web1.job("remove", "backup")[1], "If a host is gone")[0] == 0
         site.wait_until_equal()
         assert not site.job()
 
@@ -116,15 +116,13 @@ def test_add_reads_the_variables_as_systemd_does():
 
 
 @needs_root
-def test_the_advice_for_a_line_in_the_background_keeps_all_options():
+def test_the_advised_line_keeps_all_options():
     with Days() as days:
         host, options = Host(days), "--ttl 40s --late-after 7200s --until-success --ignore-leftovers"
-        for line in ("echo done &> {}", "echo done >{} &"):
-            file = days.directory / "out"
-            status, said = host.follow(host.add(*options.split(), command=[line.format(file)])[1], "did you mean")
-            assert status == 0 and "warning" not in said and options in host.read("dlock-job-backup.service"), said
-            assert host.job("run", "backup")[0] == 0 and file.read_text() == "done\n"
-            file.unlink()
+        refusal = host.job("add", "backup", NIGHTLY, *options.split(), "--", "WORD=done", "printenv", "WORD")[2]
+        status, said = host.follow(refusal, "expected")
+        assert status == 0 and options in host.read("dlock-job-backup.service"), said
+        assert host.job("run", "backup")[0] == 0 and host.read("output") == "done\n"
 
 
 def test_a_run_inside_a_job_has_the_lease_of_the_job():

@@ -288,7 +288,7 @@ def test_all_of_20000_jobs_are_listed_and_a_further_one_says_that_nobody_watches
             assert wire.Result(begun).outcome == wire.YES
         assert [json.loads(line)["job"] for line in tool(cluster, "--json", "jobs")[1].splitlines()] == names
         status, out, error = run(cluster, *EVERY, "further", *ECHO)
-        assert (status, out) == DONE[:2] and one_line(error) and "nobody watches" in error, (status, out, error)
+        assert (status, out) == DONE[:2] and one_line(error) and "is not monitored" in error, (status, out, error)
         assert run(cluster, *EVERY, "--until-success", "further", *ECHO) == SKIPPED
         status, out, error = run(cluster, *FOR_WORD, "migrate", *ECHO)
         assert (status, out) == (USAGE, "") and f"at most {most} jobs" in error, (status, out, error)

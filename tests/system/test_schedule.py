@@ -225,7 +225,7 @@ class Story:
         for host in self.hosts:
             host.run("dlockctl job remove backup")
         self.watched = ["report"]
-        self.wait_for_text("^backup is no longer watched")
+        self.wait_for_text("^backup is no longer monitored")
 
     def only_the_cron_job_is_left(self):
         self.expect(report="ok")

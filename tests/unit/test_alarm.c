@@ -86,7 +86,7 @@ TEST(end_says_what_was_seen)
         tell(TOPIC_SERVICE, "app");
         tell(TOPIC_JOB, "backup");
         ck_assert_str_eq(subject(), "Over: backup is well again (and 1 more change)");
-        ck_assert_ptr_nonnull(strstr(message.text, "\nservice app is no longer watched\n"));
+        ck_assert_ptr_nonnull(strstr(message.text, "\nservice app is no longer monitored\n"));
         ck_assert_ptr_null(strstr(message.text, "No problem is left"));
 }
 
