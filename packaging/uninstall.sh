@@ -37,6 +37,6 @@ ldconfig
 systemctl daemon-reload
 journalctl --update-catalog >/dev/null
 grep -ls '^ConditionPathExists=/run/dlock-hold/' /etc/systemd/system/*.d/dlock.conf |
-        sed 's/^/uninstall: a unit cannot start until you delete its gate, which only one host may do: /'
+        sed 's/^/uninstall: this file keeps its unit from starting. Delete it on one host only: /'
 echo 'uninstall: databases and changed settings stay. To delete them, with all locks, your own files in /etc/dlock and the users:'
 echo "rm -rf /etc/dlock /run/dlock* /var/lib/dlock*; for user in dlock dlock-hold dlock-watch dlock-web dlock-redis; do userdel \$user; done"

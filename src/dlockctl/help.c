@@ -21,7 +21,7 @@ static const char exit_help[] =
         "\n"
         "Exit status:\n"
         "  0  yes, or done\n"
-        "  1  no: held by another client, not yours, or expired; check and show: free\n"
+        "  1  no: the lock is held, not yours, or expired; for check and show, it is free\n"
         "  2  wrong usage, or refused\n"
         "  3  unknown: the request may or may not have taken effect\n"
         "  4  no server could be reached, and nothing has changed\n";

@@ -180,7 +180,7 @@ static int read_file(const char *path, struct id128 *ret_id, char error[STATE_ER
         if (size > 0 && text[size - 1] == '\n')
                 text[size - 1] = 0;
         if (!id128_parse(text, ret_id) || id128_is_null(*ret_id))
-                return fail(-EBADMSG, error, "invalid %s: expected a UUID on one line; remove the file to start anew", path);
+                return fail(-EBADMSG, error, "invalid %s: expected a UUID on one line; remove the file to get a new one", path);
         return 0;
 }
 

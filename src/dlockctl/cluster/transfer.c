@@ -23,8 +23,8 @@ static int command_transfer(struct tool *tool, char **operands)
 const struct command transfer_command = {
         COMMAND("transfer", "NODE", 1, 1, "Make a node the leader", command_transfer, .opens = true, .changes = true,
                 .complete = { complete_nodes }),
-        .about = "The node first gets the whole log. Then it leads until it stops: leadership does\n"
-                 "not go back to dlock-leader by itself. Requests wait in the meantime. Only root\n"
+        .about = "Requests wait while the node catches up and takes over. It then leads until it\n"
+                 "stops: leadership does not go back to dlock-leader by itself. Only root\n"
                  "and the user that a node runs as may do this, through a node on their own host.\n"
                  "--json: leader.\n",
 };

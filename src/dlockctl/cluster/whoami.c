@@ -21,5 +21,5 @@ static int command_whoami(struct tool *tool, _unused_ char **operands)
 
 const struct command whoami_command = {
         COMMAND("whoami", "", 0, 0, "Show your client id", command_whoami, .title = "This client", .opens = true),
-        .about = "Makes an id if this user has none on this machine. --json: client, cluster.\n",
+        .about = "Makes an id if this user has none on this host. --json: client, cluster.\n",
 };

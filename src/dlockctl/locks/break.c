@@ -176,9 +176,9 @@ const struct command break_command = {
                 .changes = true, .complete = { complete_locks },
                 .force_refusal = "break has no --force: did you mean --now?"),
         COMMAND_OPTIONS(option_table, struct options, 0),
-        .about = "A lease can no longer be renewed: its holder is told to stop, and the lock is\n"
-                 "free when it is released or the lease expires. A lock without a lease is free at\n"
-                 "once. Only root and the user that the node runs as may do this, through a node\n"
+        .about = "A lock without a lease is free at once. The holder of a lease is told to stop,\n"
+                 "and can no longer renew it. The lock is free when it is released or the lease\n"
+                 "ends. Only root and the user that the node runs as may do this, through a node\n"
                  "on their own host. history shows who did it, and why.\n",
         .notes = "--json: broken, token, owner, free_in_ms.\n",
 };

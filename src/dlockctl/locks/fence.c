@@ -296,7 +296,7 @@ const struct command fence_command = {
         .about = "Protects a resource from a former lock holder that still writes. FILE, next to\n"
                  "the resource, stores the highest fencing token that was accepted. A lower token\n"
                  "is refused. No server is asked.\n",
-        .notes = "In a pipe, dlockctl cannot see whether the program that writes the input failed.\n"
+        .notes = "Prefer COMMAND to a pipe: dlockctl cannot see if the writer of a pipe fails.\n"
                  "--json: accepted, token, highest.\n"
                  "\n"
                  "Exit status with COMMAND: that of COMMAND, or\n"

@@ -124,7 +124,8 @@ const struct command list_command = {
         COMMAND("list", "[PREFIX]", 0, 1, "List the locks that are held", command_list, .opens = true,
                 .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct options, 0),
-        .about = "PREFIX limits the list to locks whose names begin with it.\n"
+        .about = "PREFIX limits the list to locks whose names begin with it. A terminal shows\n"
+                 "dlock's own locks only if you ask for them, with the PREFIX dlock/.\n"
                  "On a terminal, each line shows the lock, the user and host that hold it, since\n"
                  "when, how many clients wait, and the note. Long texts are cut to fit.\n"
                  "A client id that somebody chose follows the host: root@web1 as alice.\n"

@@ -49,8 +49,8 @@ static const struct command_option option_table[] = {
 const struct command renew_command = {
         COMMAND("renew", "TOKEN", 1, 1, "Renew a lease", command_renew, .opens = true, .changes = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
-        .about = "TOKEN is the number that lock --ttl printed. After a wait, it is the field\n"
-                 "session of lock --json. A lease that has ended cannot be renewed, and another\n"
-                 "client may hold the lock.\n",
+        .about = "TOKEN is the number that lock --ttl printed. If you waited for the lock, give\n"
+                 "the field \"session\" of lock --json instead. A lease that has ended cannot be\n"
+                 "renewed, and another client may hold the lock.\n",
         .notes = "--json: renewed, session, ttl_ms, deadline_boottime_ms.\n",
 };

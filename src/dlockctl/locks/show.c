@@ -354,7 +354,7 @@ static int command_show(struct tool *tool, char **operands)
 
 static const struct command_option option_table[] = {
         OPTION({ "consistent", VALUE_FLAG, VALUE_IN(struct options, consistent) },
-               .help = "include all earlier changes; needs a majority"),
+               .help = "never give an outdated answer; needs a majority"),
 };
 
 const struct command show_command = {

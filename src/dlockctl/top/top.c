@@ -153,11 +153,11 @@ static int command_top(struct tool *tool, _unused_ char **operands)
 
 static const struct command_option option_table[] = {
         OPTION({ "once", VALUE_FLAG, VALUE_IN(struct options, once) },
-               .help = "print this once, of all locks, and exit"),
+               .help = "read all locks, print the result once, and exit"),
 };
 
 const struct command top_command = {
-        COMMAND("top", "", 0, 0, "Show nodes and busy locks, and refresh it", command_top),
+        COMMAND("top", "", 0, 0, "Show nodes and busy locks, updated every second", command_top),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Shows the nodes, the locks that most clients wait for, and the locks that were\n"
                  "held for the longest time, and refreshes this every second. q ends it.\n"
@@ -165,9 +165,9 @@ const struct command top_command = {
                  "  ANSWER MS  how long the node took to answer\n"
                  "  REQ/S      requests of clients per second\n"
                  "  SYNC MS    time to write to the disk: median/99th percentile\n"
-                 "  COMMIT MS  the same from a change to its answer; only the leader knows it\n"
-                 "The last four are about the last second, and known for nodes on this host and\n"
-                 "for those of --server. With many locks, each second reads a part of them.\n",
+                 "  COMMIT MS  time from a change to its answer; only the leader knows it\n"
+                 "The last four cover the last second. They are shown for the nodes of this host\n"
+                 "and of --server. If there are many locks, each refresh reads only some of them.\n",
         .notes = "--json, with --once: leader, term, locks, changes_per_second, nodes (name, host,\n"
                  "state, behind, answer_ms, requests_per_second, sync_median_ms, sync_p99_ms,\n"
                  "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list).\n",

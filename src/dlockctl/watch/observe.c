@@ -179,12 +179,12 @@ static int command_observe(struct tool *tool, char **operands)
 #define IN(member) VALUE_IN(struct observe_options, member)
 static const struct command_option option_table[] = {
         OPTION({ "once", VALUE_FLAG, IN(once) },
-               .help = "print the current leader and exit; if there is none, wait for one, up to --for, or else up to "
-                       "--timeout if that is given"),
+               .help = "print the current leader and exit; if there is none, wait for one "
+                       "(--for or --timeout limits the wait)"),
         OPTION({ "note", VALUE_FLAG, IN(note_only) },
                .help = "print only the note of the leader, such as an address, or an empty line if there is no leader"),
         OPTION({ "consistent", VALUE_FLAG, IN(consistent) },
-               .help = "with --once: include all earlier changes; needs a majority"),
+               .help = "with --once: never give an outdated answer; needs a majority"),
         OPTION({ "count", VALUE_NUMBER, IN(limits.count), COUNT_RANGE }, "N", "exit after N lines"),
         OPTION({ "for", VALUE_DURATION, IN(limits.for_ms), FOR_RANGE }, "TIME", "exit after TIME (up to 366d)"),
         OPTION({ "after", VALUE_NUMBER, IN(limits.after_index), AFTER_RANGE }, "INDEX",
@@ -192,11 +192,12 @@ static const struct command_option option_table[] = {
 };
 
 const struct command observe_command = {
-        COMMAND("observe", "NAME", 1, 1, "Show the leader: the holder of a lock, and its note", command_observe, .opens = true,
+        COMMAND("observe", "NAME", 1, 1, "Follow the holder of a lock, as in a leader election", command_observe, .opens = true,
                 .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct observe_options, .limits.for_ms = -1),
-        .about = "The holder of lock NAME is the leader. Prints the current leader, then every\n"
-                 "change. Output can lag: guard work done for a leader with its fencing token.\n"
+        .about = "Your programs can elect a leader with the lock NAME: its holder leads. This\n"
+                 "prints that leader and its note, and then every change. The output can lag, so\n"
+                 "a resource should check the leader's fencing token.\n"
                  "While several clients share the lock (--shared, --slots), there is no leader.\n",
         .notes = "Exit status of --once: 0 for a leader; 1 if there was none in that time, or if\n"
                  "it has no note for --note; 3 or 4 if no server could tell.\n"

@@ -57,12 +57,12 @@ static const struct command_option option_table[] = {
         OPTION({ "count", VALUE_NUMBER, IN(limits.count), COUNT_RANGE }, "N", "exit after N changes"),
         OPTION({ "for", VALUE_DURATION, IN(limits.for_ms), FOR_RANGE }, "TIME", "exit after TIME (up to 366d)"),
         OPTION({ "exec", VALUE_POINTER, IN(exec), .expected = "a shell command" }, "COMMAND",
-               "print nothing, and run this shell command instead of each line, one after the other. Its "
+               "instead of printing, run this shell command for each change, one at a time. Its "
                "environment has DLOCK_CHANGE, DLOCK_NAME, DLOCK_OWNER, DLOCK_TOKEN, DLOCK_HOST, DLOCK_NOTE and"
                " others: see dlockctl(1)",
                .complete = complete_program),
         OPTION({ "state", VALUE_POINTER, IN(state), .expected = "the path of a file" }, "FILE",
-               "with --exec: remember in FILE which changes are done, and go on there next time",
+               "with --exec: remember in FILE which changes are done, and continue after them at the next start",
                .complete = complete_files),
 };
 
@@ -75,9 +75,10 @@ const struct command watch_command = {
                  "broken. It reports each change once, in log order, across server failures. If\n"
                  "it missed changes, it says so and lists the locks again. Reports can lag.\n",
         .notes = "SIGINT, SIGTERM and a closed pipe end it with exit status 0. If no server\n"
-                 "answers, it keeps trying. It exits with 3 or 4 if none answers within --timeout\n"
-                 "at the start, or at the end of --for; with 1 if a command of --exec failed.\n"
+                 "answers, it keeps trying. It exits with 3 or 4 if none answers at the start\n"
+                 "or at the end of --for. It exits with 1 if a command of --exec has failed.\n"
                  "--json: kind (held, complete, granted, released, expired, closed, broken, freed,\n"
                  "anew), lock, owner, token, slots, session, ttl_ms, host, host_verified, unit,\n"
-                 "pid, note, index, wall_ms, after, in one object per line.\n",
+                 "pid, note, index, wall_ms, after, in one object per line. The kind \"anew\" means\n"
+                 "that changes were missed, and a new list of the held locks follows.\n",
 };
