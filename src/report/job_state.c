@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/fields.h"
 #include "base/os/clock.h"
 #include "base/text.h"
 #include "format/calendar.h"
@@ -111,12 +112,15 @@ uint64_t job_failing_since(const struct job *job)
         return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
 }
 
-/* With --until-success, a failure is planned for. It counts only if no retry has done the work of its due time. */
+/* With --until-success, a failure is planned for. It counts only if no retry has done the work of its due time, or
+ * with --every of its period. */
 static bool is_retried(const struct job *job, const struct job_run *run)
 {
-        for (const struct job_run *later = job->runs; job->until_success && run->due_wall_ms != 0 && later < run;
-             later++)
-                if (later->result == JOB_OK && later->due_wall_ms == run->due_wall_ms)
+        uint64_t end_wall_ms = job->expect_ms == 0 ? 0 : run->since_wall_ms + run_period_ms(RUN_EVERY, job->expect_ms);
+
+        for (const struct job_run *later = job->runs; job->until_success && later < run; later++)
+                if (later->result == JOB_OK && (run->due_wall_ms != 0 ? later->due_wall_ms == run->due_wall_ms
+                                                                      : later->since_wall_ms < end_wall_ms))
                         return true;
         return false;
 }

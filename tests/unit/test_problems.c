@@ -168,6 +168,15 @@ TEST(a_job_that_keeps_failing_between_successes_is_one_lasting_problem)
         for (size_t i = 0; i < retried.run_count; i++)
                 retried.runs[i].due_wall_ms = 100 - i / 2;
         ck_assert_int_eq(judge_job(retried), VERDICT_WELL);
+        /* With --every 1min, a success after 10 s is a retry. One after a minute belongs to the next period. */
+        retried.expect_ms = 60000;
+        for (uint64_t pause_ms = 10000; pause_ms <= 60000; pause_ms += 50000) {
+                for (size_t i = 0; i < retried.run_count; i++) {
+                        retried.runs[i].due_wall_ms = 0;
+                        retried.runs[i].since_wall_ms = (100 - i / 2) * 120000 - i % 2 * pause_ms;
+                }
+                ck_assert_int_eq(judge_job(retried), pause_ms == 10000 ? VERDICT_WELL : VERDICT_LASTS);
+        }
 }
 
 /* The host "b" has a second node, which has been absent for an hour. */
