@@ -187,12 +187,11 @@ def test_a_terminal_shows_the_bookkeeping_of_jobs_services_and_alarms_only_if_as
         for word in (" due ", " state ", " leave ", alarm):
             assert word not in shown("history") and word not in shown("history", "-n", "50"), word
             assert word in shown("history", "--all") and word in tool(cluster, "history")[1], word
+        assert alarm in shown("--json", "history")
         assert " granted " in shown("history", told) and " due " not in shown("history", "backup")
         assert all(word in shown("history") for word in (" backup ", " wait ", "dlock/drained"))
-        for command, asked in (("list", "dlock/"), ("jobs", alarm)):
-            assert alarm not in shown(command) and alarm in shown(command, asked), command
-            assert alarm in tool(cluster, command)[1] and alarm in shown("--json", command), command
-        assert shown("list").endswith("use dlockctl list dlock/)\n")
+        assert alarm not in shown("jobs") and alarm in shown("jobs", alarm)
+        assert alarm in tool(cluster, "jobs")[1] and alarm in shown("--json", "jobs")
 
 
 def test_check_on_a_terminal_names_the_holder_first_and_warns_of_an_old_answer():

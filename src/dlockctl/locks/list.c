@@ -1,7 +1,6 @@
 #include <inttypes.h>
 
 #include "dlockctl/table.h"
-#include "format/rule.h"
 #include "locks.h"
 #include "report/words.h"
 
@@ -48,26 +47,20 @@ static void print_page(const struct dlock_answer *answer, bool first)
                 print_row(&answer->rows[i]);
 }
 
-/* Without a prefix, a terminal hides dlock's own locks. Returns true if it has hidden one. */
-static bool print_page_for_people(const struct tool *tool, const struct dlock_answer *answer, const char *prefix)
+static void print_page_for_people(const struct tool *tool, const struct dlock_answer *answer)
 {
         const struct options *options = tool->options;
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 3 };
-        bool has_hidden = false;
 
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
                 const char *since = phrase("%.16s", words_time(row->since_wall_ms)); /* without the seconds */
 
-                if (!prefix && rule_is_reserved(row->lock) && table_terminal_columns() > 0)
-                        has_hidden = true;
-                else
-                        table_add(&table, (const char *const[]){ row->lock, holder_name(row, row->owner), since,
-                                                                 phrase("%" PRIu32, row->waiting), row->note });
+                table_add(&table, (const char *const[]){ row->lock, holder_name(row, row->owner), since,
+                                                         phrase("%" PRIu32, row->waiting), row->note });
         }
         table_print(&table, options->wide ? 0 : table_terminal_columns());
-        return has_hidden;
 }
 
 /* An empty list, and the loss of the majority, need words. */
@@ -86,8 +79,7 @@ static void print_end(struct tool *tool, const char *prefix, bool is_empty)
 static int command_list(struct tool *tool, char **operands)
 {
         const struct options *options = tool->options;
-        bool is_for_people = !tool->json && (options->wide || table_terminal_columns() > 0), first = true,
-             has_hidden = false;
+        bool is_for_people = !tool->json && (options->wide || table_terminal_columns() > 0), first = true;
         char after[DLOCK_NAME_MAX + 1] = "";
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = operands[0], .after = after };
         struct dlock_answer answer;
@@ -99,7 +91,7 @@ static int command_list(struct tool *tool, char **operands)
                 for (size_t i = 0; tool->json && i < answer.count; i++)
                         tool_put_json(tool_json_row(json_object_new_object(), &answer.rows[i]));
                 if (is_for_people)
-                        has_hidden |= print_page_for_people(tool, &answer, operands[0]);
+                        print_page_for_people(tool, &answer);
                 else if (!tool->json)
                         print_page(&answer, first);
                 first = first && answer.count == 0;
@@ -108,8 +100,6 @@ static int command_list(struct tool *tool, char **operands)
                         request.after_token = answer.rows[answer.count - 1].token;
                 }
         } while (answer.more && !ferror(stdout));
-        if (has_hidden)
-                tool_say("(dlock's own locks are not shown: use dlockctl list " RULE_RESERVED ")");
         if (is_for_people)
                 print_end(tool, operands[0], first);
         return EXIT_YES;
@@ -124,8 +114,7 @@ const struct command list_command = {
         COMMAND("list", "[PREFIX]", 0, 1, "List the locks that are held", command_list, .opens = true,
                 .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct options, 0),
-        .about = "PREFIX limits the list to locks whose names begin with it. A terminal shows\n"
-                 "dlock's own locks only if you ask for them, with the PREFIX dlock/.\n"
+        .about = "PREFIX limits the list to locks whose names begin with it.\n"
                  "On a terminal, each line shows the lock, the user and host that hold it, since\n"
                  "when, how many clients wait, and the note. Long texts are cut to fit.\n"
                  "A client id that somebody chose follows the host: root@web1 as alice.\n"
