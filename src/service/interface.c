@@ -129,31 +129,36 @@ static int send_arp(int fd, const struct floating *floating, const void *mac, bo
         return sendto(fd, &arp, sizeof(arp), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
 }
 
-/* RFC 4861, section 7.2.6. */
-static int announce_by_advertisement(int fd, const struct floating *floating, const void *mac)
+/* RFC 4861, sections 7.2.2 and 7.2.6. A solicitation has the layout of an advertisement. */
+static int send_discovery(int fd, const struct floating *floating, const void *mac, bool is_probe)
 {
-        struct sockaddr_in6 all = { .sin6_family = AF_INET6,
-                                    .sin6_scope_id = floating->interface,
-                                    .sin6_addr.s6_addr = { 0xff, 0x02, [15] = 1 } };
+        struct sockaddr_in6 to = { .sin6_family = AF_INET6,
+                                   .sin6_scope_id = floating->interface,
+                                   .sin6_addr.s6_addr = { 0xff, 0x02, [15] = 1 } };
         struct sockaddr_in6 source = { .sin6_family = AF_INET6 };
         struct {
-                struct nd_neighbor_advert advert;
+                struct nd_neighbor_advert message;
                 struct nd_opt_hdr option;
                 unsigned char mac[ETH_ALEN];
         } packet = {
-                .advert = { .nd_na_hdr = { .icmp6_type = ND_NEIGHBOR_ADVERT } },
-                .option = { .nd_opt_type = ND_OPT_TARGET_LINKADDR, .nd_opt_len = 1 },
+                .message.nd_na_type = is_probe ? ND_NEIGHBOR_SOLICIT : ND_NEIGHBOR_ADVERT,
+                .message.nd_na_flags_reserved = is_probe ? 0 : ND_NA_FLAG_OVERRIDE,
+                .option = { .nd_opt_type = is_probe ? ND_OPT_SOURCE_LINKADDR : ND_OPT_TARGET_LINKADDR,
+                            .nd_opt_len = 1 },
         };
         int hops = 255;
 
-        packet.advert.nd_na_flags_reserved = ND_NA_FLAG_OVERRIDE;
-        memcpy(&packet.advert.nd_na_target, floating->bytes, floating->size);
+        memcpy(&packet.message.nd_na_target, floating->bytes, floating->size);
         memcpy(packet.mac, mac, ETH_ALEN);
-        source.sin6_addr = packet.advert.nd_na_target;
+        source.sin6_addr = packet.message.nd_na_target;
+        /* An announcement goes to all nodes, and a probe only to those whose address has the same end. */
+        if (is_probe)
+                memcpy(to.sin6_addr.s6_addr + 11,
+                       (uint8_t[]){ 1, 0xff, floating->bytes[13], floating->bytes[14], floating->bytes[15] }, 5);
         if (setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof(hops)) < 0 ||
-            bind(fd, (struct sockaddr *)&source, sizeof(source)) < 0)
+            (!is_probe && bind(fd, (struct sockaddr *)&source, sizeof(source)) < 0))
                 return -errno;
-        return sendto(fd, &packet, sizeof(packet), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
+        return sendto(fd, &packet, sizeof(packet), 0, (struct sockaddr *)&to, sizeof(to)) < 0 ? -errno : 0;
 }
 
 static int open_socket(const struct floating *floating)
@@ -183,7 +188,7 @@ int interface_announce(const struct floating *floating)
         if (r <= 0)
                 return r;
         if (floating->family == AF_INET6)
-                return announce_by_advertisement(fd, floating, mac);
+                return send_discovery(fd, floating, mac, false);
         return send_arp(fd, floating, mac, false);
 }
 
@@ -196,30 +201,6 @@ static int probe_by_arp(int fd, const struct floating *floating, const void *mac
                                     .sll_ifindex = (int)floating->interface };
 
         return bind(fd, (struct sockaddr *)&link, sizeof(link)) < 0 ? -errno : send_arp(fd, floating, mac, true);
-}
-
-/* RFC 4861, section 7.2.2. */
-static int probe_by_solicitation(int fd, const struct floating *floating, const void *mac)
-{
-        struct sockaddr_in6 owners = { .sin6_family = AF_INET6,
-                                       .sin6_scope_id = floating->interface,
-                                       .sin6_addr.s6_addr = { 0xff, 0x02, [11] = 1, 0xff } };
-        struct {
-                struct nd_neighbor_solicit solicit;
-                struct nd_opt_hdr option;
-                unsigned char mac[ETH_ALEN];
-        } packet = {
-                .solicit = { .nd_ns_hdr = { .icmp6_type = ND_NEIGHBOR_SOLICIT } },
-                .option = { .nd_opt_type = ND_OPT_SOURCE_LINKADDR, .nd_opt_len = 1 },
-        };
-        int hops = 255;
-
-        memcpy(owners.sin6_addr.s6_addr + 13, floating->bytes + 13, 3);
-        memcpy(&packet.solicit.nd_ns_target, floating->bytes, floating->size);
-        memcpy(packet.mac, mac, ETH_ALEN);
-        if (setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof(hops)) < 0)
-                return -errno;
-        return sendto(fd, &packet, sizeof(packet), 0, (struct sockaddr *)&owners, sizeof(owners)) < 0 ? -errno : 0;
 }
 
 /* Reads one packet. True: its sender has the address. */
@@ -256,7 +237,7 @@ int interface_probe(const struct floating *floating)
         if (r <= 0)
                 return r;
         for (int i = 0; i < PROBES; i++) {
-                r = floating->family == AF_INET6 ? probe_by_solicitation(fd, floating, mac)
+                r = floating->family == AF_INET6 ? send_discovery(fd, floating, mac, true)
                                                  : probe_by_arp(fd, floating, mac);
                 if (r < 0)
                         return r;
