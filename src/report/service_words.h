@@ -10,7 +10,6 @@ struct service_warning {
         const char *text; /* the fact and the advice, as sentences */
         bool is_of_stop;  /* a unit has not stopped. Otherwise the setup is wrong */
         bool is_advice;   /* it needs no alarm */
-        bool is_local;    /* only this host knows of it */
 };
 
 /* Finds the next warning, worst first. *at begins with 0. False: there are no more. */

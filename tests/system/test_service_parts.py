@@ -142,8 +142,8 @@ def a_wrong_setup_is_a_problem(_, hosts):
 
     write_units([b], helper=f"[Unit]\nPartOf=mosquitto.service\n{SLEEP}")
     for fault, text in (("systemctl add-wants mosquitto.service helper.service", "helper.service on b is outside"),
-                        (f"rm {UNITS}/helper.service.d/dlock.conf", "helper.service on b has lost its gate"),
-                        ("systemctl revert mosquitto", "mosquitto.service on b has lost its gate")):
+                        (f"rm {UNITS}/helper.service.d/dlock.conf", "helper.service on b has lost its start"),
+                        ("systemctl revert mosquitto", "mosquitto.service on b has lost its start")):
         b.run(fault)
         b.run(wait_for_problem(c, "service-setup", text)["command"])
         wait_for_no_problem(hosts)
