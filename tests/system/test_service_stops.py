@@ -231,6 +231,16 @@ def an_endless_start_waits_for_a_person(_, hosts):
     remove(hosts, REDIS)
 
 
+def the_last_holder_gets_it_after_an_immediate_start(_, hosts):
+    """After the move, the hold of the first host restarts, and could miss a short stop."""
+    add(hosts, REDIS)
+    for _ in range(3):
+        _, heir, other = settle(hosts, REDIS)
+        said = other.out("for verb in move stop start; do dlockctl service $verb redis-server; done")
+        assert said.endswith(f"redis-server runs on {heir.name}."), said
+    remove(hosts, REDIS)
+
+
 def a_stopped_service_stays_off_while_all_hosts_restart(watcher, hosts):
     a, b, c = hosts
     (stop,) = section("dlock-services", "KEEP IT STOPPED")
@@ -275,6 +285,7 @@ def test_daemons_that_hang_or_must_stay_off(labs):
             redis_with_a_full_disk_waits_for_a_person,
             a_failing_check_restarts_it_in_place,
             an_endless_start_waits_for_a_person,
+            the_last_holder_gets_it_after_an_immediate_start,
             a_stopped_service_stays_off_while_all_hosts_restart,
         ], hosts)
 
