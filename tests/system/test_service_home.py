@@ -239,6 +239,30 @@ def the_address_finds_the_primary(_, hosts):
 # --- a preferred host ------------------------------------------------------------------------------------------------
 
 
+def a_lost_host_waits_longer(watcher, hosts, app):
+    """The service has just come home to b. An orderly reboot is no failure, but a crash and a cut are."""
+    a, b, _ = hosts
+
+    def returns(what, pause):
+        wait_until(lambda: listed(a, app).get("host") == "a" and listed(a, app)["next"], "b to wait again")
+        begin = time.time()
+        holds_for(pause - 15, lambda: runs(a, app), f"b pauses after {what}")
+        with watching(watcher, app):
+            within(f"the way home after {what}", moved(watcher, app, begin, a)[0] - begin, pause + 6)
+        wait_for_state(a, app, "running")
+
+    b.reboot()
+    returns("a reboot", 60)
+    b.run("sync")
+    b.power_cut()
+    b.boot()
+    returns("a crash", 120)
+    b.lab.cut(b)
+    wait_until(lambda: runs(a, app), "a to take over")
+    b.lab.heal()
+    wait_until(lambda: any("healthy for 4" in text for text in b.messages(app.supervisor)), "a pause of 4 minutes")
+
+
 def services_return_home_unless_they_must_not(watcher, hosts):
     """All services share one minute. They begin on a, and b is their home."""
     a, b, c = hosts
@@ -272,6 +296,7 @@ def services_return_home_unless_they_must_not(watcher, hosts):
     c.run("dlockctl undrain")
     a.run("dlockctl service start halted")
     wait_until(lambda: (holder_of(a, "drained"), holder_of(a, "halted")) == ("c", "b"), "both to go home")
+    a_lost_host_waits_longer(watcher, hosts, app)
     b.run("dlockctl service add app")
     assert not b.ok("pgrep -f 'when-du[e] app'")
     remove([a, b], app)

@@ -70,18 +70,18 @@ TEST(it_leaves_the_service_on_another_preferred_host_and_where_a_person_has_move
 
 TEST(each_failure_doubles_the_pause_until_the_service_has_stayed)
 {
-        preference_note_move(&preference, false);
+        preference_count_failure(&preference);
         waiter.unhealthy = true;
         ck_assert(!asks_after(0));
         waiter.unhealthy = false;
         ck_assert(has_pause(120000));
         /* It arrives, and fails later. */
-        preference_note_move(&preference, true);
+        preference.is_on_probation = true;
         waiter.unhealthy = true;
         ck_assert(!asks_after(0) && !asks_after(DAY_MS));
         waiter.unhealthy = false;
         ck_assert(has_pause(240000));
-        preference_note_move(&preference, true);
+        preference.is_on_probation = true;
         (void)strcpy(holder.name, "home");
         holder.held_ms = 600000;
         service.next.count = 0;
@@ -89,4 +89,37 @@ TEST(each_failure_doubles_the_pause_until_the_service_has_stayed)
         (void)strcpy(holder.name, "other");
         service.next.count = 1;
         ck_assert(has_pause(60000));
+}
+
+static void hold_for(uint64_t ms, bool is_cut_off)
+{
+        (void)strcpy(holder.name, "home");
+        service.next.count = 0;
+        services.unsure = is_cut_off;
+        ck_assert(!asks_after(ms));
+        services.unsure = false;
+}
+
+static void return_to_queue(void)
+{
+        (void)strcpy(holder.name, "other");
+        ck_assert(!asks_after(0));
+        service.next.count = 1;
+}
+
+TEST(a_cut_after_a_move_is_a_failure_unless_the_service_has_outlasted_it)
+{
+        preference.is_on_probation = true;
+        hold_for(1000, true);
+        hold_for(1000, false);
+        return_to_queue();
+        ck_assert(has_pause(60000));
+        preference.is_on_probation = true;
+        hold_for(1000, true);
+        return_to_queue();
+        ck_assert(has_pause(120000));
+        /* The host has not asked for the service since. */
+        hold_for(1000, true);
+        return_to_queue();
+        ck_assert(has_pause(120000));
 }
