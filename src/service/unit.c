@@ -34,6 +34,16 @@ bool unit_is_off(const struct unit *unit)
         return unit->phase == UNIT_INACTIVE || unit->phase == UNIT_FAILED;
 }
 
+bool unit_has_type(struct systemd *systemd, const char *unit, const char *type)
+{
+        return unit_is_kind(unit, ".service") && unit_has(systemd, unit, "Service.Type", type);
+}
+
+bool unit_is_task(struct systemd *systemd, const char *unit)
+{
+        return unit_has_type(systemd, unit, "oneshot") && !unit_get_number(systemd, unit, "Service.RemainAfterExit");
+}
+
 static bool is_set(struct systemd *systemd, const char *unit, const char *property)
 {
         _cleanup_free_ char *text = systemd_get(systemd, unit, property);
@@ -56,6 +66,5 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
             unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
                 return false;
         /* Other types are active while their main process can still fail. */
-        return unit_has(systemd, unit, "Service.Type", "oneshot") ||
-               unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0;
+        return unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0;
 }

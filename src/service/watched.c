@@ -23,24 +23,11 @@ static void add_unit(struct units *units, const char *name)
 
 void watched_read_group(const struct supervisor *supervisor, struct units *ret_group)
 {
-        _cleanup_free_ char *members = systemd_get(supervisor->systemd, supervisor->hold, "PropagatesStopTo");
-
         ret_group->count = 0;
         add_unit(ret_group, supervisor->hold);
-        FOREACH_LINE(member, members)
+        FOREACH_LINE(member, unit_get(supervisor->systemd, supervisor->hold, "PropagatesStopTo"))
                 add_unit(ret_group, member);
         systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
-}
-
-static bool is_oneshot(struct systemd *systemd, const char *unit)
-{
-        return unit_is_kind(unit, ".service") && unit_has(systemd, unit, "Service.Type", "oneshot");
-}
-
-/* A task such as a backup may come and go. */
-static bool is_task(struct systemd *systemd, const char *unit)
-{
-        return is_oneshot(systemd, unit) && !unit_get_number(systemd, unit, "Service.RemainAfterExit");
 }
 
 /* A mount that fails shows in the unit that needs it. */
@@ -49,32 +36,28 @@ static void add_dependencies(struct systemd *systemd, const struct units *group,
 {
         static const char *const properties[] = { "Wants", "Requires", "BindsTo" };
 
-        for (size_t i = 0; i < ARRAY_SIZE(properties); i++) {
-                _cleanup_free_ char *others = systemd_get(systemd, unit, properties[i]);
-
-                FOREACH_LINE(other, others)
+        for (size_t i = 0; i < ARRAY_SIZE(properties); i++)
+                FOREACH_LINE(other, unit_get(systemd, unit, properties[i]))
                         if (has_unit(group, other) && strcmp(other, group->all->name) != 0 &&
-                            !unit_is_kind(other, ".mount") && !is_task(systemd, other))
+                            !unit_is_kind(other, ".mount") && !unit_is_task(systemd, other))
                                 add_unit(watched, other);
-        }
 }
 
 void watched_read(const struct supervisor *supervisor, const struct units *group, struct units *ret_watched)
 {
         struct systemd *systemd = supervisor->systemd;
         const char *service = supervisor->service;
-        _cleanup_free_ char *parts = systemd_get(systemd, service, "ConsistsOf");
 
         ret_watched->count = 0;
         add_unit(ret_watched, service);
         if (supervisor->has_address)
                 add_unit(ret_watched, supervisor->address);
-        FOREACH_LINE(part, parts)
+        FOREACH_LINE(part, unit_get(systemd, service, "ConsistsOf"))
                 if (unit_has(systemd, service, "Wants", part) || unit_has(systemd, service, "Requires", part))
                         add_unit(ret_watched, part);
         for (const struct unit *member = group->all + 1; member < group->all + group->count; member++)
                 if (!has_unit(ret_watched, member->name) &&
-                    unit_has(systemd, member->name, "UnitFileState", "enabled") && !is_task(systemd, member->name))
+                    unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
                         add_unit(ret_watched, member->name);
         /* Most groups have only the hold and the service. */
         for (size_t i = 0; group->count > 2 && i < ret_watched->count; i++)
@@ -91,7 +74,8 @@ static bool is_steady(struct systemd *systemd, const struct unit *unit, uint64_t
 /* An umbrella such as openvpn.service only pulls its parts in. */
 static bool does_work(struct systemd *systemd, const char *unit)
 {
-        return unit_is_kind(unit, ".service") && (!is_oneshot(systemd, unit) || unit_stops_by_command(systemd, unit));
+        return unit_is_kind(unit, ".service") &&
+               (!unit_has_type(systemd, unit, "oneshot") || unit_stops_by_command(systemd, unit));
 }
 
 bool watched_run_in_part(const struct supervisor *supervisor, const struct units *watched, uint64_t now_ms)

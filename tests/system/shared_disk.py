@@ -5,8 +5,10 @@ The hosts have no udev, so systemd knows no devices there. Two changes make it t
 import contextlib
 import ctypes
 import fcntl
+import itertools
 import os
 import pathlib
+import re
 import struct
 import subprocess
 
@@ -41,7 +43,7 @@ def detach_leftovers():
     for file in pathlib.Path("/sys/block").glob("loop*/loop/backing_file"):
         with contextlib.suppress(OSError, subprocess.CalledProcessError):
             image = file.read_text()
-            if image.startswith(f"{HOME}/") and image.endswith("/shared.img (deleted)\n"):
+            if image.startswith(f"{HOME}/") and re.search(r"/disk-\w+\.img \(deleted\)$", image):
                 losetup("--detach", f"/dev/{file.parts[3]}")
 
 
@@ -59,7 +61,7 @@ def shared_disk(lab):
         host.write("/etc/systemd/system-generators/systemd-fstab-generator", GENERATOR, 0o755)
         host.run(f"{CHECK} && systemd-tmpfiles --create shared.conf && sync")
 
-    image = lab.directory / "shared.img"
+    image = lab.directory / "disk-shared.img"
     with open(image, "wb") as file:
         file.truncate(512 << 20)
     detach_leftovers()
@@ -72,6 +74,24 @@ def shared_disk(lab):
         wait_until(lambda: not any(map(is_in_use, lab.hosts)), "the disk to be unmounted")
         done = subprocess.run(["e2fsck", "-fn", image], capture_output=True, text=True, check=False)
         assert done.returncode == 0 and "? no" not in done.stdout and "with errors" not in done.stdout, done
+
+
+@contextlib.contextmanager
+def local_disks(lab, hosts, count):
+    """Yields so many empty devices for each host. They have the same paths inside and outside."""
+    devices = {host: [] for host in hosts}
+    detach_leftovers()
+    with contextlib.ExitStack() as stack:
+        for host, number in itertools.product(hosts, range(count)):
+            image = lab.directory / f"disk-{host.name}{number}.img"
+            with open(image, "wb") as file:
+                file.truncate(256 << 20)
+            device = losetup("--find", "--show", image).strip()
+            stack.callback(losetup, "--detach", device)
+            host.run(f"mknod {device} b 7 {os.minor(os.stat(device).st_rdev)}")
+            host.write("/etc/systemd/system-generators/systemd-fstab-generator", GENERATOR, 0o755)
+            devices[host].append(device)
+        yield devices
 
 
 def limit_size(host, size):

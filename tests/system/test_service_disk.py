@@ -2,6 +2,7 @@
 import contextlib
 import os
 import random
+import subprocess
 import time
 
 import layer
@@ -26,7 +27,7 @@ from services import (
     within,
     write_units,
 )
-from shared_disk import DISK, MMP_S, cut_power, is_in_use, shared_disk
+from shared_disk import DISK, MMP_S, cut_power, is_in_use, local_disks, shared_disk
 from watcher import Service, Watcher, has_processes, is_mounted
 
 BOOKS = Service("books", mount="/srv/books")
@@ -94,6 +95,14 @@ def a_copy_of_the_mount_keeps_the_lock(_, hosts):
     move_past(hosts, SANDBOX, 16)
     move_past(hosts, CONTAINER, 1)
     move_past(hosts, SHELL, 1)
+
+    holder, _, other = settle(hosts, BOOKS)
+    holder.run(f"mount --bind {BOOKS.mount}/data /mnt")
+    move = holder.start("dlockctl service move books", bound=180)
+    wait_for_problem(other, "service-not-stopped", "has a mount of it")
+    assert users(hosts) == [holder] and listed(other, BOOKS)["host"] == holder.name
+    holder.run("umount /mnt")
+    assert " has it after " in move.communicate()[0]
     wait_for_no_problem(hosts)
 
 
@@ -205,6 +214,30 @@ def test_services_of_version_1_3_get_the_repairs_without_a_restart(labs):
 
 
 test_services_of_version_1_3_get_the_repairs_without_a_restart.takes_long = True
+
+
+@layer.needs("groups")
+def test_mounts_of_the_hosts_own_disks_delay_no_move(labs):
+    """Each host has mounted these devices at boot, so they are never free. Its btrfs spans two of them."""
+    lab, hosts = service_hosts(labs)
+    a, b, _ = hosts
+    app = Service("app")
+    write_units([a, b], app="[Unit]\nRequiresMountsFor=/srv/bind /srv/one /srv/two\n[Service]\nExecStart=sleep infinity\n")
+    with local_disks(lab, [a, b], 3) as devices:
+        for host in (a, b):
+            plain, one, two = devices[host]
+            subprocess.run(["mkfs.btrfs", "-q", one, two], capture_output=True, check=True)
+            btrfs = f"btrfs device={one},device={two}"
+            host.write("/etc/fstab", f"{plain} /data ext4 defaults\n/data/app /srv/bind none bind,noauto,nofail\n"
+                                     f"{one} /pool {btrfs}\n{one} /srv/one {btrfs},noauto,nofail\n"
+                                     f"{two} /srv/two {btrfs},noauto,nofail\n")
+            host.run(f"mkfs.ext4 -q {plain} && systemctl daemon-reload && systemctl start data.mount pool.mount")
+            host.run("mkdir /data/app")
+        assert "protection" not in add([a, b], app)
+        for old, new in ((a, b), (b, a)):
+            assert old.is_active("dlock-disk@app") and old.ok("mountpoint /srv/bind && mountpoint /srv/two")
+            assert old.out("dlockctl service move app").startswith(f"app: {new.name} has it after ")
+        wait_for_no_problem(hosts)
 
 
 # --- random faults ---------------------------------------------------------------------------------------------------

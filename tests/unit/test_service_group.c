@@ -134,26 +134,19 @@ TEST(a_mount_that_would_block_the_shutdown_is_refused)
 
 TEST(a_template_gets_the_gate_only_if_all_its_instances_are_parts)
 {
-        char unit[UNIT_NAME_BYTES];
-
         relate(DB, "ConsistsOf", "db@main.service getty@tty5.service");
         fake_set("db@dlock.service", "PartOf", DB);
         (void)find_members();
-        group_find_gated(&fake_systemd, &group, "db@main.service", unit);
-        ck_assert_str_eq(unit, "db@.service");
-        group_find_gated(&fake_systemd, &group, "getty@tty5.service", unit);
-        ck_assert_str_eq(unit, "getty@tty5.service");
+        ck_assert_str_eq(group_find_gated(&fake_systemd, &group, "db@main.service"), "db@.service");
+        ck_assert_str_eq(group_find_gated(&fake_systemd, &group, "getty@tty5.service"), "getty@tty5.service");
 }
 
 TEST(a_member_without_the_gate_is_outside)
 {
-        char unit[UNIT_NAME_BYTES];
-
         fake_set(DB, "StopPropagatedFrom", "dlock-hold@" DB);
         (void)find_members();
-        ck_assert(!group_find_outside(&fake_systemd, &group, unit));
+        ck_assert_str_eq(group_find_outside(&fake_systemd, &group), "");
         relate(DB, "Requires", "srv.mount");
         (void)find_members();
-        ck_assert(group_find_outside(&fake_systemd, &group, unit));
-        ck_assert_str_eq(unit, "srv.mount");
+        ck_assert_str_eq(group_find_outside(&fake_systemd, &group), "srv.mount");
 }
