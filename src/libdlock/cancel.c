@@ -16,7 +16,8 @@ bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
 
         if (!request || request->operation != DLOCK_OP_PREEMPT || request->answer.outcome != DLOCK_UNKNOWN)
                 return false;
-        *ret_doubt = (struct dlock_doubt){ .handle = request->handle,
+        *ret_doubt = (struct dlock_doubt){ .client = request->client,
+                                           .handle = request->handle,
                                            .seq = request->seq,
                                            .lock = request->name,
                                            .wait_ms = request->wait_ms,
@@ -36,6 +37,7 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         if (!request)
                 return -ENOMEM;
         request->operation = DLOCK_OP_PREEMPT;
+        request->client = doubt->client;
         request->name = doubt->lock;
         request->wait_ms = doubt->wait_ms;
         request->ttl_ms = doubt->ttl_ms;

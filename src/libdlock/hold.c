@@ -39,6 +39,7 @@ struct dlock_hold {
         TAILQ_ENTRY(dlock_hold) link;        /* if has_changed */
         bool has_changed;
         struct dlock *dlock;                 /* NULL: freed */
+        struct client_id client;             /* empty: that of the handle */
         uint64_t session;
         uint32_t ttl_ms, stop_ms;
         dlock_hold_handler handler;
@@ -189,6 +190,7 @@ static void renew(struct dlock_hold *hold, uint64_t now)
         link_look_up_servers(hold->dlock);
         if (request) {
                 request->operation = DLOCK_OP_RENEW;
+                request->client = hold->client;
                 request->session = hold->session;
                 request->ttl_ms = hold->ttl_ms;
                 request->hold = hold;
@@ -352,8 +354,8 @@ static int check(struct dlock *dlock, const struct dlock_answer *answer, uint32_
         return 0;
 }
 
-int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, bool of_waiter, dlock_hold_handler handler,
-             void *userdata)
+int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms,
+             const struct client_id *waiter, dlock_hold_handler handler, void *userdata)
 {
         struct dlock_hold *hold;
         int r;
@@ -381,7 +383,8 @@ int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlo
                 .userdata = userdata,
                 .deadline = answer->deadline_ms,
                 .told = DLOCK_HELD,
-                .of_waiter = of_waiter,
+                .of_waiter = waiter != NULL,
+                .client = waiter ? *waiter : (struct client_id){ 0 },
         };
         hold->renew_at = hold->next_try = next_renewal(hold, hold->deadline - life_of(hold->ttl_ms));
         hold->next_news = clock_boottime_ms() + MIN(tenth_of(hold), (uint64_t)LISTEN_MS);
@@ -396,7 +399,7 @@ int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlo
 int dlock_hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, dlock_hold_handler handler,
                    void *userdata)
 {
-        return hold_new(ret_hold, dlock, answer, stop_ms, false, handler, userdata);
+        return hold_new(ret_hold, dlock, answer, stop_ms, NULL, handler, userdata);
 }
 
 void hold_hurry(struct dlock_hold *hold)

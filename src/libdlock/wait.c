@@ -138,6 +138,7 @@ static void ask(struct waiting *waiting, uint64_t now)
                 request->waiting = waiting;
                 request->operation = waiting->state == LEAVING ? DLOCK_OP_RELEASE : waiting->state == KEEPING ? DLOCK_OP_KEEP : DLOCK_OP_PREEMPT;
                 request->awaits = waiting->state == ASKING;
+                request->client = waiting->asked->client;
                 request->name = waiting->asked->name;
                 request->token = waiting->state == KEEPING ? waiting->asked->answer.token : waiting->waiter;
                 if (request_enter(waiting->dlock, request, until) == 0) {
@@ -399,7 +400,7 @@ static int renew_own(struct waiting *waiting)
         const struct request *asked = waiting->asked;
         const struct dlock_answer answer = { .outcome = DLOCK_YES, .session = waiting->waiter, .deadline_ms = wait_deadline_of(asked), .ttl_ms = asked->ttl_ms };
 
-        return asked->session == 0 ? hold_new(&waiting->hold, waiting->dlock, &answer, 0, true, on_hold, waiting) : 0;
+        return asked->session == 0 ? hold_new(&waiting->hold, waiting->dlock, &answer, 0, &asked->client, on_hold, waiting) : 0;
 }
 
 bool wait_begin(struct dlock *dlock, struct request *asked, uint64_t waiter, const struct request *granted)

@@ -241,3 +241,23 @@ TEST(unknown_request_that_waits_leaves_the_queue)
         node_answer(0, &leave, WIRE_YES, 10);
         (void)expect_answer(DLOCK_NO);
 }
+
+TEST(request_for_another_client_keeps_that_id_in_its_wait_and_its_cancel)
+{
+        const struct dlock_request asked = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = 60000, .wait_ms = 5000 };
+        struct wire_request request, cancel, leave;
+        struct dlock_doubt doubt;
+
+        greeted_handle();
+        ck_assert_int_eq(dlock_submit_as(dlock, "no space", &asked, sizeof(asked)), -EINVAL);
+        ck_assert_int_gt(dlock_submit_as(dlock, "other", &asked, sizeof(asked)), 0);
+        request = node_wait_request(0);
+        ck_assert_str_eq(request.client.text, "other");
+        pass_s(10);
+        (void)expect_answer(DLOCK_UNKNOWN);
+        ck_assert(dlock_get_doubt(dlock, &doubt));
+        cancel = cancelled(&doubt, &request);
+        node_answer(0, &cancel, WIRE_WAITING, 9);
+        leave = node_expect(0, WIRE_RELEASE);
+        ck_assert_str_eq(leave.client.text, "other");
+}
