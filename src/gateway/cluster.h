@@ -1,7 +1,7 @@
 /* cluster.h - asks the cluster for everybody who asks this program.
  *
- * Few connections to the nodes, with few requests in flight, serve any number of clients. All functions return at once,
- * and all handlers are called from the event loop, never before the function that names them has returned. */
+ * At most two connections to the nodes serve all clients. All functions return at once, and all handlers are called
+ * from the event loop, never before the function that names them has returned. */
 #pragma once
 
 #include <stdbool.h>
@@ -37,10 +37,9 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
 /* --- for the program --- */
 
 struct cluster_settings {
-        const char *client;                     /* the client id of questions, and the default */
-        size_t clients_max, clients_of_one_max; /* other client ids with a connection: all, and those of one user */
-        size_t idle_clients_max;                /* so many of them keep their connection without a request */
-        size_t undos_of_one_max;                /* with so many to undo, a user acquires no more locks */
+        const char *client;                 /* the program's own client id */
+        size_t calls_max, calls_of_one_max; /* open requests with other client ids: all, and those of one user */
+        size_t undos_of_one_max;            /* with so many to undo, a user acquires no more locks */
         bool (*is_same_user)(const char *client, const char *other); /* NULL: all client ids are of one user */
         /* Both or none. The first is called after the handle of questions has worked. The second returns the
          * milliseconds until it has to be called in any case, or -1. */

@@ -4,8 +4,10 @@
  * tried until the cluster is certain. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "gateway/internal.h"
 
@@ -16,7 +18,8 @@ struct undo {
         LIST_ENTRY(undo) link;
         struct cluster *cluster;
         struct loop_source *timer;
-        char client[DLOCK_CLIENT_MAX + 1];
+        const char *client; /* NULL, or client_text */
+        char client_text[DLOCK_CLIENT_MAX + 1];
         struct dlock_doubt doubt;
         uint64_t token; /* to release; 0: the request in doubt is cancelled */
         uint64_t until_ms;
@@ -63,16 +66,17 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         }
 }
 
-static void attempt(void *context, uint32_t events)
+static void attempt(void *context, _unused_ uint32_t events)
 {
         struct undo *undo = context;
         const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
                                                .lock = undo->locks[undo->left - 1],
                                                .token = undo->token };
+        struct channel *channel = cluster_get_channel(undo->cluster, undo->client);
         int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL)
-                                 : cluster_cancel(undo->cluster, undo->client, &undo->doubt, on_answer, undo);
+                                 : channel_begin_call(channel, undo->client, dlock_cancel(channel->dlock, &undo->doubt),
+                                                      on_answer, undo, NULL);
 
-        (void)events;
         if (r < 0)
                 loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
 }
@@ -87,7 +91,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
                 count++;
         undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
         undo->cluster = cluster;
-        (void)snprintf(undo->client, sizeof(undo->client), "%s", client ? client : cluster->reader->client);
+        undo->client = client ? strcpy(undo->client_text, client) : NULL;
         for (; undo->left < count; undo->left++)
                 (void)snprintf(undo->locks[undo->left], sizeof(undo->locks[0]), "%s", locks[undo->left]);
         undo->handler = handler;
@@ -96,7 +100,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         undo->until_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
-        if ((token != 0 || cluster_get_doubt(cluster, undo->client, &undo->doubt)) &&
+        if ((token != 0 || dlock_get_doubt(cluster_get_channel(cluster, client)->dlock, &undo->doubt)) &&
             loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
                 attempt(undo, 0);
         else

@@ -12,13 +12,13 @@ from asking import wait_for_queue
 from exchanges import NOBODY, begin, kind
 from hosts import distant_hosts
 from kinds import takes_long
-from nodes import PATIENCE, STEADY, Cluster, ms, wait_until
+from nodes import PATIENCE, STEADY, Cluster, for_seconds, ms, open_files, wait_until
 from serving import Web
 from users import acting_as
 
 WAIT = {"wait_ms": 3_600_000}
 # These descriptors are enough for 106 connections and 77 waits.
-SMALL = ["prlimit", "--nofile=1024"]
+SMALL = ["prlimit", "--nofile=298"]
 
 
 def allow_descriptors():
@@ -44,6 +44,24 @@ def test_waiters_leave_room_for_renewals_releases_and_tries():
         assert web.acquire("db", holder="first", **WAIT).status == 200
         assert web.release("db", token).status == 204
         wait_for_queue(cluster, "db", 76)
+
+
+@for_seconds
+def test_holders_share_a_connection_and_their_waits_outlast_their_leases(seconds):
+    with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
+        token = web.take("db", ttl_ms=ms(600), holder="first")
+        web.get("/v1/locks/db")
+        before = len(open_files(cluster.leader.process.pid))
+        waiter = begin(stack, web, "PUT", "/v1/locks/db", WAIT | {"holder": "second", "ttl_ms": 1000 * seconds})
+        wait_for_queue(cluster, "db", 1)
+        for number in range(20):
+            web.take(f"own-{number}", holder=f"job-{number}")
+        assert len(open_files(cluster.leader.process.pid)) < before + 10
+        # This lease begins after that of the waiter, which ends first unless it is renewed.
+        web.take("clock", ttl_ms=1000 * seconds)
+        web.take("clock", **WAIT)
+        assert web.release("db", token).status == 204
+        assert json.load(waiter.getresponse())["owner"].endswith("-second")
 
 
 @takes_long

@@ -38,9 +38,8 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop, char *
         char client[DLOCK_CLIENT_MAX + 1];
         const struct cluster_settings settings = {
                 .client = client_id_of_web(cluster_machine(), client),
-                .clients_max = WEB_CLIENTS_MAX,
-                .clients_of_one_max = WEB_CLIENTS_OF_ONE_MAX,
-                .idle_clients_max = WEB_IDLE_CLIENTS_MAX,
+                .calls_max = WEB_CALLS_MAX,
+                .calls_of_one_max = WEB_CALLS_OF_ONE_MAX,
                 .undos_of_one_max = WEB_UNDOS_OF_ONE_MAX,
                 .is_same_user = client_id_same_user,
                 .observe = observe,
