@@ -2,19 +2,11 @@
 
 #include <string.h>
 
-/* FNV-1a. */
-static uint64_t hash_lock(const char *lock)
-{
-        uint64_t hash = UINT64_C(14695981039346656037);
-
-        for (; *lock; lock++)
-                hash = (hash ^ (uint8_t)*lock) * UINT64_C(1099511628211);
-        return hash;
-}
+#include "base/hash.h"
 
 void grants_remember(struct grants *grants, const struct key *key, uint64_t token, uint64_t now_ms)
 {
-        const uint64_t hash = hash_lock(key->lock);
+        const uint32_t hash = hash_text(0, key->lock);
         struct grant *grant = &grants->at[hash % REDIS_GRANTS_MAX];
 
         *grant = (struct grant){ hash, token, .size = key->value.size };
@@ -26,7 +18,7 @@ void grants_remember(struct grants *grants, const struct key *key, uint64_t toke
 
 bool grants_guess(const struct grants *grants, struct key *key, const struct words *words, uint64_t now_ms)
 {
-        const uint64_t hash = hash_lock(key->lock);
+        const uint32_t hash = hash_text(0, key->lock);
         const struct grant *grant = &grants->at[hash % REDIS_GRANTS_MAX];
 
         for (size_t i = 0; grant->lock_hash == hash && now_ms < grant->until_ms && i < words->count; i++) {

@@ -5,7 +5,8 @@
 
 struct grants {
         struct grant {
-                uint64_t lock_hash, token, until_ms;
+                uint32_t lock_hash;
+                uint64_t token, until_ms;
                 size_t size;
                 char value[REDIS_GRANT_VALUE_BYTES_MAX];
         } at[REDIS_GRANTS_MAX];
