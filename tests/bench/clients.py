@@ -1,4 +1,4 @@
-"""The second part of make bench-peers: Python against libdlock and kazoo, and checks and HTTP against etcd.
+"""The second part of make bench-peers: Python against kazoo, and checks against etcd.
 
 clients.py SECONDS ROUNDS PEER...
 """
@@ -13,9 +13,6 @@ import tempfile
 
 from services import LOAD_PROGRAMS, PEERS, Dlock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "web"))
-from serving import Web
-
 HERE = pathlib.Path(__file__).resolve().parent
 
 
@@ -24,23 +21,20 @@ def measure_python(service, threads, held, seconds):
     return float(subprocess.check_output(list(map(str, command))).split()[0])
 
 
-def measure_load(load, server, clients, kind, seconds):
-    command = [LOAD_PROGRAMS / f"load_{load}", server, str(clients), str(seconds), kind]
+def measure_checks(service, clients, kind, seconds):
+    command = [LOAD_PROGRAMS / f"load_{service.load}", service.follower(), str(clients), str(seconds), kind]
     return json.loads(subprocess.check_output(command, input=b"\n").splitlines()[-1])["operations"] / seconds
 
 
-def measure_checks(service, clients, kind, seconds):
-    return measure_load(service.load, service.follower(), clients, kind, seconds)
+def prepare_environment(stack):
+    """The loads use this build, and a state directory of their own. Returns that directory."""
+    state = stack.enter_context(tempfile.TemporaryDirectory(prefix="dlock-bench-"))
+    os.environ.update(PYTHONPATH=str(HERE.parents[1] / "src/python"), LD_LIBRARY_PATH=str(LOAD_PROGRAMS.parent), XDG_STATE_HOME=state)
+    return state
 
 
-def measure_locks(load, server, clients, seconds):
-    """A lock is two operations."""
-    return measure_load(load, server, clients, "own", seconds) / 2
-
-
-def list_rows(dlock, web, zookeeper=None, etcd=None):
+def list_rows(dlock, zookeeper=None, etcd=None):
     """Each row has a title, and the two loads that it compares."""
-    yield "Python against libdlock, 1 thread", (measure_python, dlock, 1, 0), (measure_locks, "dlock", dlock.leader(), 1)
     for held in (1000, 10000):
         yield (f"Python with {held:,} other locks held, against none",
                (measure_python, dlock, 1, held), (measure_python, dlock, 1, 0))
@@ -50,19 +44,15 @@ def list_rows(dlock, web, zookeeper=None, etcd=None):
         for title, clients in (("1 client", 1), ("16 clients", 16)):
             yield (f"{kind} checks against etcd, {title}",
                    (measure_checks, dlock, clients, kind), (measure_checks, etcd, clients, kind))
-    for clients in (16, 256) if etcd else ():
-        yield (f"HTTP against etcd's HTTP gateway, {clients} clients",
-               (measure_locks, "http_dlock", f"{web.host}:{web.port}", clients), (measure_locks, "http_etcd", etcd.leader(), clients))
 
 
 def main():
     seconds, rounds = map(int, sys.argv[1:3])
     with contextlib.ExitStack() as stack:
-        os.environ.update(PYTHONPATH=str(HERE.parents[1] / "src/python"), LD_LIBRARY_PATH=str(LOAD_PROGRAMS.parent),
-                          XDG_STATE_HOME=stack.enter_context(tempfile.TemporaryDirectory(prefix="dlock-bench-")))
+        prepare_environment(stack)
         peers = {name: stack.enter_context(PEERS[name]()) for name in ("zookeeper", "etcd") if name in sys.argv[3:]}
         dlock = stack.enter_context(Dlock())
-        rows = list(list_rows(dlock, stack.enter_context(Web(dlock.cluster)), **peers))
+        rows = list(list_rows(dlock, **peers))
         rates = {load: [] for _, *loads in rows for load in loads}
         if "zookeeper" in peers:
             measure_python(peers["zookeeper"], 16, 0, 15)   # Java compiles while it runs

@@ -22,6 +22,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 
 #define SECOND_NS UINT64_C(1000000000)
 #define EVENTS 256
@@ -74,6 +75,30 @@ int load_connect(const char *server)
             setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
                 load_fail("cannot connect to %s: %s", server, strerror(errno));
         return fd;
+}
+
+void load_send(int fd, const char *text)
+{
+        if (send(fd, text, strlen(text), MSG_NOSIGNAL) != (ssize_t)strlen(text))
+                load_fail("cannot send: %s", strerror(errno));
+}
+
+size_t load_receive(int fd, char *buffer, size_t size, int flags)
+{
+        const ssize_t n = recv(fd, buffer, size, flags);
+
+        if (n < 0 && errno == EAGAIN)
+                return 0;
+        if (n <= 0)
+                load_fail("cannot receive: %s", n < 0 ? strerror(errno) : "the server closed the connection");
+        return (size_t)n;
+}
+
+__attribute__((weak)) struct client *client_free(struct client *client)
+{
+        (void)close(client_get_fd(client));
+        free(client);
+        return NULL;
 }
 
 static uint64_t now_ns(void)

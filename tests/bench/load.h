@@ -6,12 +6,14 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct client;
 
 /* Connects to server, "ADDRESS:PORT". number: 0 for the first client. is_contended: all clients want the same lock, and
  * wait for it. */
 struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended);
+/* The default closes the descriptor, and frees the client. */
 struct client *client_free(struct client *client);
 /* Readable when there is something to receive. */
 int client_get_fd(const struct client *client);
@@ -27,3 +29,6 @@ bool client_receive(struct client *client);
 _Noreturn void load_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* A connected TCP socket that sends at once. */
 int load_connect(const char *server);
+void load_send(int fd, const char *text);
+/* Returns the number of bytes; 0: there are none yet. flags: of recv(2). */
+size_t load_receive(int fd, char *buffer, size_t size, int flags);

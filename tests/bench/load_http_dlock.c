@@ -1,7 +1,6 @@
 /* load_http_dlock.c - clients of dlock-web, each with its own lock and one connection of HTTP/1.1.
  *
  * As the manual says, each acquisition has a new holder. Clients of etcd do what those in load_etcd.c do. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,15 +27,13 @@ struct client {
 static void send_request(struct client *client, const char *line, const char *body, const char *proof)
 {
         char text[1024];
-        const int size =
-                snprintf(text, sizeof(text),
-                         "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" LENGTH "%zu\r\n\r\n%s",
-                         line, strlen(body), body);
 
+        (void)snprintf(text, sizeof(text),
+                       "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" LENGTH "%zu\r\n\r\n%s",
+                       line, strlen(body), body);
         client->proof = proof;
         client->size = 0;
-        if (send(client->fd, text, (size_t)size, MSG_NOSIGNAL) != size)
-                load_fail("HTTP: %s", strerror(errno));
+        load_send(client->fd, text);
 }
 
 struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)
@@ -48,13 +45,6 @@ struct client *client_new(const char *server, const char *lock, unsigned number,
         client->fd = load_connect(server);
         client->number = number;
         return client;
-}
-
-struct client *client_free(struct client *client)
-{
-        (void)close(client->fd);
-        free(client);
-        return NULL;
 }
 
 int client_get_fd(const struct client *client)
@@ -105,14 +95,12 @@ static bool is_complete(const char *answer)
 bool client_receive(struct client *client)
 {
         const size_t space = sizeof(client->received) - 1 - client->size;
-        const ssize_t n = recv(client->fd, client->received + client->size, space, MSG_DONTWAIT);
+        const size_t n = load_receive(client->fd, client->received + client->size, space, MSG_DONTWAIT);
         const char *token;
 
-        if (n < 0 && errno == EAGAIN)
+        if (n == 0)
                 return false;
-        if (n <= 0)
-                load_fail("HTTP: %s", n < 0 ? strerror(errno) : "the server closed the connection");
-        client->size += (size_t)n;
+        client->size += n;
         client->received[client->size] = '\0';
         if (!is_complete(client->received))
                 return false;

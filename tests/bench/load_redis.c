@@ -2,12 +2,10 @@
  *
  * A contended lock is a list with one element. BLPOP waits for it in order, and RPUSH hands it on. Redis has nothing
  * that costs less. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "bench/load.h"
 
@@ -30,24 +28,20 @@ struct client {
 
 static void send_command(struct client *client, const struct exchange *exchange)
 {
-        size_t size = strlen(exchange->question);
-
         client->expected = exchange->answer;
         client->size = 0;
-        if (send(client->fd, exchange->question, size, MSG_NOSIGNAL) != (ssize_t)size)
-                load_fail("Redis: %s", strerror(errno));
+        load_send(client->fd, exchange->question);
 }
 
 /* The expected answer is known to the last byte. */
 static bool receive(struct client *client, int flags)
 {
-        ssize_t n = recv(client->fd, client->received + client->size, sizeof(client->received) - client->size, flags);
+        size_t n = load_receive(client->fd, client->received + client->size, sizeof(client->received) - client->size,
+                                flags);
 
-        if (n < 0 && errno == EAGAIN)
+        if (n == 0)
                 return false;
-        if (n <= 0)
-                load_fail("Redis: %s", n < 0 ? strerror(errno) : "it closed the connection");
-        client->size += (size_t)n;
+        client->size += n;
         if (client->size > strlen(client->expected) || memcmp(client->received, client->expected, client->size) != 0)
                 load_fail("Redis: answer %.*s, expected %s", (int)client->size, client->received, client->expected);
         return client->size == strlen(client->expected);
@@ -104,13 +98,6 @@ struct client *client_new(const char *server, const char *lock, unsigned number,
                 set_exchange(&client->release, (const char *const[]){ "DEL", lock, NULL }, ":1");
         }
         return client;
-}
-
-struct client *client_free(struct client *client)
-{
-        (void)close(client->fd);
-        free(client);
-        return NULL;
 }
 
 int client_get_fd(const struct client *client)

@@ -14,8 +14,10 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "web"))
 from gateways import Gateway, allow_gateways
-from nodes import BUILD, Cluster, Port, wait_until
+from nodes import BUILD, DLOCKD, Cluster, Port, wait_until
+from serving import Web
 
 LOAD_PROGRAMS = BUILD / "tests"
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
@@ -31,9 +33,13 @@ PACKAGES = {
 
 class Dlock:
     name = load = "dlock"
+    program = DLOCKD
 
     def __enter__(self):
-        self.cluster = Cluster().__enter__()
+        self.cluster = Cluster()
+        for node in self.cluster.nodes:
+            node.program = self.program
+        self.cluster.__enter__()
         return self
 
     def __exit__(self, *error):
@@ -54,6 +60,10 @@ class Dlock:
         return next(node.process.pid for node in self.cluster.nodes if node.tcp == leader)
 
 
+class Released(Dlock):
+    name, program = "1.1.0", BUILD / "released-4/build/dlockd"
+
+
 class DlockRedis(Dlock):
     """Three more nodes, and dlock-redis beside their leader."""
     name = load = "gateway"
@@ -61,11 +71,14 @@ class DlockRedis(Dlock):
     def __enter__(self):
         with contextlib.ExitStack() as stack:
             self.cluster = stack.enter_context(Cluster())
-            allow_gateways(self.cluster)
-            self.gateway = stack.enter_context(Gateway(self.cluster, self.cluster.nodes))
-            self.idle_mib = self.gateway.memory_mib()
+            self.start_gateway(stack)
             self.stack = stack.pop_all()
         return self
+
+    def start_gateway(self, stack):
+        allow_gateways(self.cluster)
+        self.gateway = stack.enter_context(Gateway(self.cluster, self.cluster.nodes))
+        self.idle_mib = self.gateway.memory_mib()
 
     def __exit__(self, *error):
         self.stack.__exit__(*error)
@@ -78,6 +91,14 @@ class DlockRedis(Dlock):
 
     def leader_pid(self) -> int:
         return self.gateway.process.pid
+
+
+class DlockWeb(DlockRedis):
+    """The same with dlock-web."""
+    name, load = "HTTP", "http_dlock"
+
+    def start_gateway(self, stack):
+        self.gateway = stack.enter_context(Web(self.cluster))
 
 
 class Service:
@@ -199,6 +220,10 @@ class Etcd(Service):
         with urllib.request.urlopen(urllib.request.Request(f"http://{address}/v3/maintenance/status", data=b"{}"), timeout=5) as answer:
             status = json.load(answer)
         return status.get("leader") == status["header"]["member_id"]
+
+
+class EtcdGateway(Etcd):
+    load = "http_etcd"
 
 
 PEERS = {peer.name.lower(): peer for peer in (DlockRedis, Redis, ZooKeeper, Etcd, Copies)}
