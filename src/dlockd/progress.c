@@ -1,9 +1,11 @@
 #include "dlockd/progress.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/diag.h"
 #include "base/message.h"
+#include "base/text.h"
 #include "dlockd/daemon.h"
 #include "replica/compare.h"
 #include "replica/damage.h"
@@ -16,7 +18,7 @@
 /* A longer gap between two ticks means that the process was paused. That says nothing about the disk. */
 #define STEP_MS 1000
 
-/* Whoever sets a longer election timeout expects slower disks. */
+/* An operator who sets a longer election timeout expects slower disks. */
 static uint64_t stall_limit_ms(const struct daemon *daemon)
 {
         return MAX((uint64_t)STALL_MS, daemon->config.timeout_ms);
@@ -32,8 +34,6 @@ static void time_stall(struct stall *stall, uint64_t number, bool should_rise, u
         stall->lasted_ms = should_rise && number == stall->seen ? stall->lasted_ms + step_ms : 0;
         stall->seen = number;
 }
-
-/* --- what is known --- */
 
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node)
 {
@@ -89,58 +89,34 @@ bool progress_can_commit(const struct daemon *daemon)
         return !do_hung_disks_take_majority(daemon);
 }
 
-/* --- the journal --- */
-
-static void log_disk(const struct daemon *daemon, uint64_t node, bool is_hung)
-{
-        const char *name = daemon_node_name(daemon, node), *host = replica_host_name(daemon->replica, node);
-
-        if (is_hung)
-                diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
-                               "the disk of %s%s%s hangs, so that node does not count for the majority: "
-                               "check the disk of its state directory",
-                               name, *host ? " on " : "", host);
-        else
-                diag_notice("the disk of %s%s%s finishes writes again", name, *host ? " on " : "", host);
-}
-
-/* NULL: the list does not have this node. 0 finds a free place. */
-static uint64_t *find_logged(struct node_progress *progress, uint64_t node)
-{
-        for (size_t i = 0; i < ARRAY_SIZE(progress->logged); i++)
-                if (progress->logged[i] == node)
-                        return &progress->logged[i];
-        return NULL;
-}
-
 /* The journal of a host with a hung disk may be lost, so the other nodes log the disks of voters too. */
 static void log_disks(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
-        struct node_progress *progress = &daemon->progress;
+        char hung[sizeof(daemon->progress.logged)];
 
-        for (uint64_t *node = progress->logged; node < progress->logged + ARRAY_SIZE(progress->logged); node++) {
-                if (*node == 0 || progress_is_disk_hung(daemon, *node))
-                        continue;
-                if (*node == raft_id(raft) || peer_hub_gossip(daemon->hub, *node))
-                        log_disk(daemon, *node, false);
-                *node = 0;
-        }
+        *hung = 0;
         for (size_t i = 0; i < configuration->count; i++) {
-                uint64_t node = configuration->members[i].id, *place;
+                const struct raft_member *member = &configuration->members[i];
+                const char *host;
 
-                if (node != raft_id(raft) && configuration->members[i].standing != RAFT_VOTER)
+                if ((member->id != raft_id(raft) && member->standing != RAFT_VOTER) ||
+                    !progress_is_disk_hung(daemon, member->id))
                         continue;
-                if (!progress_is_disk_hung(daemon, node) || find_logged(progress, node) ||
-                    !(place = find_logged(progress, 0)))
-                        continue;
-                *place = node;
-                log_disk(daemon, node, true);
+                host = replica_host_name(daemon->replica, member->id);
+                (void)text_add(hung, sizeof(hung), "%sthe disk of %s%s%s hangs", *hung ? ", and " : "", member->name,
+                               *host ? " on " : "", host);
         }
+        if (strcmp(hung, daemon->progress.logged) == 0)
+                return;
+        (void)strcpy(daemon->progress.logged, hung);
+        if (*hung)
+                diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG, "%s: such a node does not count for the majority",
+                               hung);
+        else
+                diag_notice("no connected node has a hung disk any more");
 }
-
-/* --- from time to time --- */
 
 static void time_disk(struct daemon *daemon, uint64_t step_ms)
 {
@@ -169,8 +145,7 @@ static void time_log(struct daemon *daemon, uint64_t step_ms)
         if (has_stalled(daemon, log) && !had_stalled)
                 diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
                                "there is a leader, but no change has been completed here for %" PRIu64
-                               " seconds: "
-                               "run \"dlockctl status --problems\", and check the disks of the voters",
+                               " seconds: run \"dlockctl status --problems\", and check the disks of the voters",
                                stall_limit_ms(daemon) / 1000);
         if (had_stalled && !has_stalled(daemon, log))
                 diag_notice("changes are completed again");

@@ -10,8 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/limits.h"
-
 struct daemon;
 
 /* A number that should rise, and for how long it has not. */
@@ -21,14 +19,14 @@ struct stall {
 
 struct node_progress {
         uint64_t ticked_at, probe_at;
-        struct stall disk, log;            /* the newest durable write, and the applied index */
-        uint64_t logged[2 * LIMIT_VOTERS]; /* the nodes whose disks hang, as the journal knows; 0: none */
+        struct stall disk, log; /* the newest durable write, and the applied index */
+        char logged[1024];      /* the last words about hung disks in the journal; "": none hangs */
 };
 
 void progress_tick(struct daemon *daemon);
 /* node is this one, or a linked member. False also if it is not known. */
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);
-/* Of a voter: it answers, its disk finishes writes, and its map is not damaged. */
+/* This voter answers, its disk finishes writes, and its map is not damaged. */
 bool progress_is_working(const struct daemon *daemon, uint64_t node);
-/* What "majority" means for people: a change that a client sends to this node would be committed and answered. */
+/* A change that a client sends to this node would be committed and answered. For people, "majority" means this. */
 bool progress_can_commit(const struct daemon *daemon);

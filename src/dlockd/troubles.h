@@ -6,9 +6,7 @@
 #include "dlockd/daemon.h"
 
 /* Starts the thread that looks at the host. Signals must be blocked by then. 0 or -errno. */
-int troubles_start(struct daemon *daemon);
-/* Accepts a node that has not called troubles_start. */
-void troubles_stop(struct daemon *daemon);
+int troubles_start(void);
 /* Tells the linked members what has changed. */
 void troubles_tick(struct daemon *daemon);
 /* The same, for a report that must not wait for up to a second. */

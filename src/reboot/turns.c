@@ -425,7 +425,7 @@ static const char *wait_for_jobs(struct turns *turns)
         return NULL;
 }
 
-/* What on this host is in the way. NULL: nothing. */
+/* Why this host itself is not ready for a reboot. NULL: it is. */
 static const char *find_own_obstacle(struct turns *turns)
 {
         const char *reason = reboot_find_activity();
@@ -450,7 +450,7 @@ static const char *find_obstacle(struct turns *turns, uint64_t token)
                 return reason;
         }
         if (!window_is_open(turns->settings)) {
-                /* What was in the way in the last window stays a problem until it ends. */
+                /* An obstacle from the last window stays a problem until it ends. */
                 if (!turns->is_blocked || !find_own_obstacle(turns))
                         (void)report_obstacle(turns, turns->is_blocked ? reboot_find_danger(0) : NULL, patience_ms);
                 return find_delay(turns->settings);

@@ -14,7 +14,8 @@
 #include "service/bus.h"
 #include "trouble/report.h"
 
-#define SYSTEMD_MS 2000
+/* A person waits for the look of dlockctl. */
+#define ONE_LOOK_MS 2000
 /* A reload of systemd takes less. */
 #define SILENT_MS 60000
 /* The supervisor resets a unit that has failed because its lease was lost. */
@@ -23,6 +24,12 @@
 #define DEAD_MS 30000
 /* A service is in a loop if so many looks have found a new restart, and no look between them has found it running. */
 #define LOOP_LOOKS 4
+/* The exit statuses of "dlockctl run" for "no server", and from "refused" to "not found". Then those of systemd. */
+#define EXIT_NO_SERVER 122
+#define EXIT_REFUSED 125
+#define EXIT_NOT_FOUND 127
+#define EXIT_SYSTEMD_FIRST 200
+#define EXIT_SYSTEMD_LAST 243
 
 struct restarts {
         char unit[UNIT_NAME_BYTES];
@@ -63,13 +70,32 @@ void trouble_look_at_reports(struct bytes *list)
 
 /* --- units --- */
 
+/* systemd opens a socket only while its service is stopped, so "systemctl start" alone would do nothing. */
+static void advise_start(struct systemd *systemd, const char *unit, char command[TROUBLE_COMMAND_BYTES])
+{
+        _cleanup_free_ char *service = unit_is_kind(unit, ".socket") ? systemd_get(systemd, unit, "Triggers") : NULL;
+
+        if (service && *service &&
+            (unit_has(systemd, unit, "ActiveState", "active") || unit_has(systemd, service, "ActiveState", "active")))
+                (void)snprintf(command, TROUBLE_COMMAND_BYTES, "systemctl stop %s %s && systemctl start %s %s", unit,
+                               service, unit, service);
+        else
+                (void)trouble_command("systemctl start", unit, command);
+}
+
+/* verb NULL: the advice is to start the unit. */
 static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
 {
-        struct trouble trouble = { .since_wall_ms = unit_get_number(systemd, unit, "InactiveEnterTimestamp") / 1000 };
+        struct trouble trouble = { .since_wall_ms = 0 };
 
+        if (!unit_has(systemd, unit, "ActiveState", "active"))
+                trouble.since_wall_ms = unit_get_number(systemd, unit, "InactiveEnterTimestamp") / 1000;
         (void)text_add(trouble.key, sizeof(trouble.key), "%s", unit);
-        (void)trouble_command(verb, unit, trouble.command);
         (void)text_add(trouble.text, sizeof(trouble.text), "%s %s", unit, words);
+        if (verb)
+                (void)trouble_command(verb, unit, trouble.command);
+        else
+                advise_start(systemd, unit, trouble.command);
         trouble_put(list, &trouble);
 }
 
@@ -98,7 +124,8 @@ static void judge_job(struct systemd *systemd, const char *unit, struct bytes *l
         uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
         char words[96] = "";
 
-        if (trouble_is_failed_start(status))
+        if (status == EXIT_NO_SERVER || (status >= EXIT_REFUSED && status <= EXIT_NOT_FOUND) ||
+            (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST))
                 put_unit(systemd, unit, "systemctl status",
                          text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status), list);
 }
@@ -112,7 +139,7 @@ static void judge_off(struct systemd *systemd, const struct unit *unit, struct b
                         put_unit(systemd, name, "systemctl status", "has failed", list);
         } else if (!unit_is_kind(name, ".service")) {
                 if (is_wanted(systemd, name, false) && is_off_for(systemd, name, DEAD_MS))
-                        put_unit(systemd, name, "systemctl start", "is enabled, but stopped", list);
+                        put_unit(systemd, name, NULL, "is enabled, but stopped", list);
         } else if (text_after(name, "dlock-job-")) {
                 judge_job(systemd, name, list);
         }
@@ -145,42 +172,24 @@ static bool is_socket_gone(const char *path)
         return stat(path, &status) == 0 ? !S_ISSOCK(status.st_mode) : errno == ENOENT;
 }
 
-/* A socket unit opens its files only while its service is stopped. */
 static void judge_socket(struct systemd *systemd, const char *unit, struct bytes *list)
 {
-        _cleanup_free_ char *addresses = systemd_get(systemd, unit, "Socket.Listen"), *service = NULL;
-        struct trouble trouble = { .since_wall_ms = 0 };
+        _cleanup_free_ char *addresses = systemd_get(systemd, unit, "Socket.Listen");
+        char words[256] = "";
 
-        FOREACH_LINE(path, addresses) {
-                /* The unit may have stopped since it was listed. */
-                if (!is_socket_gone(path) || !unit_has(systemd, unit, "ActiveState", "active") || !is_socket_gone(path))
-                        continue;
-                service = systemd_get(systemd, unit, "Triggers");
-                (void)text_add(trouble.key, sizeof(trouble.key), "%s", unit);
-                (void)text_add(trouble.command, sizeof(trouble.command),
-                               "systemctl stop %s %s && systemctl start %s %s", unit, service, unit, service);
-                (void)text_add(trouble.text, sizeof(trouble.text), "%s is active, but %s is gone", unit, path);
-                trouble_put(list, &trouble);
-                return;
-        }
+        /* The unit may have stopped since it was listed. */
+        FOREACH_LINE(path, addresses)
+                if (!*words && is_socket_gone(path) && unit_has(systemd, unit, "ActiveState", "active") &&
+                    is_socket_gone(path))
+                        put_unit(systemd, unit, NULL, text_add(words, sizeof(words), "is active, but %s is gone", path),
+                                 list);
 }
 
-static void judge_silence(struct trouble_units *units)
+void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
 {
         static const struct trouble silence = { .key = "systemd",
                                                 .command = "journalctl -n 20 _PID=1 + _SYSTEMD_UNIT=dbus.service",
                                                 .text = "systemd does not answer" };
-
-        if (units->silent_ms == 0)
-                units->silent_ms = clock_monotonic_ms();
-        if (clock_monotonic_ms() - units->silent_ms < SILENT_MS)
-                return;
-        bytes_clear(&units->found);
-        trouble_put(&units->found, &silence);
-}
-
-void trouble_look_at_units(struct trouble_units *units)
-{
         struct systemd *systemd = &units->systemd;
         _cleanup_free_ struct unit *all = NULL;
         _cleanup_free_ struct restarts *seen = NULL;
@@ -191,9 +200,12 @@ void trouble_look_at_units(struct trouble_units *units)
         if (getenv("DLOCK_TROUBLE_DIRECTORY"))
                 return;
         systemd_retry(systemd);
-        systemd->patience_ms = SYSTEMD_MS;
-        systemd->end_us = bus_now_us() + SYSTEMD_MS * UINT64_C(1000);
+        systemd->patience_ms = patience_ms;
+        systemd->end_us = bus_now_us() + patience_ms * UINT64_C(1000);
         count = systemd_list_units(systemd, "dlock-*", &all);
+        /* A systemd that is too slow for a whole look still works. */
+        if (!systemd->error || (units->answered_ms == 0 && systemd->error == -ETIMEDOUT))
+                units->answered_ms = clock_monotonic_ms();
         seen = alloc_zeroed(count + 1, sizeof(*seen));
         for (size_t i = 0; i < count; i++)
                 if (unit_is_off(&all[i]) && all[i].job == 0)
@@ -208,12 +220,11 @@ void trouble_look_at_units(struct trouble_units *units)
                 free(units->seen);
                 units->seen = TAKE_POINTER(seen);
                 units->seen_count = count;
-                units->silent_ms = 0;
-                units->has_answered = true;
                 bytes_clear(&units->found);
                 bytes_put(&units->found, list.data, list.size);
-        } else if (units->has_answered || systemd->error == -ETIMEDOUT) {
-                judge_silence(units);
+        } else if (units->answered_ms != 0 && clock_monotonic_ms() - units->answered_ms >= SILENT_MS) {
+                bytes_clear(&units->found);
+                trouble_put(&units->found, &silence);
         }
         bytes_done(&list);
 }
@@ -231,7 +242,7 @@ char *trouble_look(void)
         struct bytes list = {};
 
         trouble_look_at_reports(&list);
-        trouble_look_at_units(&units);
+        trouble_look_at_units(&units, ONE_LOOK_MS);
         bytes_put(&list, units.found.data, units.found.size);
         bytes_put_u8(&list, 0);
         trouble_units_done(&units);

@@ -6,19 +6,18 @@
 #include "format/trouble.h"
 #include "service/systemd.h"
 
-/* What one look at the units leaves for the next. It begins as all zero. */
+/* The state between two looks at the units. It begins as all zero. */
 struct trouble_units {
         struct systemd systemd;
         struct bytes found;    /* by the last look that systemd answered */
-        uint64_t silent_ms;    /* since when systemd has not answered; 0: it answers */
-        bool has_answered;     /* ever. A host may have no system bus */
+        uint64_t answered_ms;  /* when systemd last listed its units; 0: this host may have no system bus */
         struct restarts *seen; /* of each service */
         size_t seen_count;
 };
 
 void trouble_look_at_reports(struct bytes *list);
-/* Replaces units->found. It waits up to two seconds for systemd, and finds nothing on a host without the system bus. */
-void trouble_look_at_units(struct trouble_units *units);
+/* Replaces units->found. It waits up to patience_ms for systemd, and finds nothing without the system bus. */
+void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms);
 void trouble_units_done(struct trouble_units *units);
 
 /* Both, for a program that looks once. The caller frees the text. */

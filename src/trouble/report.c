@@ -14,14 +14,6 @@
 #include "base/text.h"
 #include "format/line.h"
 
-/* The exit statuses of "dlockctl run" for "no server", "refused", "cannot execute" and "not found", and those of
- * systemd.exec(5). */
-#define EXIT_NO_SERVER 122
-#define EXIT_REFUSED 125
-#define EXIT_NOT_FOUND 127
-#define EXIT_SYSTEMD_FIRST 200
-#define EXIT_SYSTEMD_LAST 243
-
 struct entry {
         LIST_ENTRY(entry) link;
         struct trouble trouble;
@@ -52,22 +44,6 @@ const char *trouble_command(const char *verb, const char *unit, char command[TRO
         return command;
 }
 
-bool trouble_is_failed_start(uint64_t status)
-{
-        return status == EXIT_NO_SERVER || (status >= EXIT_REFUSED && status <= EXIT_NOT_FOUND) ||
-               (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST);
-}
-
-/* --- files --- */
-
-static const char *find_path(const struct entry *entry, char path[PATH_MAX])
-{
-        (void)snprintf(path, PATH_MAX, "%s/+%s", directory, entry->trouble.key);
-        for (char *slash = path + strlen(directory) + 1; (slash = strchr(slash, '/'));)
-                *slash = '+';
-        return path;
-}
-
 static void close_file(struct entry *entry)
 {
         if (entry->fd >= 0)
@@ -85,13 +61,16 @@ static void write_file(struct entry *entry)
 
         if (mkdir(directory, 0755) == 0)
                 (void)chmod(directory, 0755);
+        (void)snprintf(path, sizeof(path), "%s/+%s", directory, entry->trouble.key);
+        for (char *slash = path + strlen(directory) + 1; (slash = strchr(slash, '/'));)
+                *slash = '+';
         line_printf(&text, "%" PRIu64 " ", entry->due_ms);
         trouble_put(&text, &entry->trouble);
         (void)snprintf(unfinished, sizeof(unfinished), "%s/.XXXXXX", directory);
         fd = mkostemp(unfinished, O_CLOEXEC);
         if (fd >= 0 &&
             (fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK }) < 0 || file_write(fd, text.data, text.size) < 0 ||
-             fchmod(fd, 0644) < 0 || rename(unfinished, find_path(entry, path)) < 0)) {
+             fchmod(fd, 0644) < 0 || rename(unfinished, path) < 0)) {
                 (void)unlink(unfinished);
                 (void)close(fd);
                 fd = -1;
@@ -100,8 +79,6 @@ static void write_file(struct entry *entry)
         entry->fd = fd;
         bytes_done(&text);
 }
-
-/* --- reports --- */
 
 static struct entry *find_entry(const char *key)
 {
@@ -124,32 +101,22 @@ static struct entry *add_entry(void)
         return entry;
 }
 
-static bool have_same_words(const struct trouble *one, const struct trouble *other)
-{
-        return strcmp(one->kind, other->kind) == 0 && strcmp(one->command, other->command) == 0 &&
-               strcmp(one->text, other->text) == 0;
-}
-
 void trouble_report(struct trouble_report report, const char *format, ...)
 {
-        struct entry *entry = find_entry(report.key);
-        struct trouble trouble = { .since_wall_ms = 0 };
-        uint64_t due_ms;
+        struct entry *known = find_entry(report.key), *entry = known ? known : add_entry();
+        struct trouble trouble = { .since_wall_ms = entry->trouble.since_wall_ms };
+        uint64_t due_ms = entry->begun_ms + report.after_ms;
         va_list values;
 
-        if (!entry)
-                entry = add_entry();
-        trouble.since_wall_ms = entry->trouble.since_wall_ms;
         (void)text_add(trouble.kind, sizeof(trouble.kind), "%s", report.kind ? report.kind : "");
         (void)text_add(trouble.key, sizeof(trouble.key), "%s", report.key);
         (void)text_add(trouble.command, sizeof(trouble.command), "%s", report.command);
         va_start(values, format);
         (void)vsnprintf(trouble.text, sizeof(trouble.text), format, values);
         va_end(values);
-        due_ms = entry->begun_ms + report.after_ms;
         if (due_ms <= clock_monotonic_ms())
                 due_ms = 0;
-        if (entry->fd >= 0 && entry->due_ms == due_ms && have_same_words(&entry->trouble, &trouble))
+        if (entry->fd >= 0 && entry->due_ms == due_ms && memcmp(&entry->trouble, &trouble, sizeof(trouble)) == 0)
                 return;
         entry->trouble = trouble;
         entry->due_ms = due_ms;

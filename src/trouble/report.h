@@ -34,9 +34,6 @@ void trouble_prove_life(const char *unit);
 /* Appends the reports of this process that are due. */
 void trouble_list_own(struct bytes *list);
 
-/* The unit of a job reports with this exit status that it could not start the job's command. */
-bool trouble_is_failed_start(uint64_t status);
-
 /* Writes "VERB UNIT" for a shell, and returns command. */
 #define TROUBLE_COMMAND_BYTES sizeof(((struct trouble *)NULL)->command)
 const char *trouble_command(const char *verb, const char *unit, char command[TROUBLE_COMMAND_BYTES]);

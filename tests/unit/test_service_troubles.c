@@ -32,7 +32,7 @@ static const char *look(struct trouble_units *units, enum unit_phase phase, unsi
 
         fake_unit(UNIT)->phase = phase;
         fake_set(UNIT, "Service.NRestarts", phrase("%u", restarts));
-        trouble_look_at_units(units);
+        trouble_look_at_units(units, 1000);
         list = units->found.size > 0 ? phrase("%.*s", (int)units->found.size, units->found.data) : "";
         return trouble_next(&list, &trouble) ? phrase("%s", trouble.text) : "";
 }
@@ -66,7 +66,8 @@ static const char *look_without_bus(struct trouble_units *units)
 {
         bus_error = -ECONNREFUSED;
         (void)look(units, UNIT_ACTIVE, 0);
-        units->silent_ms = clock_monotonic_ms() - 60000;
+        if (units->answered_ms != 0)
+                units->answered_ms -= 60000;
         return look(units, UNIT_ACTIVE, 0);
 }
 
@@ -80,5 +81,17 @@ TEST(a_bus_that_has_gone_is_a_trouble_but_a_host_without_one_has_none)
         ck_assert_str_eq(look_without_bus(&units), "systemd does not answer");
         bus_error = 0;
         ck_assert_str_eq(look(&units, UNIT_ACTIVE, 0), "");
+        trouble_units_done(&units);
+}
+
+TEST(a_systemd_that_is_too_slow_for_a_whole_look_is_no_trouble)
+{
+        struct trouble_units units = {};
+
+        ck_assert_str_eq(look(&units, UNIT_ACTIVE, 0), "");
+        fake_silence(UNIT, "Service.NRestarts", true);
+        units.answered_ms -= 60000;
+        ck_assert_str_eq(look(&units, UNIT_ACTIVE, 0), "");
+        ck_assert_int_eq(units.systemd.error, -ETIMEDOUT);
         trouble_units_done(&units);
 }
