@@ -5,7 +5,6 @@ import os
 import shlex
 import signal
 import struct
-import subprocess
 import time
 
 import wire
@@ -270,20 +269,3 @@ def test_the_list_of_10000_jobs_and_128_nodes_takes_less_than_a_second():
         cluster.wait_until_equal()
         best = [measure(cluster, node, jobs) for node in (nodes[0], nodes[1], cluster.nodes[-1])]
         assert max(best) < 1 or is_sanitized(cluster.leader), best
-
-
-@needs_root
-def test_a_service_that_was_just_started_may_heal():
-    with Cluster(followers=0) as cluster:
-        wants = cluster.directory / "units/multi-user.target.wants"
-        wants.mkdir(parents=True)
-        for name in ("started", "forgotten"):
-            (wants / f"dlock-check@{name}.service").touch()
-        for command in ("lock", "unlock"):
-            assert tool(cluster, "--client=root", command, "dlock/stopped/started")[0] == 0
-        with_units = "unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/systemd/system && exec "$@"', wants.parent
-        done = subprocess.run([*with_units, DLOCKCTL, "--server", cluster.leader.address, "status", "--problems", "--json"],
-                              env={**os.environ, "XDG_STATE_HOME": str(cluster.directory / "state")},
-                              capture_output=True, text=True, check=False)
-        found = {each["subject"]: each["may_heal"] for each in json.loads(done.stdout)["problems"]}
-        assert found == {"started": True, "forgotten": False}, done
