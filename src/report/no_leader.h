@@ -5,7 +5,7 @@
 
 /* False: the node is idle, or was removed. */
 bool no_leader_is_member(const struct dlock_status *status);
-/* Of a node that is no member, a phrase such as "follower-1 was removed from its cluster". */
+/* Describes a node that is no member, in a phrase such as "The node follower-1 was removed from its cluster". */
 const char *no_leader_describe_outsider(const struct dlock_status *status);
 /* A phrase with the command that ends this node for good. NULL: the node is too old to name its unit. */
 const char *no_leader_find_end_command(const struct dlock_status *status);

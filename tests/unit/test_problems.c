@@ -24,6 +24,18 @@ TEST(a_reading_that_fails_is_a_problem_and_ends_no_other)
                 ck_assert_int_eq(problems_judge(problems, topic, "any"), VERDICT_UNKNOWN);
 }
 
+TEST(a_node_whose_socket_is_gone_needs_no_start)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        problems->own_host = "web1";
+        problems->own_troubles = ",dlock-follower@1.socket,5,cure,gone;";
+        problems_fail(problems, "to start the nodes of this host: systemctl start dlock-follower@1");
+        ck_assert_uint_eq(problems->count, 2);
+        ck_assert_ptr_null(strstr(problems->all->sentence, "systemctl start"));
+        ck_assert_str_eq(problems->all->command, "cure");
+}
+
 /* dlock-web and the alarm have no scope around these calls. web/test_level_memory.py cannot reach these words. */
 TEST(words_about_nodes_leave_no_phrase_behind)
 {
@@ -117,6 +129,33 @@ TEST(only_a_success_makes_a_job_well)
         ck_assert_int_eq(judge_job((struct job){ .run_count = 1, .runs = { failed }, .removed = true }), VERDICT_GONE);
         ck_assert_int_eq(judge_job((struct job){ .run_count = 1, .runs = { ok }, .unwatched_age_ms = 1 }),
                          VERDICT_GONE);
+}
+
+/* web1 is the only member. The job has so many recorded hosts, and its last run succeeded on this host. */
+static enum problem_verdict judge_hosts(size_t count, struct job_run last)
+{
+        PHRASE_SCOPE;
+        _cleanup_problems_ struct problems *problems = problems_new();
+        const struct job job = { .name = "backup",
+                                 .schedule = "@monthly",
+                                 .knows_hosts = true,
+                                 .host_count = count,
+                                 .run_count = 1,
+                                 .runs = { last } };
+
+        problems->members = alloc_zeroed(1, sizeof(struct members) + sizeof(struct member));
+        problems->members->all[problems->members->count++] =
+                (struct member){ .linked = true, .link.host_name = "web1" };
+        problems_find_job(problems, &job);
+        return problems_judge(problems, TOPIC_JOB, "backup");
+}
+
+TEST(a_job_whose_last_host_has_left_is_a_problem_before_its_next_due_time)
+{
+        ck_assert_int_eq(judge_hosts(0, (struct job_run){ .host = "web2", .user = "uid:0" }), VERDICT_LASTS);
+        ck_assert_int_eq(judge_hosts(1, (struct job_run){ .host = "web2", .user = "uid:0" }), VERDICT_WELL);
+        ck_assert_int_eq(judge_hosts(0, (struct job_run){ .host = "web1", .user = "uid:0" }), VERDICT_WELL);
+        ck_assert_int_eq(judge_hosts(0, (struct job_run){ .host = "web2", .user = "tcp" }), VERDICT_WELL);
 }
 
 /* The unit of the job has ended on web1 at this time, with a status that also stands for a failed start. */
