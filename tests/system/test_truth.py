@@ -59,6 +59,8 @@ DISKS = (
           restart_after("mv /var/tmp/node.key /var/tmp/node.id $DATA"), "lost its key", **NODE_IS_LOST),
     Fault("a node's settings have a typing error", restart_after("echo 'tiemout = 1s' >>/etc/dlock/follower.ini"),
           "sed -i /tiemout/d /etc/dlock/follower.ini", "tiemout", **NODE_IS_LOST),
+    Fault("the socket file of a node is deleted", "rm /run/dlock/$NAME.sock", cuts_off=True),
+    Fault("the socket of a running node is stopped", "systemctl stop $NODE.socket", cuts_off=True),
     Fault("all voters are damaged", damage_all_maps, "", "damaged", "dlockctl on host1", "host1 host2 host3", is_last=True),
 )
 
@@ -96,24 +98,32 @@ def boot_after_the_waiter(site, host):
 def be_removed_with_a_lock(site, host):
     site.join(host)
     die_with_a_lock(site, host)
-    assert "shipment" in site.host1.out("dlockctl remove follower-3")
+    assert "shipment" in site.remove(host)
 
 
 def be_removed_during_a_reboot(site, host):
     site.host3.run("rm /run/reboot-required && systemctl restart dlock-reboot")
-    if not host.is_up():
-        host.boot()
     site.join(host)
     site.host1.run(ALLOW_REBOOTS)
     host.run("touch /run/reboot-required")
     wait_until(lambda: is_down(host), "its reboot to begin")
     host._wait_off()
-    (node,) = (line.split()[0] for line in site.host1.out("dlockctl members").splitlines() if host.name in line)
-    site.host1.run(f"dlockctl remove {node}")
+    site.remove(host)
     site.host3.run("touch /run/reboot-required")
     come_back(site.host3)
     site.host1.run(KEEP_REBOOTS, bound=120)
     site.host3.run("touch /run/reboot-required")
+
+
+def leave_with_a_job(site, host):
+    site.join(host)
+    host.run("dlockctl job add invoices @monthly true && dlockctl job run invoices && dlockctl leave --yes && sync", bound=180)
+    host.kill()
+
+
+def die_as_a_witness(site, host):
+    site.join(host, "--witness")
+    host.kill()
 
 
 NETWORKS = (
@@ -135,31 +145,36 @@ NETWORKS = (
     Fault("a host dies with a lock that has no lease", die_with_a_lock, boot_after_the_waiter, "broken", says="shipment"),
     Fault("a host is removed with a lock that has no lease", be_removed_with_a_lock, "", "broken", hosts="host4", says="shipment"),
     Fault("kubereboot/kured#137: a host is removed during its reboot", be_removed_during_a_reboot, hosts="host4", heals=True),
+    Fault("the only host of a job leaves", leave_with_a_job, hosts="host4", says="invoices"),
+    Fault("a witness dies", die_as_a_witness, Site.remove, "not connected", hosts="host4"),
 )
 
 # --- gateways --------------------------------------------------------------------------------------------------------
 
-# It takes all connections that one user may have, and replaces those that dlock-web closes.
+# It takes all connections that one user may have, and replaces those that the gateway closes.
 CROWD = """
-import select, socket, time
+import select, socket, sys, time
 kept, closed = {}, select.epoll()
 while True:
     for number, _ in closed.poll(0):
         kept.pop(number).close()
-    while len(kept) < 1800:
+    while len(kept) < int(sys.argv[2]):
         each = socket.socket(socket.AF_UNIX)
-        each.connect('/run/dlock-web/http.sock')
+        each.connect(sys.argv[1])
         kept[each.fileno()] = each
         closed.register(each, select.EPOLLIN)
     time.sleep(0.5)
 """
+CROWD_AT = f'systemd-run -u crowd --collect -p LimitNOFILE=2048 python3 -c "{CROWD}"'
 REOPEN_WEB = "systemctl stop dlock-web.socket dlock-web; systemctl reset-failed; systemctl start dlock-web.socket"
 REOPEN_REDIS = REOPEN_WEB.replace("web", "redis")
 HTTP, REDIS = "http on host2", "redis on host2"
 GATEWAYS = (
     Fault("the socket of dlock-web is stopped", "systemctl stop dlock-web.socket dlock-web", stalls=HTTP),
-    Fault("dlock-web refuses connections for a limit", f'systemd-run -u crowd -p LimitNOFILE=2048 python3 -c "{CROWD}"',
+    Fault("dlock-web refuses connections for a limit", f"{CROWD_AT} /run/dlock-web/http.sock 1800",
           "systemctl stop crowd", "LIMITS in dlock-web"),
+    Fault("dlock-redis refuses connections for a limit", f"{CROWD_AT} /run/dlock-redis/redis.sock 1050",
+          "systemctl stop crowd", "max number of clients", REDIS),
     Fault("dlock-redis stands still", "systemctl kill -s STOP dlock-redis", stalls=REDIS),
     Fault("canonical/lxd#1252: the socket file of dlock-redis is deleted", "rm /run/dlock-redis/redis.sock", stalls=REDIS),
     Fault("docker/go-connections#72: a directory is in the place of a socket",
@@ -323,7 +338,7 @@ def reboot_in_turn(site, host):
 
 def remove_host4(site, host):
     """Its node and its alarm go on running."""
-    site.host1.run("dlockctl remove follower-3")
+    site.remove(host)
     wait_for_line(host, "dlockctl status --problems", "was removed")
 
 

@@ -88,9 +88,16 @@ class Site:
         host.push(ROOT / "tests/system/canary.py", "/usr/local/bin/canary.py")
         host.write("/usr/local/bin/hasty", (BUILD / "tests/hasty").read_bytes(), 0o755)
 
-    def join(self, host):
-        code = self.host1.out("dlockctl invite --quiet")
+    def join(self, host, options=""):
+        if not host.is_up():
+            host.boot()
+        code = self.host1.out(f"dlockctl invite --quiet {options}")
         host.run(f"dlockctl join {self.host1.address} {code}", bound=300)
+
+    def remove(self, host):
+        """Returns what the command has printed."""
+        (node,) = (line.split()[0] for line in self.host1.out("dlockctl members").splitlines() if host.name in line)
+        return self.host1.out(f"dlockctl remove {node}")
 
     def give_disks(self):
         """The nodes get disks that fail on command."""
@@ -210,13 +217,15 @@ def find_problems(site, fault, culprits):
 
 
 def follow_advice(site, fault, culprits, attempts):
-    """Types the commands on the host that has the fault. Returns whether they have done their part."""
+    """Types the commands on the host that has the fault. Returns whether they have done their part.
+
+    People begin at the top of the list. So the first command alone must cure a fault that has no cause to show."""
     problems = find_problems(site, fault, culprits) or []
     host = next(host for host in (*culprits, *site.hosts) if host.is_up())
-    commands = sorted({each["command"] for each in problems})
-    said = "".join(done.stdout + done.stderr for done in (host.run(command, check=False) for command in commands))
-    attempts.append(f"{[each['text'] for each in problems]}: {commands} printed:\n{said[-3000:]}")
-    return commands and re.search(fault.shows, said)
+    commands = sorted({each["command"] for each in (problems if fault.shows else site.problems(host)[:1])})
+    said = {command: host.run(f"exec 2>&1; {command}", check=False).stdout for command in commands}
+    attempts.append(f"{[each['text'] for each in problems]}: {commands} printed:\n{''.join(said.values())[-3000:]}")
+    return commands and re.search(fault.shows, "".join(said.values()))
 
 
 def compare(site, fault, culprits):
@@ -247,12 +256,13 @@ def play(site, faults):
         culprits, begin = [site.by_name[name] for name in fault.hosts.split()], time.monotonic()
         for host in culprits:
             act(site, host, fault.cause)
+        cause_s = time.monotonic() - begin
         try:
             outcome = compare(site, fault, culprits)
         except AssertionError:
             outcome = f"MISSED\n{traceback.format_exc()}"
             missed.append(fault.name)
-        print(f"    {time.strftime('%T')} {fault.name} ({time.monotonic() - begin:.0f} s): {outcome}", flush=True)
+        print(f"    {time.strftime('%T')} {fault.name} ({cause_s:.0f} s to cause it): {outcome}", flush=True)
         if not fault.is_last:
             for host in culprits:
                 act(site, host, fault.repair)
