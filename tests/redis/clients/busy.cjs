@@ -11,6 +11,9 @@ let keys = 0;
 
 // It lasts longer than its lock, so it needs extensions.
 async function work(signal) {
+  // Redlock counts the time of a lock from its first attempt. After many retries it aborts at once, and never extends.
+  await sleep(10);
+  if (signal.aborted) return;
   const begin = process.hrtime.bigint();
   await sleep(4500);
   console.log(`${signal.aborted ? "aborted" : "section"} ${begin} ${process.hrtime.bigint()}`);
