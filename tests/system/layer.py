@@ -22,6 +22,7 @@ LAYERS = {
     "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
+    "duplicity": ("cron duplicity", "cron"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",

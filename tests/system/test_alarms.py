@@ -208,7 +208,7 @@ class Story:
         return [subject for subject in self.mails.values() if not subject.startswith("Test of")]
 
     def posts(self):
-        return [json.loads(post.body)["text"].replace("\u200b", "") for post in self.chat.posts[self.seen:]]
+        return [json.loads(post.body)["text"] for post in self.chat.posts[self.seen:]]
 
     def expect(self, pattern, count=1, bound=180):
         """The next messages have this subject, by mail and in the chat. Returns their texts."""
