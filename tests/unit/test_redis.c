@@ -46,10 +46,7 @@ int cluster_ask(_unused_ struct cluster *cluster, _unused_ const char *client, c
 
         ck_assert_str_eq(asked, "");
         ck_assert(request->operation != DLOCK_OP_SHOW || request->consistent);
-        if (request->operation == DLOCK_OP_RULES)
-                text_add(asked, sizeof(asked), "rules");
-        else
-                text_add(asked, sizeof(asked), "%s %s", names[request->operation], request->lock + prefix);
+        text_add(asked, sizeof(asked), "%s %s", names[request->operation], request->lock + prefix);
         for (size_t i = 0; i < request->further_count; i++)
                 text_add(asked, sizeof(asked), " %s", request->further[i] + prefix);
         if (request->token != 0)
@@ -163,27 +160,6 @@ TEST(set_nx_is_one_request)
         SEND("SET", "a", "you", "EX", "NX", "EX", "5");
         held("show a", "me", 7);
         ck_assert_fails("nobody overwrites a holder");
-}
-
-TEST(one_command_asks_for_the_rule_before_the_others_have_to)
-{
-        cluster_handler first_handler;
-        void *first_context;
-
-        requests.rule_until_ms = clock_monotonic_ms() + REDIS_RULE_KEPT_MS / 2;
-        SEND("SET", "a", "me", "NX");
-        answer("show a", DLOCK_NO);
-        ck_assert_str_eq(asked, "rules");
-        first_handler = handler;
-        first_context = handler_context;
-        *asked = '\0';
-        SEND("SET", "b", "me", "NX");
-        answer("preempt b ms=-1", DLOCK_YES);
-        *replied = '\0';
-        first_handler(&(struct dlock_answer){ .outcome = DLOCK_YES, .size = 1 }, first_context);
-        answer("preempt a ms=-1", DLOCK_YES);
-        SEND("SET", "c", "me", "NX");
-        answer("preempt c ms=-1", DLOCK_YES);
 }
 
 TEST(a_lock_that_changes_its_holder_after_the_read_is_not_released)
