@@ -199,9 +199,11 @@ void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BY
         struct dirent **items = NULL;
         int count = scandir(servers->state_directory ? servers->state_directory : SERVERS_STATE_DIRECTORY, &items, is_node_name, versionsort);
 
-        (void)snprintf(advice, SERVERS_ADVICE_BYTES, "%s", count > 0 ? "to start the nodes of this host: systemctl start" :
-                       "for a node here, install dlock-server, and run \"dlockctl create ADDRESS\" for a new cluster, "
-                       "or \"dlockctl join ADDRESS CODE\" for an existing one");
+        /* Only a host with the package has that directory. */
+        (void)snprintf(advice, SERVERS_ADVICE_BYTES, "for a node here, %srun \"dlockctl create ADDRESS\" for a new cluster, "
+                       "or \"dlockctl join ADDRESS CODE\" for an existing one", count < 0 ? "install dlock-server, and " : "");
+        if (count > 0)
+                (void)snprintf(advice, SERVERS_ADVICE_BYTES, "to start the nodes of this host: systemctl start");
         for (int i = 0; i < count; i++) {
                 const char *number = strchr(items[i]->d_name, '-');
 

@@ -306,6 +306,9 @@ TEST(host_without_a_node_says_what_to_do)
         dlock->servers.directory = dlock->servers.state_directory = directory;
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
+        ck_assert_ptr_nonnull(strstr(answer.reason, "for a node here, run \"dlockctl create ADDRESS\""));
+        dlock->servers.state_directory = "/nonexistent";
+        ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini; "
                                         "for a node here, install dlock-server, and run \"dlockctl create ADDRESS\" for a new cluster, "
