@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/diag.h"
+#include "base/os/retire_state.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/copy_check.h"
 #include "store/backup.h"
@@ -41,8 +43,8 @@ void salvage_tick(struct daemon *daemon)
         trouble_end(make_key(daemon, key));
 }
 
-/* The damaged file stays as it is, unless the node can start from the copy. */
-static int replace_database(struct daemon *daemon, struct store_content *ret_content, char error[512])
+/* The damaged file stays in its place, unless the node can start from the copy. Then it gets the name in kept. */
+static int replace_database(struct daemon *daemon, struct store_content *ret_content, const char *kept, char error[512])
 {
         const struct config *config = &daemon->config;
         int r = store_salvage_open(config->directory, config->name, daemon_describe, false, &daemon->store, error);
@@ -50,9 +52,13 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
 
         if (r < 0)
                 return r;
-        if (daemon_take_key(daemon) < 0 || daemon_load_store(daemon, ret_content, error) < 0) {
+        if (daemon_take_key(daemon) < 0 || daemon_load_store(daemon, ret_content, error) < 0)
+                r = -EBADMSG;
+        else
+                r = store_keep_copy(daemon->store, basename(kept), error);
+        if (r < 0) {
                 (void)store_restore_close(TAKE_POINTER(daemon->store), false, ignored);
-                return -EBADMSG;
+                return r;
         }
         copy_check_pass_on_trust(config->directory);
         return store_restore_close(TAKE_POINTER(daemon->store), true, error);
@@ -63,22 +69,24 @@ int salvage_database(struct daemon *daemon, char error[512])
         static bool has_tried;
         const struct config *config = &daemon->config;
         struct store_content content;
-        char why[512];
+        char why[512], kept[RETIRE_STATE_PATH_BYTES];
         int r;
 
         daemon->store = store_close(daemon->store);
         if (has_tried)
                 return -EBADMSG;
         has_tried = true;
-        r = replace_database(daemon, &content, why);
+        retire_state_name(config->directory, "/", "dlock.db.damaged", kept);
+        r = replace_database(daemon, &content, kept, why);
         if (r < 0 && r != -EBADMSG)
                 diag_warning("%s", why);
         if (r < 0)
                 return -EBADMSG;
         diag_warning(
                 "%s/dlock.db was damaged, and this node has copied its sound parts to a new file; "
-                "its history now begins at entry %" PRIu64 ", and no lock is lost: check the disk",
-                config->directory, content.log_first);
+                "its history now begins at entry %" PRIu64
+                ", and no lock is lost: check the disk; the old file is kept as %s",
+                config->directory, content.log_first, basename(kept));
         salvage_report(daemon, false);
         return store_open(config->directory, config->name, daemon_describe, &daemon->store, error);
 }

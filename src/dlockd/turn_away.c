@@ -23,8 +23,13 @@ static bool is_unix_socket(int fd)
 /* A cause that is too long loses its last clause. */
 static void write_reason(const char *cause, char reason[LIMIT_REASON_BYTES + 1])
 {
-        if (snprintf(reason, LIMIT_REASON_BYTES + 1, "the node waits for a repair: %s", cause) > LIMIT_REASON_BYTES)
-                *strrchr(reason, ':') = 0;
+        char *end = reason + LIMIT_REASON_BYTES;
+
+        if (snprintf(reason, LIMIT_REASON_BYTES + 1, "the node waits for a repair: %s", cause) > LIMIT_REASON_BYTES) {
+                while (strncmp(end, ": ", 2) != 0)
+                        end--;
+                *end = 0;
+        }
         for (size_t size = strlen(reason); !name_is_clean_utf8(reason, size);)
                 reason[--size] = 0;
 }

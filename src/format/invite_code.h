@@ -3,6 +3,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
+
+#include "base/digest.h"
 
 /* 80 bits each: too many to guess or to forge, and few enough to read out on the phone. */
 #define INVITE_KEY_BYTES 10
@@ -20,3 +23,24 @@ struct invite_code {
 char *invite_code_format(const struct invite_code *code, char buffer[INVITE_CODE_TEXT_BYTES]);
 /* Spaces, dashes and upper or lower case don't matter, and O, I and L are read as 0 and 1. False: it was mistyped. */
 bool invite_code_parse(const char *text, struct invite_code *ret_code);
+
+/* K6: a member can invite its own successor. The secret of such a code has so many zeros, and then the first bytes of
+ * that member's key, which must also sign the request. */
+#define INVITE_ZEROS 5
+
+/* asked: the key of the node that the successor asks. */
+static inline struct invite_code invite_code_of_successor(const struct digest *asked, const struct digest *own)
+{
+        struct invite_code code = { .secret = { 0 } };
+
+        memcpy(code.key, asked->bytes, sizeof(code.key));
+        memcpy(code.secret + INVITE_ZEROS, own->bytes, sizeof(code.secret) - INVITE_ZEROS);
+        return code;
+}
+
+/* The secret is that of such a code. own: the key that it must name; NULL: any. */
+static inline bool invite_code_replaces(const uint8_t secret[INVITE_SECRET_BYTES], const struct digest *own)
+{
+        return memcmp(secret, (const uint8_t[INVITE_ZEROS]){ 0 }, INVITE_ZEROS) == 0 &&
+               (!own || memcmp(secret + INVITE_ZEROS, own->bytes, INVITE_SECRET_BYTES - INVITE_ZEROS) == 0);
+}

@@ -3,7 +3,7 @@
 
 /* A spare link is closed after this time. By then, both ends send on the other link, or have told their news. */
 #define SPARE_MS 1000
-/* Of two links, the node with the lower id closes one. The other node waits longer, in case that program is too old. */
+/* The node with the lower id closes one of two links. The other node waits longer, in case that program is too old. */
 #define SPARE_LATER_MS 3000
 
 static bool is_dialled_by_lower(const struct peer_link *link)

@@ -186,6 +186,29 @@ static enum join_outcome make_uninvited(struct replica *replica, struct candidat
         return take_place(replica, candidate);
 }
 
+/* K6. A guest needs an invite: it could otherwise push revoked keys out of their list, by one successor after another.
+ */
+static const struct raft_member *find_predecessor(const struct replica *replica, const struct candidate *candidate)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const struct digest *signer = &candidate->proof->signer;
+        const struct raft_member *member =
+                digest_is_null(signer) ? NULL : raft_configuration_find_key(configuration, signer);
+
+        return member && !member->guest && invite_code_replaces(candidate->message->secret, signer) ? member : NULL;
+}
+
+/* The former node was stopped a moment ago, so its link may still be open. */
+static enum join_outcome make_successor(const struct replica *replica, struct candidate *candidate,
+                                        const struct raft_member *former)
+{
+        candidate->replaced = former;
+        candidate->member.witness = former->witness;
+        candidate->member.preferred = former->preferred;
+        memcpy(candidate->member.name, former->name, sizeof(former->name));
+        return is_connected(replica, former) ? JOIN_LATER : JOIN_WELCOME;
+}
+
 /* A member whose database was moved away asks with its name and its key. */
 static bool has_lost_database(const struct replica *replica, const struct candidate *candidate)
 {
@@ -199,12 +222,15 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
                                          bool allow_insecure, struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const struct raft_member *predecessor = find_predecessor(replica, candidate);
         enum join_outcome outcome = check_key(configuration, &candidate->member.key);
 
         if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
         if (!candidate->message->invited)
                 return proof->is_local || allow_insecure ? make_uninvited(replica, candidate) : JOIN_NO_INVITE;
+        if (predecessor)
+                return make_successor(replica, candidate, predecessor);
         candidate->invite = raft_configuration_find_invite(configuration, secret);
         outcome = check_invite(replica, candidate->invite, reply);
         if (outcome != JOIN_WELCOME)

@@ -43,8 +43,8 @@ int store_restore_close(struct store *store, bool in_place, char error[512]);
 /* The cluster of the database in this directory, whose node may run; null: it is in none, or there is no database.
  * Changes no file. 0, or -EIO without words. */
 int store_read_cluster(const char *directory, struct id128 *ret_cluster);
-/* When the last entry of this store's log was made, by the wall clock. 0: not known. */
-uint64_t store_read_last_wall_ms(const struct store *store);
+/* Copies the database and the WAL of a running node to another directory. The copy may be damaged if the node writes meanwhile. */
+int store_copy_files(const char *from, const char *to, char error[512]);
 
 /* Keeps a copy of the database of an open store beside it under this name, durably, before what follows may change it.
  * For a salvaged store, that is the damaged database. */

@@ -75,45 +75,41 @@ static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, co
                memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
 }
 
-static off_t size_of_pages(const uint8_t header[HEADER_BYTES])
+/* *ret_size: of the pages. Returns 1 if a line follows them, and otherwise as checksum_look does. */
+static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size)
 {
-        return (off_t)number_at(header, HEADER_PAGES, 4) * number_at(header, HEADER_PAGE_BYTES, 2);
-}
-
-int checksum_look(int fd)
-{
-        uint8_t header[HEADER_BYTES] = { 0 };
         struct stat status;
-        off_t size;
 
-        if (fstat(fd, &status) < 0 || pread(fd, header, sizeof(header), 0) < 0)
+        if (fstat(fd, &status) < 0 || pread(fd, header, HEADER_BYTES, 0) < 0)
                 return -errno;
         if (memcmp(header, HEADER_MAGIC, sizeof(HEADER_MAGIC)) != 0)
                 return -EMEDIUMTYPE;
         if (number_at(header, HEADER_APPLICATION_ID, 4) != STORE_BACKUP_APPLICATION_ID)
                 return -ENOMSG;
-        size = size_of_pages(header);
-        return size >= HEADER_BYTES && (status.st_size == size || status.st_size == size + (off_t)LINE_BYTES)
-                       ? 0
-                       : -EBADMSG;
+        *ret_size = (off_t)number_at(header, HEADER_PAGES, 4) * number_at(header, HEADER_PAGE_BYTES, 2);
+        if (*ret_size < HEADER_BYTES ||
+            (status.st_size != *ret_size && status.st_size != *ret_size + (off_t)LINE_BYTES))
+                return -EBADMSG;
+        return status.st_size != *ret_size;
+}
+
+int checksum_look(int fd)
+{
+        int r = read_header(fd, (uint8_t[HEADER_BYTES]){ 0 }, &(off_t){ 0 });
+
+        return MIN(r, 0);
 }
 
 int checksum_take(int fd, enum store_checksum *ret_checksum)
 {
         char found[LINE_BYTES], wanted[LINE_BYTES + 1];
         uint8_t header[HEADER_BYTES] = { 0 };
-        int r = checksum_look(fd);
-        struct stat status;
-        off_t size;
+        off_t size = 0;
+        int r = read_header(fd, header, &size);
 
-        if (r < 0)
-                return r;
-        if (fstat(fd, &status) < 0 || pread(fd, header, sizeof(header), 0) < 0)
-                return -errno;
-        size = size_of_pages(header);
         *ret_checksum = STORE_CHECKSUM_NONE;
-        if (status.st_size == size)
-                return 0;
+        if (r <= 0)
+                return r;
         r = read_at(fd, found, sizeof(found), size);
         if (r == 0)
                 r = make_line(fd, size, wanted);

@@ -175,8 +175,8 @@ static int copy_state(struct salvage *salvage, struct database *target, const ch
         return rc == SQLITE_OK && !has_sound_pages(salvage, table) ? SQLITE_CORRUPT : rc;
 }
 
-/* Without audit_span, the first write begins the entries of operators anew. The table displaced stays empty, because a
- * gap would lie between it and the log. */
+/* If audit_span is lost, the next write empties the table of the operators' entries. The table displaced is not copied,
+ * because a gap would lie between it and the log. */
 static int copy_history(struct salvage *salvage, struct database *target)
 {
         static const char *const tables[] = { "granted", "audit", "audit_span" };

@@ -30,8 +30,8 @@ static uint64_t read_free_bytes(const struct store *store, uint64_t *ret_total_b
         return (uint64_t)disk.f_bavail * disk.f_frsize;
 }
 
-/* Other file systems refuse the flag. Without it, even a write to the mapped -shm needs a free block, or raises SIGBUS.
- */
+/* Without the flag, even a write to the mapped -shm needs a free block on btrfs, or raises SIGBUS.
+ * Other file systems refuse it. */
 void store_prepare_directory(const char *directory)
 {
         _cleanup_close_ int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

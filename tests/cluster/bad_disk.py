@@ -94,12 +94,10 @@ def grow(trial):
     trial.sound = trial.victim.database.read_bytes()
 
 
-def follow_advice(trial, said):
-    """Types the command of the message on a healthy host, and the line that it prints on the damaged one."""
-    words = re.search(r'"dlockctl (invite [^"]+)" on another host', said)[1].split()
-    line = re.search(r"dlockctl (join .*)", trial.leader.host.tool(*words).stdout)[1]
-    trial.victim.host.tool(*line.split())
-    trial.leader.host.wait_for_voters(*NAMES)
+def advice_in(said):
+    """The words of the command that a damaged node names; None: it names none."""
+    found = re.search(r'replace this node with "dlockctl (join [^"]+)" on this host', said)
+    return found and found[1].split()
 
 
 def start_damaged(trial):
@@ -107,9 +105,10 @@ def start_damaged(trial):
     victim = trial.victim
     before = len(victim.log())
     victim.host.systemctl("start", UNIT)
-    wait_until(lambda: victim.status() or "dlockctl invite" in victim.log()[before:], "it runs or refuses")
-    if "dlockctl invite" in victim.log()[before:]:
-        follow_advice(trial, victim.log()[before:])
+    wait_until(lambda: victim.status() or "replace this node" in victim.log()[before:], "it runs or refuses")
+    if "replace this node" in victim.log()[before:]:
+        victim.host.tool(*advice_in(victim.log()[before:]))
+        trial.leader.host.wait_for_voters(*NAMES)
         return "replaced"
     victim.catch_up_with(trial.leader)
     said = victim.log()[before:]
@@ -134,7 +133,7 @@ def judge_answers(trial, held, history):
 def run_trial(trial, damage):
     """The victim begins with the same sound file each time. The two other voters run, so that is safe."""
     victim = trial.victim
-    for file in (*victim.database.parent.glob("dlock.db-*"), victim.database.with_name("origin")):
+    for file in (*victim.database.parent.glob("dlock.db?*"), victim.database.with_name("origin")):
         file.unlink(missing_ok=True)
     victim.database.write_bytes(trial.sound)
     what = damage(victim.database)

@@ -101,7 +101,7 @@ def start_damaged(node, sound_files, held):
         assert held_by(node) == held
         return "repaired" if "was repaired" in node.log()[said:] else "harmless"
     line = node.log()[said:]
-    assert node.process.returncode == 1 and line.count("\n") == 1 and "dlockctl invite" in line, line
+    assert node.process.returncode == 1 and line.count("\n") == 1 and "replace this node with" in line, line
     for name in ("dlock.db", "dlock.db-wal", "dlock.db-shm"):
         (node.data / name).write_bytes(sound_files.get(name, b""))
     node.start()

@@ -51,7 +51,10 @@ def test_damage_before_the_base_snapshot_costs_only_the_history_before_it():
             held, whole = fill(node), history_of(node)
             node.stop()
             damage(node)
+            damaged = (node.data / "dlock.db").read_bytes()
             assert held_by(node.bring_up()) == held and SALVAGED in node.log()
+            (file,) = node.data.glob("dlock.db.damaged-*")
+            assert file.read_bytes()[100:] == damaged[100:] and file.name in node.log()
             assert "has lost history, but no lock" in list_problems(cluster)
             kept = [event for event in history_of(node) if event[0] <= whole[-1][0]]
             assert 300 < len(kept) < 400 and kept == whole[-len(kept):], kept[0]
@@ -96,7 +99,7 @@ def test_a_recovery_needs_only_the_map_and_keeps_the_damaged_file():
             lose_page(node.data / "dlock.db", page_with(node.data / "dlock.db", text))
             before = picture(node.data)
             if "end" in words:
-                assert '"dlockctl invite leader"' in node.refusal() and picture(node.data) == before
+                assert '"dlockctl recover"' in node.refusal() and picture(node.data) == before
             done = recover(node)
             assert done[0] == 2 and f"Damaged:  {words}" in done[1] and picture(node.data) == before, done
             assert recover(node, "--accept-loss")[0] == 0
@@ -110,7 +113,9 @@ def test_a_refused_recovery_does_not_advise_itself():
         node = cluster.leader
         node.stop()
         lose_page(node.data / "dlock.db", root_page(node.data / "dlock.db", "meta"))
-        assert_said(recover(node), 1, '"dlockctl recover" on another node', "dlockctl restore")
+        done = recover(node)
+        assert_said(done, 1, "is damaged", "use another node or backup")
+        assert "recover" not in done[2]
 
 
 @takes_long

@@ -1,8 +1,12 @@
 """A node that has lost its database gets its own place back, and no node takes that of another host."""
-from kinds import needs_root
+import json
+
+from bad_disk import advice_in
+from kinds import needs_root, takes_long
 from machines import Machines
 from nodes import Cluster, wait_until
 from sites import LEADER, Site
+from stranger import DIGITS
 
 THREE = "leader", "follower-1", "follower-2"
 UNIT = "dlock-follower@1"
@@ -46,6 +50,93 @@ def test_a_damaged_database_is_called_damaged_and_replaced_with_the_same_code():
             said = second.tool(*invite(), "--timeout", "20s").stderr
             assert "is damaged" in said and "another cluster" not in said, said
             first.wait_for_voters(*THREE)
+
+
+def damage_and_start(host, name):
+    """Destroys the database of a node that runs. Returns its message."""
+    unit = "dlock-" + name.replace("-", "@")
+    log = host.run_directory / f"{unit}.log"
+    host.systemctl("kill", unit)
+    delete_database(host.state / name)
+    (host.state / name / "dlock.db").write_bytes(bytes(range(256)) * 48)
+    log.write_text("")
+    host.systemctl("start", unit)
+    return wait_until(lambda: "replace this node" in log.read_text() and log.read_text(), host.logs)
+
+
+def wait_for_command(host, name, words=""):
+    file = host.state / name / "rejoin"
+    wait_until(lambda: file.exists() and words in file.read_text(), "the node has noted its command")
+
+
+def come_back(host, name, other):
+    """The node is damaged, and its host types the command of the message."""
+    before = other.members()[name]
+    wait_for_command(host, name)
+    command = advice_in(damage_and_start(host, name))
+    assert "and votes" in host.tool(*command).stdout
+    other.wait_for_voters(*THREE)
+    after = other.members()[name]
+    assert after["id"] > before["id"] and after["key"] != before["key"], "it must not vote as the member that had the log"
+    assert (after["preferred"], after["address"]) == (before["preferred"], before["address"])
+    assert "already" in host.tool(*command).stdout and len(other.members()) == 3
+    assert list(host.state.glob(f"{name}.before-join-*/dlock.db"))
+    return command
+
+
+@needs_root
+def test_a_damaged_voter_comes_back_by_the_command_in_its_message():
+    with Machines(3) as (first, second, third):
+        make_cluster(first, second, third)
+        token = json.loads(first.tool("--json", "lock", "held").stdout)["token"]
+        command = come_back(first, "leader", third)
+        assert json.loads(first.tool("--json", "check", "held").stdout)["token"] == token
+        assert "already" in third.tool(*command).stdout
+
+
+@takes_long
+def test_a_damaged_node_of_a_test_cluster_comes_back_in_the_same_way():
+    with Machines(1) as (host,):
+        host.lead(is_trial=True)
+        host.systemctl("enable", "--now", UNIT, "dlock-follower@2")
+        host.wait_for_voters(*THREE)
+        for name in ("follower-1", "leader"):
+            come_back(host, name, host)
+        assert len(host.running()) == len(host.enabled()) == 3
+
+
+@takes_long
+def test_the_command_of_a_damaged_voter_needs_its_key_and_a_majority():
+    with Machines(4) as (first, second, third, stranger):
+        make_cluster(first, second, third)
+        first.cut_power()
+        wait_for_command(second, "follower-1", third.invite()[1])
+        command = advice_in(damage_and_start(second, "follower-1"))
+        assert "has no leader" in second.tool(*command, check=False).stderr and second.directories() == ["follower-1"]
+        first.systemctl("boot")
+        assert "does not know this code" in stranger.tool(*command, check=False).stderr
+        second.tool(*command)
+        first.wait_for_voters(*THREE)
+
+
+def make_code(data):
+    """As src/format/invite_code.c writes it."""
+    digits, check = [int.from_bytes(data, "big") >> shift & 31 for shift in range(155, -1, -5)], 0
+    for digit in (*digits, 0):
+        check = (check << 1 ^ 0x25 if check & 16 else check << 1) ^ digit
+    return "".join(DIGITS[digit] for digit in (*digits, check))
+
+
+@takes_long
+def test_a_damaged_guest_needs_an_invite():
+    with Machines(2) as (first, guest):
+        first.lead()
+        _, member, _ = first.invite()
+        guest.tool(*first.invite("--guest"))
+        keys = [bytes.fromhex(first.members()[name]["key"]) for name in ("leader", "follower-1")]
+        assert '"dlockctl invite ' in damage_and_start(guest, "follower-1")
+        code = make_code(keys[0][:10] + bytes(5) + keys[1][:5])
+        assert "does not know this code" in guest.tool("join", member, code, check=False).stderr
 
 
 def test_a_node_beside_the_leader_whose_database_was_moved_away_joins_by_itself():

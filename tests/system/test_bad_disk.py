@@ -1,7 +1,7 @@
 """The database of a voter is damaged or loses its files, under the real units."""
 import re
 
-from dlock import AT, FOLLOWER_1, LEADER, ask, install, preempt, set_ini, wait_for_voters
+from dlock import AT, FOLLOWER_1, LEADER, SOCKETS, ask, install, one_host, preempt, set_ini, wait_for_voters
 from lab import wait_until
 
 DATABASE = "/var/lib/dlock/follower-1/dlock.db"
@@ -28,7 +28,17 @@ def test_a_damaged_voter_comes_back_as_its_journal_says(labs):
 
     # The node notices this too, and then waits in its unit for a repair.
     b.run(f"dd if=/dev/zero of={DATABASE} bs=4096 count=2 conv=notrunc")
-    advice = wait_for_message(b, '"(dlockctl invite follower-1)" on another host')[1]
-    b.run(re.search("dlockctl join .*", a.out(advice))[0], bound=120)
+    b.run(wait_for_message(b, '"(dlockctl join [^"]+)" on this host')[1], bound=120)
     wait_for_voters(a, AT[LEADER], 3)
     assert ask(b, "check", "job")[1]["token"] == token
+
+
+def test_a_voter_of_a_test_cluster_with_a_damaged_vote_comes_back_too(labs):
+    a = one_host(labs)
+    token = preempt(a, "job", client="owner")
+    a.run(["systemctl", "stop", *SOCKETS[FOLLOWER_1], FOLLOWER_1])
+    a.run(["runuser", "-u", "dlock", "--", "sqlite3", DATABASE, "UPDATE meta SET vote = vote + 1"])
+    assert not a.ok(["systemctl", "start", FOLLOWER_1])
+    a.run(wait_for_message(a, '"(dlockctl join [^"]+)" on this host')[1], bound=120)
+    wait_for_voters(a, AT[FOLLOWER_1], 3)
+    assert ask(a, "check", "job", server=AT[FOLLOWER_1])[1]["token"] == token

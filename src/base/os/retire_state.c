@@ -15,7 +15,7 @@
 /* The first one says that the others are complete. */
 static const char *const names[] = { "joined",           "dlock.db", "dlock.db-wal", "dlock.db-shm",
                                      "dlock.db-journal", "members",  "hosts",        "origin",
-                                     "all-copies",       "node.id",  "node.key" };
+                                     "all-copies",       "rejoin",   "node.id",      "node.key" };
 
 void retire_state_name(const char *directory, const char *separator, const char *why,
                        char kept[RETIRE_STATE_PATH_BYTES])

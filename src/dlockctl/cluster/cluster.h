@@ -2,7 +2,7 @@
  *
  *   to look          status.c, status_problems.c, members.c
  *   the first host   create.c
- *   to add a host    invite.c makes a code, and trial.c ends a trial first. join.c uses the code: see join.h
+ *   to add a host    invite.c makes a code, and trial.c ends a test cluster. join.c uses the code: see join.h
  *   for operators    transfer.c, remove.c, leave.c, backup.c
  *   after a loss     rescue.c: see rescue.h
  *   this client      whoami.c, forget_cluster.c
@@ -20,6 +20,7 @@ struct invite_options {
         uint32_t uses;
         const char *stem, *cancelled;
         bool witness, guest, lists;
+        bool adds_yes; /* to the printed command; no option sets this */
 };
 
 #define INVITE_RANGE 1000, LIMIT_INVITE_MS, "a duration from 1s to 30d, such as 2h"

@@ -60,7 +60,9 @@ static void find_members(struct leave *leave, const struct members *members)
         if (leave->standing != LEAVE_MEMBER)
                 return;
         if (servers == 0)
-                tool_die(EXIT_USAGE, "no other host votes and serves clients: add one with \"dlockctl invite\" first");
+                tool_die(EXIT_USAGE,
+                         "no other host votes and serves clients: add one with \"dlockctl invite\" first; "
+                         "to uninstall the last host, only purge the packages");
         if (working <= voters / 2)
                 tool_die(EXIT_USAGE,
                          "without this host, only %d of %d voters would work: start or remove the others first",
@@ -160,14 +162,9 @@ static bool end_nodes(void)
 {
         bool had_any = has_node_in_use();
 
-        for (unsigned number = 0; number < UNITS_NODES; number++) {
-                struct node_settings node;
-
-                if (!units_may_run(number))
-                        continue;
-                node = node_read_settings(number);
-                had_any = had_any || node_find_database(number, &node);
-                node_end(number, NULL, "before-leave");
+        for (struct node_settings node = { 0 }; node_next(&node);) {
+                had_any = had_any || node.database;
+                node_end(node.number, NULL, "before-leave");
         }
         return had_any;
 }

@@ -1,5 +1,6 @@
 #include "node.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,16 @@ const char *fields_get(const char *text, const char *name)
         const char *value = fields_find(text, name);
 
         return value ? phrase("%.*s", (int)strcspn(value, "\n"), value) : "";
+}
+
+const char *node_read_file(const char *name)
+{
+        _cleanup_fclose_ FILE *file = fopen(phrase("%s/%s", host_config_directory(), name), "re");
+        char text[8192] = "";
+
+        if (file)
+                text[fread(text, 1, sizeof(text) - 1, file)] = 0;
+        return phrase("%s", text);
 }
 
 /* People type IPv6 addresses without brackets, too. */
@@ -86,20 +97,20 @@ int node_run_dlockd(const char *const options[], unsigned number, const char **r
         return r;
 }
 
-const char *node_find_database(unsigned number, const struct node_settings *node)
+static const char *find_database(const char *directory, const char *usual)
 {
-        const char *usual = units_directory(number);
-
-        if (access(phrase("%s/dlock.db", node->directory), F_OK) == 0)
-                return node->directory;
+        if (access(phrase("%s/dlock.db", directory), F_OK) == 0)
+                return directory;
         return access(phrase("%s/dlock.db", usual), F_OK) == 0 ? usual : NULL;
 }
 
 void node_require_success(int r)
 {
+        if (r == -ENOENT)
+                tool_die(EXIT_USAGE, "%s is missing: install the package dlock-server, and run this command again",
+                         host_dlockd());
         if (r < 0)
-                tool_die(EXIT_USAGE, "cannot run %s: %s; is the package dlock-server installed?", host_dlockd(),
-                         strerror(-r));
+                tool_die(EXIT_USAGE, "cannot run %s: %s", host_dlockd(), strerror(-r));
         if (r > 0)
                 tool_exit(EXIT_USAGE); /* dlockd has said why */
 }
@@ -111,10 +122,12 @@ int node_try_settings(unsigned number, struct node_settings *ret_settings)
         const char *clients = fields_get(text, "clients");
 
         *ret_settings = (struct node_settings){
+                .number = number,
                 .peers = fields_get(text, "peers"),
                 .advertise = fields_get(text, "advertise"),
                 .join = fields_get(text, "join"),
                 .directory = fields_get(text, "directory"),
+                .database = find_database(fields_get(text, "directory"), units_directory(number)),
                 .socket = *clients == '/' ? phrase("%.*s", (int)strcspn(clients, ","), clients) : "",
         };
         return r;
@@ -128,10 +141,19 @@ struct node_settings node_read_settings(unsigned number)
         return settings;
 }
 
+bool node_next(struct node_settings *node)
+{
+        for (unsigned number = node->peers ? node->number + 1 : 0; number < UNITS_NODES; number++)
+                if (units_may_run(number)) {
+                        *node = node_read_settings(number);
+                        return true;
+                }
+        return false;
+}
+
 void node_end(unsigned number, const char *spared, const char *why)
 {
-        const struct node_settings node = node_read_settings(number);
-        const char *directory = node_find_database(number, &node);
+        const char *directory = node_read_settings(number).database;
 
         tool_require(units_end(number, NULL, NULL));
         if (directory && !units_move_away(number, directory, spared, why))

@@ -10,8 +10,10 @@
 
 /* The settings of a node, with all defaults, as phrases. */
 struct node_settings {
+        unsigned number;
         const char *peers, *advertise, *join, *directory;
-        const char *socket; /* for clients; "": it has none */
+        const char *database; /* the directory that has it: that of the settings, or else the usual one; NULL: none */
+        const char *socket;   /* for clients; "": it has none */
 };
 
 /* For texts with a value on each line: "name=follower-1", as nodes and dlockd print them, or "peers = 10.0.0.1" in an
@@ -20,6 +22,9 @@ const char *fields_find(const char *text, const char *name);
 /* The same value as a phrase, or "". */
 const char *fields_get(const char *text, const char *name);
 
+/* The text of a file in the directory of the settings, as a phrase. "": it cannot be read. */
+const char *node_read_file(const char *name);
+
 /* Reads the host of a node as people type it, with NODE_PORT unless it has a port. */
 bool node_parse_address(const char *text, struct address *ret_address);
 const char *node_format_address(const struct address *address);
@@ -27,8 +32,7 @@ const char *node_format_address(const struct address *address);
 /* node_address.c */
 /* Gives the address the form of inet_ntop(3), so that texts can be compared. False: it is not numeric. */
 bool node_make_canonical(struct address *address);
-/* Whether other hosts can reach this one at wanted. *choices is "" at first, and gets some addresses at which they can.
- */
+/* Whether other hosts can reach this one at wanted. *choices is "" at first, and gets some that work. */
 bool node_is_reachable_at(const char *wanted, char **choices);
 /* The node tells the others an address of its settings, which need not be on this host. */
 bool node_is_advertised(const struct node_settings *node);
@@ -43,8 +47,6 @@ void node_require_root(const char *task);
 int node_run_dlockd(const char *const options[], unsigned number, const char **ret_output);
 /* Takes the result of that function. */
 void node_require_success(int r);
-/* Looks in the directory of the settings, and then in the usual one. NULL: the node has no database. */
-const char *node_find_database(unsigned number, const struct node_settings *node);
 
 /* Disables the node, and renames its directory to DIRECTORY.WHY-TIME. spared: the directory of a node that goes on,
  * which its settings may have taken from this one; or NULL. */
@@ -53,6 +55,8 @@ void node_end(unsigned number, const char *spared, const char *why);
 /* Lets dlockd read the files. This does not end the command, but returns as program_run does. */
 int node_try_settings(unsigned number, struct node_settings *ret_settings);
 struct node_settings node_read_settings(unsigned number);
+/* Reads the settings of the next node that may run on this host. *node is zero at first. False: there is none. */
+bool node_next(struct node_settings *node);
 /* Writes to its settings where the node listens for others. */
 void node_write_address(unsigned number, const struct address *address);
 /* Lets all users of this host accept this cluster: see libdlock/known_cluster.c. Its id becomes the generation, so a

@@ -19,11 +19,11 @@ struct rescue {
         const char *backup;  /* NULL: a recovery */
         const char *address; /* as it was typed; NULL: the node keeps its own */
 
-        unsigned number; /* of the node that begins the new cluster */
-        struct node_settings settings;
-        struct address peers;  /* where it will listen */
-        const char *facts;     /* what "dlockd --facts" says about the source of the new cluster */
-        const char *own_facts; /* the same for the present database of the node; "": it has none that can be read */
+        struct node_settings node; /* that begins the new cluster */
+        bool ends[UNITS_NODES];    /* the other nodes that have a database or can start */
+        struct address peers;      /* where it will listen */
+        const char *facts;         /* what "dlockd --facts" says about the source of the new cluster */
+        const char *own_facts;     /* the same for the present database of the node; "": it has none that can be read */
         uint64_t tokens_above;
         bool is_made;      /* an earlier attempt has made the new cluster */
         bool changes_wait; /* that cluster still grants nothing, and gets the time of --grants-after */
@@ -37,9 +37,7 @@ const char *rescue_name_backup(const struct rescue *rescue);
  * task: "--facts" or "--accept-loss". */
 int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
                       const char **ret_output);
-/* The node is not the one that goes on, and it has a database or can start. */
-bool rescue_ends_node(const struct rescue *rescue, unsigned number);
 
-/* Fills the fields from number on. A refusal ends the command. */
+/* Fills the fields from node on. A refusal ends the command. */
 void rescue_make_plan(struct rescue *rescue);
 void rescue_show_plan(const struct rescue *rescue);

@@ -1,13 +1,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "join.h"
 #include "report/words.h"
 #include "rescue.h"
 
-#define NO_NODE UNITS_NODES
 #define HOUR_MS 3600000
 
 uint64_t rescue_fact(const char *facts, const char *name)
@@ -38,16 +36,6 @@ int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *
 
 /* --- the node --- */
 
-bool rescue_ends_node(const struct rescue *rescue, unsigned number)
-{
-        struct node_settings node;
-
-        if (number == rescue->number || !units_may_run(number))
-                return false;
-        node = node_read_settings(number);
-        return node_find_database(number, &node) || units_is_in_use(number);
-}
-
 static bool is_newer(const char *facts, const char *other)
 {
         const char *name = rescue_fact(facts, "term") == rescue_fact(other, "term") ? "entry" : "term";
@@ -60,51 +48,34 @@ static bool are_of_one_cluster(const char *facts, const char *other)
         return strcmp(fields_get(facts, "cluster"), fields_get(other, "cluster")) == 0;
 }
 
-/* Of two clusters, the one whose node is in use is better. Of equal databases, that of a running node is. */
+/* If the nodes are in different clusters, one that is in use wins. If their databases are equal, a running one wins. */
 static bool is_better(const char *facts, const struct rescue *rescue)
 {
-        if (rescue->number == NO_NODE)
+        if (!*rescue->own_facts)
                 return true;
         if (!are_of_one_cluster(facts, rescue->own_facts))
-                return !units_is_in_use(rescue->number);
+                return !units_is_in_use(rescue->node.number);
         return is_newer(facts, rescue->own_facts) ||
                (!is_newer(rescue->own_facts, facts) &&
                 rescue_fact(facts, "node_runs") > rescue_fact(rescue->own_facts, "node_runs"));
 }
 
-/* dlockd says why it cannot read a database. */
-static void find_newest_node(struct rescue *rescue)
+/* A host that has lost its database keeps the name of its node, because rules have such names.
+ * dlockd says why it cannot read a database. */
+static void choose_node(struct rescue *rescue)
 {
-        for (unsigned number = 0; number < UNITS_NODES; number++) {
-                struct node_settings node;
-                const char *facts;
+        const char *facts;
 
-                if (!units_may_run(number))
-                        continue;
-                node = node_read_settings(number);
-                if (!node_find_database(number, &node) ||
-                    rescue_run_dlockd(rescue, number, NULL, "--facts", &facts) != 0)
-                        continue;
-                if (is_better(facts, rescue)) {
-                        rescue->number = number;
+        for (struct node_settings node = { 0 }; node_next(&node);) {
+                rescue->ends[node.number] = node.database || units_is_in_use(node.number);
+                if (node.database && rescue_run_dlockd(rescue, node.number, NULL, "--facts", &facts) == 0 &&
+                    is_better(facts, rescue)) {
+                        rescue->node = node;
                         rescue->own_facts = facts;
+                } else if (!rescue->node.peers && rescue->ends[node.number] && *node.socket) {
+                        rescue->node = node;
                 }
         }
-}
-
-/* For a host that has lost its database. It keeps the name of its node, because rules have such names. */
-static unsigned find_former_node(void)
-{
-        for (unsigned number = 0; number < UNITS_NODES; number++) {
-                struct node_settings node;
-
-                if (!units_may_run(number))
-                        continue;
-                node = node_read_settings(number);
-                if (*node.socket && (node_find_database(number, &node) || units_is_in_use(number)))
-                        return number;
-        }
-        return NO_NODE;
 }
 
 /* A host that had no node listens on loopback only because nobody has set an address. */
@@ -118,8 +89,8 @@ static void choose_address(struct rescue *rescue, bool had_node)
                 *peers = node_read_address(rescue->address);
                 return;
         }
-        if (!address_parse(rescue->settings.peers, NODE_PORT, peers) || !node_make_canonical(peers) ||
-            node_is_advertised(&rescue->settings) || (had_node && address_is_local(peers)) ||
+        if (!address_parse(rescue->node.peers, NODE_PORT, peers) || !node_make_canonical(peers) ||
+            node_is_advertised(&rescue->node) || (had_node && address_is_local(peers)) ||
             node_is_reachable_at(peers->host, &choices))
                 return;
         tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s",
@@ -130,45 +101,28 @@ static void choose_address(struct rescue *rescue, bool had_node)
 
 static void plan_recovery(struct rescue *rescue)
 {
-        if (rescue->number == NO_NODE)
+        if (!*rescue->own_facts)
                 tool_die(EXIT_USAGE,
                          "this host has no database to recover from: run this command on a surviving host, "
                          "or \"dlockctl restore FILE\" with a backup");
-        rescue->settings = node_read_settings(rescue->number);
         rescue->facts = rescue->own_facts;
         rescue->is_made = !rescue_fact(rescue->facts, "needed") && rescue_fact(rescue->facts, "was_rescued") &&
                           rescue_fact(rescue->facts, "members") == 1;
-}
-
-static const char *read_note(void)
-{
-        _cleanup_fclose_ FILE *file = fopen(phrase("%s/" RESCUE_NOTE, host_config_directory()), "re");
-        char text[256] = "";
-
-        if (file)
-                text[fread(text, 1, sizeof(text) - 1, file)] = 0;
-        return phrase("%s", text);
 }
 
 /* B3: the tokens are above all that this host knows of. Returns false if the host never had a node. */
 static bool plan_restore(struct rescue *rescue)
 {
         const struct rescue_options *options = rescue->tool->options;
-        const char *note = read_note(), *own = rescue->own_facts;
+        const char *note = node_read_file(RESCUE_NOTE), *own = rescue->own_facts;
         uint64_t noted = rescue_fact(note, "tokens_above"), entry = rescue_fact(own, "entry");
-        bool had_node;
+        bool had_node = rescue->node.peers || *note;
 
-        if (rescue->number == NO_NODE)
-                rescue->number = find_former_node();
-        if (rescue->number == NO_NODE && *note)
-                rescue->number = (unsigned)MIN(rescue_fact(note, "number"), (uint64_t)NO_NODE);
-        had_node = rescue->number != NO_NODE;
-        if (!had_node)
-                rescue->number = 0;
-        rescue->settings = node_read_settings(rescue->number);
+        if (!rescue->node.peers)
+                rescue->node = node_read_settings((unsigned)rescue_fact(note, "number"));
         rescue->tokens_above = MAX(noted, entry);
         rescue->tokens_above = MAX(rescue->tokens_above, options->tokens_above);
-        node_require_success(rescue_run_dlockd(rescue, rescue->number, rescue->backup, "--facts", &rescue->facts));
+        node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &rescue->facts));
         rescue->is_made = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0 && entry >= noted &&
                           !rescue_fact(own, "needed") && rescue_fact(own, "members") == 1;
         return had_node;
@@ -176,12 +130,12 @@ static bool plan_restore(struct rescue *rescue)
 
 /* --- refusals --- */
 
-static bool has_working_cluster(const struct tool *tool, const char *servers)
+static bool has_working_cluster(const struct tool *tool)
 {
         struct dlock *dlock;
         bool works;
 
-        tool_require(tool_new_handle(tool, servers, &dlock));
+        tool_require(tool_new_handle(tool, tool->servers, &dlock));
         works = join_has_caught_up(dlock);
         (void)dlock_free(dlock);
         return works;
@@ -193,7 +147,7 @@ static void refuse_living_cluster(const char *facts)
         if (fields_find(facts, "works"))
                 tool_die(EXIT_USAGE,
                          "a majority of the cluster still works, with %s: to give this host a new node, run "
-                         "\"dlockctl invite\" there; to begin anew, first run \"" UNITS_STOP_ALL "\" on all hosts",
+                         "\"dlockctl invite\" there; to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts",
                          fields_get(facts, "works"));
         if (fields_find(facts, "succeeded"))
                 tool_die(EXIT_USAGE,
@@ -203,16 +157,16 @@ static void refuse_living_cluster(const char *facts)
 
 static void refuse_needless_rescue(const struct rescue *rescue)
 {
-        const char *own = rescue->own_facts, *unit = units_of(rescue->number).service;
+        const char *own = rescue->own_facts, *unit = units_of(rescue->node.number).service;
         /* The only voter always has a majority, also if it is damaged or has repeated tokens. */
         bool is_alone_and_unsound = rescue_fact(own, "members") == 1 && rescue_fact(own, "needed");
 
         refuse_living_cluster(rescue->facts);
         refuse_living_cluster(own);
-        if (!is_alone_and_unsound && has_working_cluster(rescue->tool, rescue->tool->servers))
+        if (!is_alone_and_unsound && has_working_cluster(rescue->tool))
                 tool_die(EXIT_USAGE,
                          "a majority of this host's cluster still works: \"dlockctl invite\" adds hosts to it; "
-                         "to begin anew, first run \"" UNITS_STOP_ALL "\" on all hosts");
+                         "to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts");
         if (rescue->backup || rescue_fact(own, "node_runs"))
                 return;
         if (!rescue_fact(own, "needed") ||
@@ -226,16 +180,16 @@ void rescue_make_plan(struct rescue *rescue)
         const struct rescue_options *options = rescue->tool->options;
         bool had_node = true;
 
-        rescue->number = NO_NODE;
-        rescue->own_facts = "";
-        find_newest_node(rescue);
+        *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .own_facts = "" };
+        choose_node(rescue);
         if (rescue->backup)
                 had_node = plan_restore(rescue);
         else
                 plan_recovery(rescue);
-        if (!*rescue->settings.socket)
+        rescue->ends[rescue->node.number] = false;
+        if (!*rescue->node.socket)
                 tool_die(EXIT_USAGE, "%s: expected the path of a socket at the start of clients",
-                         units_settings_file(rescue->number));
+                         units_settings_file(rescue->node.number));
         if (!rescue->is_made)
                 refuse_needless_rescue(rescue);
         rescue->changes_wait =
@@ -287,8 +241,9 @@ static void show_new_cluster(const struct rescue *rescue)
                 tool_say("%s has newer data. To lose less, run \"dlockctl recover\" there instead.", newer);
         else if (fields_find(rescue->facts, "runs"))
                 tool_say("%s still runs, without a majority.", fields_get(rescue->facts, "runs"));
-        if (node_find_database(rescue->number, &rescue->settings))
-                tool_say("The present database of %s is kept under another name.", units_of(rescue->number).service);
+        if (rescue->node.database)
+                tool_say("The present database of %s is kept under another name.",
+                         units_of(rescue->node.number).service);
 }
 
 /* The lock-delay adds some seconds to a lease of whole hours. */
@@ -317,7 +272,7 @@ void rescue_show_plan(const struct rescue *rescue)
         const char *facts = rescue->facts;
 
         if (rescue->tool->json) {
-                tool_put_json(JSON_OBJECT(JSON_STRING("unit", units_of(rescue->number).service),
+                tool_put_json(JSON_OBJECT(JSON_STRING("unit", units_of(rescue->node.number).service),
                                           JSON_BOOL("repeated", rescue->is_made),
                                           JSON_NUMBER("index", rescue_fact(facts, "entry")),
                                           JSON_NUMBER("locks", rescue_fact(facts, "locks")),
@@ -333,6 +288,6 @@ void rescue_show_plan(const struct rescue *rescue)
         if (!rescue->is_made || rescue->changes_wait)
                 show_wait(rescue);
         for (unsigned number = 0; number < UNITS_NODES; number++)
-                if (rescue_ends_node(rescue, number))
+                if (rescue->ends[number])
                         tool_say("This disables %s, and renames its state directory.", units_of(number).service);
 }

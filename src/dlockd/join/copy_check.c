@@ -21,8 +21,16 @@
 
 #define FILE_NAME "origin"
 #define ALL_COPIES "all-copies"
-#define PATH_BYTES (sizeof(((struct config *)NULL)->directory) + sizeof("/" ALL_COPIES))
+#define PATH_BYTES (sizeof(((struct config *)NULL)->directory) + 16)
 #define TEXT_BYTES 40
+
+enum origin { ORIGIN_UNKNOWN, ORIGIN_OWN, ORIGIN_COPY };
+
+static const char *path_of(const char *directory, const char *name, char path[PATH_BYTES])
+{
+        (void)snprintf(path, PATH_BYTES, "%s/%s", directory, name);
+        return path;
+}
 
 /* False: the file system does not record it. */
 static bool find_birth(const char *directory, char text[TEXT_BYTES])
@@ -30,22 +38,22 @@ static bool find_birth(const char *directory, char text[TEXT_BYTES])
         char path[PATH_BYTES];
         struct statx status;
 
-        (void)snprintf(path, sizeof(path), "%s/dlock.db", directory);
-        if (statx(AT_FDCWD, path, 0, STATX_BTIME, &status) < 0 || !(status.stx_mask & STATX_BTIME))
+        if (statx(AT_FDCWD, path_of(directory, "dlock.db", path), 0, STATX_BTIME, &status) < 0 ||
+            !(status.stx_mask & STATX_BTIME))
                 return false;
         (void)snprintf(text, TEXT_BYTES, "%" PRId64 ".%09u\n", (int64_t)status.stx_btime.tv_sec,
                        status.stx_btime.tv_nsec);
         return true;
 }
 
-static bool read_birth(const char *directory, char text[TEXT_BYTES])
+static enum origin find_origin(const char *directory)
 {
-        _cleanup_fclose_ FILE *file = NULL;
-        char path[PATH_BYTES];
+        char path[PATH_BYTES], birth[TEXT_BYTES], known[TEXT_BYTES];
+        _cleanup_fclose_ FILE *file = fopen(path_of(directory, FILE_NAME, path), "re");
 
-        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, directory);
-        file = fopen(path, "re");
-        return file && fgets(text, TEXT_BYTES, file);
+        if (!file || !fgets(known, sizeof(known), file) || !find_birth(directory, birth))
+                return ORIGIN_UNKNOWN;
+        return strcmp(birth, known) == 0 ? ORIGIN_OWN : ORIGIN_COPY;
 }
 
 /* If this fails, the next start trusts the database as little, or as much, as this one did. */
@@ -57,42 +65,27 @@ static void write_birth(const struct daemon *daemon)
                 (void)file_replace(daemon->config.directory, FILE_NAME, birth, strlen(birth), 0600);
 }
 
-static const char *all_copies_path(const char *directory, char path[PATH_BYTES])
-{
-        (void)snprintf(path, PATH_BYTES, "%s/" ALL_COPIES, directory);
-        return path;
-}
-
-static void remove_birth(const char *directory)
-{
-        char path[PATH_BYTES];
-
-        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, directory);
-        (void)unlink(path);
-}
-
 void copy_check_forget(const char *directory)
 {
         char path[PATH_BYTES];
 
-        remove_birth(directory);
-        (void)unlink(all_copies_path(directory, path));
+        (void)unlink(path_of(directory, FILE_NAME, path));
+        (void)unlink(path_of(directory, ALL_COPIES, path));
 }
 
 bool copy_check_may_repeat_tokens(const char *directory)
 {
-        char path[PATH_BYTES], birth[TEXT_BYTES], known[TEXT_BYTES];
+        char path[PATH_BYTES];
 
-        return access(all_copies_path(directory, path), F_OK) == 0 ||
-               (find_birth(directory, birth) && read_birth(directory, known) && strcmp(birth, known) != 0);
+        return access(path_of(directory, ALL_COPIES, path), F_OK) == 0 || find_origin(directory) == ORIGIN_COPY;
 }
 
 void copy_check_pass_on_trust(const char *directory)
 {
-        char birth[TEXT_BYTES], known[TEXT_BYTES];
+        char path[PATH_BYTES];
 
-        if (find_birth(directory, birth) && read_birth(directory, known) && strcmp(birth, known) == 0)
-                remove_birth(directory);
+        if (find_origin(directory) == ORIGIN_OWN)
+                (void)unlink(path_of(directory, FILE_NAME, path));
 }
 
 static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
@@ -131,17 +124,15 @@ void copy_check_start(struct daemon *daemon)
 {
         struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
-        char birth[TEXT_BYTES], known[TEXT_BYTES];
-        bool is_known = read_birth(daemon->config.directory, known);
+        enum origin origin = find_origin(daemon->config.directory);
 
         daemon->lists_all_copies = true; /* until the first tick has looked for its file */
-        if (!find_birth(daemon->config.directory, birth) || (is_known && strcmp(birth, known) == 0))
+        if (origin == ORIGIN_OWN)
                 return;
-        /* A node that has just joined has acknowledged nothing. A learner may have had a vote since the copy was made.
-         */
-        daemon->is_copy = is_known && configuration->count > 1;
+        /* A new node has acknowledged nothing. A learner may have had a vote since the copy was made. */
+        daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
         if (!daemon->is_copy) {
-                if (is_known && configuration->count == 1 && !daemon->config.is_dev)
+                if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)
                         warn_of_all_copies(daemon, true);
                 write_birth(daemon);
                 return;
@@ -188,7 +179,7 @@ void copy_check_tick(struct daemon *daemon)
 
         if (!daemon->lists_all_copies)
                 return;
-        daemon->lists_all_copies = access(all_copies_path(daemon->config.directory, path), F_OK) == 0;
+        daemon->lists_all_copies = access(path_of(daemon->config.directory, ALL_COPIES, path), F_OK) == 0;
         if (!daemon->lists_all_copies) {
                 trouble_end(ALL_COPIES);
                 return;

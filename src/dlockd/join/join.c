@@ -37,16 +37,16 @@ struct work {
         struct place place;                /* of the node, when it has joined */
 };
 
-static int read_code(struct work *work)
+int join_read_code(struct invite_code *ret_code, struct digest *ret_secret)
 {
         char text[256];
 
         if (!fgets(text, sizeof(text), stdin))
                 return fail("there is no code on standard input");
         text[strcspn(text, "\r\n")] = 0;
-        if (!invite_code_parse(text, &work->code))
+        if (!invite_code_parse(text, ret_code))
                 return fail("the code is mistyped; compare it with the output of \"dlockctl invite\"");
-        tls_digest(work->code.secret, sizeof(work->code.secret), &work->secret);
+        tls_digest(ret_code->secret, sizeof(ret_code->secret), ret_secret);
         return EXIT_SUCCESS;
 }
 
@@ -237,7 +237,7 @@ static int write_database(const struct work *work, const struct with_code_answer
 /* The check is repeated: another host may have got the offered name, and earlier versions make no offer. */
 static int join_cluster(struct work *work)
 {
-        struct tls_key *former = neighbour_former_key(work->join);
+        struct tls_key *former = neighbour_former_key(work->join, &work->code);
         struct with_code_answer entered = { .address = "" };
         int r = enter_cluster(work, former, &entered);
 
@@ -287,11 +287,12 @@ static int drop_files(struct work *work)
         return EXIT_SUCCESS;
 }
 
-static int become_user(const struct passwd *user)
+int join_become_user(uid_t user, gid_t group)
 {
-        if (setgroups(0, NULL) < 0 || setresgid(user->pw_gid, user->pw_gid, user->pw_gid) < 0 ||
-            setresuid(user->pw_uid, user->pw_uid, user->pw_uid) < 0)
-                return fail("cannot become the user %s: %s", user->pw_name, strerror(errno));
+        if (geteuid() != 0 || user == 0)
+                return EXIT_SUCCESS;
+        if (setgroups(0, NULL) < 0 || setresgid(group, group, group) < 0 || setresuid(user, user, user) < 0)
+                return fail("cannot become the user %u: %s", user, strerror(errno));
         return EXIT_SUCCESS;
 }
 
@@ -307,7 +308,8 @@ static int as_owner(struct work *work, int (*step)(struct work *work))
         if (child < 0)
                 return fail("cannot start a process: %s", strerror(errno));
         if (child == 0)
-                _exit(become_user(work->user) == EXIT_SUCCESS ? step(work) : EXIT_FAILURE);
+                _exit(join_become_user(work->user->pw_uid, work->user->pw_gid) == EXIT_SUCCESS ? step(work)
+                                                                                               : EXIT_FAILURE);
         while (waitpid(child, &status, 0) < 0 && errno == EINTR)
                 continue;
         return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;
@@ -406,7 +408,7 @@ int join_run(const struct join *join)
 {
         struct work work = { .join = join, .user = geteuid() == 0 ? getpwnam("dlock") : NULL };
         _cleanup_close_ int state_fd = -1;
-        int r = read_code(&work);
+        int r = join_read_code(&work.code, &work.secret);
 
         (void)snprintf(work.directory, sizeof(work.directory), "%s/" UNFINISHED, join->state_directory);
         if (r == EXIT_SUCCESS)

@@ -8,8 +8,13 @@
  * Without a code, while the node runs: discovery.c asks the addresses of the settings, or makes a new cluster.
  * saved_peers.c keeps a leader that has lost its disk from making a second one.
  *
- * key.c has the key by which other nodes know this one. copy_check.c notices a database that is a copy. */
+ * key.c has the key by which other nodes know this one. copy_check.c notices a database that is a copy.
+ * rejoin.c keeps the command that replaces a damaged node. */
 #pragma once
+
+#include <sys/types.h>
+
+#include "format/invite_code.h"
 
 struct join {
         const char *address;         /* of a member */
@@ -17,7 +22,12 @@ struct join {
         const char *config_directory;
 };
 
-/* Reads the code from standard input. Prints the node's identity, or one line on stderr. Returns the exit status. */
+/* These return the exit status, and say why on stderr. */
+/* Reads the code from standard input. ret_secret: the SHA-256 of its secret. */
+int join_read_code(struct invite_code *ret_code, struct digest *ret_secret);
+/* Lets root take the place of this user. Other users stay who they are. */
+int join_become_user(uid_t user, gid_t group);
+/* Reads the code, and prints the node's identity. */
 int join_run(const struct join *join);
-/* Writes this address and the member's into the settings of a node. number: 0 for the leader. The exit status. */
+/* Writes this address and the member's into the settings of a node. number: 0 for the leader. */
 int join_set_peers(const struct join *join, unsigned number, const char *peers);

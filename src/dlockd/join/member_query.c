@@ -3,7 +3,6 @@
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,59 +54,31 @@ static int read_settings(const struct join *join, unsigned number, struct config
         return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
 }
 
-static int become_user(uid_t user, gid_t group)
-{
-        if (geteuid() != 0 || user == 0)
-                return EXIT_SUCCESS;
-        if (setgroups(0, NULL) < 0 || setresgid(group, group, group) < 0 || setresuid(user, user, user) < 0)
-                return fail("cannot become the user %u: %s", user, strerror(errno));
-        return EXIT_SUCCESS;
-}
-
-static const char *keep_identity(void *context, const struct store_content *content)
-{
-        *(struct store_identity *)context = content->identity;
-        return "it was only looked at";
-}
-
-static void read_database(struct node *node)
-{
-        const struct store_loader loader = { .context = &node->identity, .begin = keep_identity };
-        struct store_content content;
-        struct store *store;
-        char error[512];
-        int r;
-
-        node->has_database = has_file(node->config.directory, "dlock.db");
-        if (!node->has_database)
-                return;
-        r = store_open(node->config.directory, node->config.name, daemon_describe, &store, error);
-        node->runs = r == -EBUSY;
-        if (r < 0)
-                return;
-        (void)store_load(store, &loader, &content, error);
-        (void)store_close(store);
-}
-
 /* As the owner of the files, because SQLite creates more of them. Root's rights end before the network is used. */
 static int read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
         char path[CONFIG_PATH_BYTES + 16];
+        struct neighbour found;
+        enum neighbour_kind kind;
         struct stat status;
         unsigned number;
 
         if (stat(node->config.directory, &status) < 0)
                 return EXIT_SUCCESS;
-        if (become_user(status.st_uid, status.st_gid) != EXIT_SUCCESS)
+        if (join_become_user(status.st_uid, status.st_gid) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
         (void)snprintf(path, sizeof(path), "%s/node.key", node->config.directory);
         if (tls_key_load(path, &node->key) < 0)
                 node->key = NULL;
-        read_database(node);
+        kind = neighbour_look(&node->config, &found);
+        if (kind == NEIGHBOUR_MEMBER)
+                node->identity = found.identity;
+        node->runs = kind == NEIGHBOUR_RUNS;
+        node->has_database = has_file(node->config.directory, "dlock.db");
         node->has_joined = has_file(node->config.directory, "joined");
         node->has_used_code = joined_read(node->config.directory, &node->secret, &number);
-        return user ? become_user(user->pw_uid, user->pw_gid) : EXIT_SUCCESS;
+        return user ? join_become_user(user->pw_uid, user->pw_gid) : EXIT_SUCCESS;
 }
 
 /* --- what the cluster says --- */
@@ -135,7 +106,8 @@ static bool is_named_by_code(const struct node *node)
         const struct raft_invite *invite =
                 configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
 
-        return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
+        return invite_code_replaces(node->code.secret, tls_key_digest(node->key)) ||
+               (invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0);
 }
 
 static bool is_of_this_host(const struct address *address)
@@ -240,22 +212,10 @@ static void print_node(struct node *node)
                      id128_format(reply->cluster, cluster));
 }
 
-static int read_code(struct node *node)
-{
-        char text[256] = "";
-
-        if (fgets(text, sizeof(text), stdin))
-                text[strcspn(text, "\r\n")] = 0;
-        if (!invite_code_parse(text, &node->code))
-                return fail("there is no code on standard input, or it is mistyped");
-        tls_digest(node->code.secret, sizeof(node->code.secret), &node->secret);
-        return EXIT_SUCCESS;
-}
-
 int member_query_run(const struct join *join, unsigned number)
 {
         struct node node = { .key = NULL };
-        int r = read_code(&node);
+        int r = join_read_code(&node.code, &node.secret);
 
         if (r == EXIT_SUCCESS)
                 r = read_settings(join, number, &node.config);

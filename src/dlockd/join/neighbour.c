@@ -54,7 +54,7 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
                 return r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
         (void)store_load(store, &loader, &content, ret_found->error);
         (void)store_close(store);
-        ret_found->cluster = identity.cluster;
+        ret_found->identity = identity;
         if (identity.node == 0)
                 return NEIGHBOUR_NONE;
         return identity.node == UINT64_MAX ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
@@ -72,7 +72,7 @@ static bool is_used(const struct join *join, struct id128 cluster, unsigned numb
         struct neighbour found;
         enum neighbour_kind kind = look_at(join, number, ret_config, &found);
 
-        return kind == NEIGHBOUR_MEMBER ? !id128_equal(found.cluster, cluster)
+        return kind == NEIGHBOUR_MEMBER ? !id128_equal(found.identity.cluster, cluster)
                                         : kind == NEIGHBOUR_RUNS || kind == NEIGHBOUR_UNREADABLE;
 }
 
@@ -92,7 +92,7 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
                 memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
 
-struct tls_key *neighbour_former_key(const struct join *join)
+struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code)
 {
         char path[CONFIG_PATH_BYTES + 16];
         struct neighbour found;
@@ -103,8 +103,12 @@ struct tls_key *neighbour_former_key(const struct join *join)
                 enum neighbour_kind kind = look_at(join, number, &config, &found);
 
                 (void)snprintf(path, sizeof(path), "%s/node.key", config.directory);
-                if ((kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED) && tls_key_load(path, &key) >= 0)
+                if (tls_key_load(path, &key) < 0)
+                        continue;
+                if (invite_code_replaces(code->secret, NULL) ? invite_code_replaces(code->secret, tls_key_digest(key))
+                                                             : kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED)
                         return key;
+                (void)tls_key_free(key);
         }
         return NULL;
 }

@@ -17,8 +17,8 @@ enum neighbour_kind {
 };
 
 struct neighbour {
-        struct id128 cluster; /* MEMBER */
-        char error[512];      /* DAMAGED, UNREADABLE: for people */
+        struct store_identity identity; /* MEMBER */
+        char error[512];                /* DAMAGED, UNREADABLE: for people */
 };
 
 /* In these, number is that of a follower, or 0 for the leader. */
@@ -30,8 +30,8 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
 /* Sets a bit for each follower number in use. A stopped member of this cluster can be replaced, and gets none. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
-/* The key of a node that has lost its database; NULL: there is none. The caller frees it. */
-struct tls_key *neighbour_former_key(const struct join *join);
+/* The key that the code names, or else that of a node that has lost its database. NULL: none. The caller frees it. */
+struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code);
 /* The number for a follower of this name: one whose settings have it, or else the lowest free one. 0: all are used. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
 bool neighbour_listens_at(const struct config *config, const struct address *address);

@@ -1,0 +1,34 @@
+#include "dlockd/scratch.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+int scratch_make(const char *owner, char ret_path[SCRATCH_BYTES])
+{
+        const struct passwd *user = getpwnam("dlock");
+        struct stat status = { .st_uid = user ? user->pw_uid : 0, .st_gid = user ? user->pw_gid : 0 };
+
+        (void)stat(owner, &status);
+        (void)snprintf(ret_path, SCRATCH_BYTES, "/var/tmp/dlock-rescue-XXXXXX");
+        if (!mkdtemp(ret_path))
+                return -errno;
+        return geteuid() == 0 && chown(ret_path, status.st_uid, status.st_gid) < 0 ? -errno : 0;
+}
+
+void scratch_remove(const char *scratch)
+{
+        DIR *stream = opendir(scratch);
+        const struct dirent *entry;
+
+        if (!stream)
+                return;
+        while ((entry = readdir(stream)))
+                (void)unlinkat(dirfd(stream), entry->d_name, 0);
+        (void)closedir(stream);
+        (void)rmdir(scratch);
+}
