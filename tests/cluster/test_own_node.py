@@ -216,10 +216,10 @@ def test_invite_offers_to_end_the_trial_and_keeps_the_locks():
         a.tool("lock", "job")
         done = a.tool("invite", "--quiet")
         assert len(done.stdout.split()) == 1, done
-        assert "still runs a trial" in done.stderr and "systemctl disable --now" in done.stderr, done
+        assert "still runs a test cluster" in done.stderr and "systemctl disable --now" in done.stderr, done
         assert "dlockctl remove follower-2" in a.at_terminal("", "invite") and len(a.members()) == 3
         screen = a.at_terminal("y", "invite")
-        assert "End the trial?" in screen and "dlockctl join" in screen, screen
+        assert "End the test cluster?" in screen and "dlockctl join" in screen, screen
         assert list(a.members()) == ["leader"] and a.enabled() == a.running() == ["dlock-leader"]
         assert a.directories() == ["follower-1.before", "follower-2.before", "leader"]
         a.tool("check", "--mine", "job")

@@ -27,7 +27,7 @@ def cluster_of(host):
 
 def join_line(said):
     """The words of the last line."""
-    return re.search(r"\n  dlockctl (join \S+ \S+)\n$", said)[1].split()
+    return re.search(r"\n  dlockctl (join .*)\n$", said)[1].split()
 
 
 def refusal(host, *words):
@@ -76,6 +76,8 @@ def test_a_survivor_recovers_and_the_old_majority_joins_it():
             assert "kept its state directory" in host.tool(*join_line(said)).stderr
             assert cluster_of(host) == new and len(host.running()) == len(host.enabled()) == 1
         second.wait_for_voters("follower-1", "follower-2", "follower-3")
+        titles, *rows = second.tool("members").stdout.splitlines()
+        assert {row.index("  connected") for row in rows} == {titles.index("  STATE")}, rows
 
 
 @takes_long
@@ -117,6 +119,29 @@ def test_a_backup_is_not_restored_on_a_second_host():
         first.tool("restore", backup, "--yes")
         for words in (("restore", backup), ("recover",)):
             assert "leader on host1 is in a new cluster already" in refusal(second, *words, "--yes")
+
+
+@takes_long
+def test_a_cluster_from_a_backup_ends_no_working_node_without_consent():
+    with Machines(3) as (first, second, staging):
+        make_cluster(first, second)
+        backup = first.site.directory / "backup.db"
+        first.tool("backup", backup)
+        production = cluster_of(first)
+        for host in (first, second):
+            host.cut_power()  # so that the restore does not reach them
+        join = join_line(staging.tool("restore", backup, address(staging.number), "--yes").stdout)
+        for host in (first, second):
+            host.systemctl("boot")
+        wait_until(lambda: second.tool("status", "--check", check=False).returncode == 0, "a majority")
+
+        refused = second.tool(*join, check=False)
+        assert refused.returncode == 1 and "still has a majority" in refused.stderr and "add --yes" in refused.stderr, refused
+        assert "nothing was changed" in second.at_terminal("n", *join, expected=1)
+        assert cluster_of(second) == production and second.directories() == ["follower-1"]
+        second.at_terminal("y", *join)
+        first.tool(*join, "--yes")
+        assert cluster_of(first) == cluster_of(second) == cluster_of(staging)
 
 
 @takes_long

@@ -147,13 +147,13 @@ def test_the_trial_of_the_first_host_and_a_host_that_is_installed_anew(labs):
     type_in(a, RESTART_LEADER)
     wait_until(lambda: [member.get("role") for member in members(a)][:1] == ["leader"], "dlock-leader to lead")
     for host in (b, c):
-        assert "still runs a trial" in a.run(ADD).stderr
+        assert "still runs a test cluster" in a.run(ADD).stderr
         type_in(host, invite(a, ADD))
     a.power_cut()
     preempt(b, "without-the-first-host", client="owner")
     a.boot()
     wait_for_voters(a, AT[LEADER], 3)
-    assert "End the trial?" in say_yes(a, ADD)
+    assert "End the test cluster?" in say_yes(a, ADD)
     assert not any(a.is_active(unit) for unit in (FOLLOWER_1, FOLLOWER_2))
     reboot_all(lab, lab.hosts, token)
 
