@@ -85,6 +85,13 @@ def take_out_the_holder(hosts):
     assert holder.out("systemctl list-units --plain --no-legend --state=active,activating,failed 'dlock-*' app.service") == ""
     expect_work(others)
 
+    # It returns, and is told what "leave" has disabled.
+    assert "install" not in holder.run("dlockctl --timeout 1s status", check=False).stderr
+    said = holder.run(others[0].out("dlockctl invite").splitlines()[-1], bound=180).stderr
+    assert all(words in said for words in ("the jobs backup, report;", "the service app;", "the alarm note;")), said
+    set_up_work(holder)
+    expect_work(hosts)
+
 
 def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
     lab = labs.boot("a", "b", "c")
@@ -152,6 +159,54 @@ def test_a_recovery_is_undone_and_a_backup_is_restored_on_a_new_host(labs):
         type_in(host, join)
     type_in(c, d.out("dlockctl invite").splitlines()[-1])
     reboot_and_expect_one_cluster(lab, lab.hosts, token)
+
+
+def test_a_recovery_meets_a_returning_host_and_a_backup_is_restored_twice(labs):
+    lab = labs.boot("a", "b", "c")
+    a, b, c = hosts = lab.hosts
+    lab.each(install)
+    three_hosts_as_printed(lab)
+    token = preempt(a, "held", client="owner")
+    wait_until(lambda: owner(b, "held") == "owner", "the survivor to have the lock")
+    type_in(b, BACK_UP)
+    old = ask(b, "status")[1]["cluster"]
+
+    # A lost host returns while the person reads the question.
+    for host in (a, c):
+        host.power_cut()
+    asking = b.start(["script", "-qec", RECOVER.strip(), "/dev/null"], bound=600)
+    assert any("Grants" in line for line in asking.stdout)
+    a.boot()
+    wait_until(lambda: b.ok("dlockctl --timeout 2s check --consistent held"), "the majority to return")
+    assert "still works" in asking.communicate("y\n", timeout=120)[0] and asking.returncode == 2
+    assert ask(b, "status")[1]["cluster"] == old and b.is_active(FOLLOWER_1)
+
+    # It returns at some moment of the command. Either cluster may go on, but not both.
+    a.power_cut()
+    wait_until(lambda: not b.ok("dlockctl status --check"), "the majority to be lost")
+    racing = b.start(f"{RECOVER.strip()} --yes --grants-after 0s 2>&1", bound=600)
+    a.boot()
+    said = racing.communicate(timeout=300)[0]
+    assert racing.returncode == 0 or "still works" in said, said
+    print(f"      the recovery {'was refused' if racing.returncode else 'came first'}", flush=True)
+    assert a.ok("dlockctl --timeout 10s check --consistent held") == (racing.returncode != 0)
+    c.boot()
+
+    tokens = [token]
+    b.pull("/var/backups/dlock.db", lab.directory / "dlock.db")
+    c.push(lab.directory / "dlock.db", "/var/backups/dlock.db")
+    restore = f"{RESTORE.strip()} --yes --grants-after 0s"
+    for _ in range(2):
+        for host in hosts:
+            type_in(host, STOP)
+        join = join_line(b.run(restore, bound=180).stdout)
+        assert "is in a new cluster already" in c.run(restore, check=False, bound=180).stderr
+        assert "has its new cluster already" in b.run(restore, bound=180).stdout
+        for host in (a, c):
+            host.run(join, bound=180)
+        tokens.append(preempt(a, "new", client="owner"))
+    assert tokens[0] < tokens[1] < tokens[2], tokens
+    reboot_and_expect_one_cluster(lab, hosts, token)
 
 
 def test_no_other_node_of_the_same_host_comes_back(labs):

@@ -280,6 +280,10 @@ def test_hosts_leave_join_again_and_are_replaced(labs):
     c.run("apt-get -q -y purge dlock-server dlockctl", bound=300)
     assert not c.ok("test -e /etc/dlock || test -e /var/lib/dlock")
     wait_for_voters(a, AT[LEADER], 2)
+    agree(b, leave)
+    assert "the last host" in a.run(leave, check=False).stderr
+    a.run("apt-get -q -y purge dlock-server dlockctl", bound=300)
+    assert not a.ok("test -e /etc/dlock || test -e /var/lib/dlock || pidof dlockd")
 
 
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):
