@@ -36,7 +36,8 @@ struct config {
         /* [listen] - numeric addresses; in clients socket paths too, and "none" for an empty list */
         struct config_addresses clients;             /* clients: default /run/dlock/leader.sock, 127.0.0.1:7401 (follower N: 127.77.0.N:7401); of a witness none */
         struct address peers;                        /* peers: default 127.0.0.1:7402 (follower N: 127.77.0.N:7402) */
-        bool allow_insecure;                         /* allow_insecure: default no; without it, non-loopback TCP in clients is refused, and so is a node of another host without an invite */
+        bool allow_insecure;                         /* allow_insecure = yes: a node of another host needs no invite; default no */
+        bool allow_insecure_clients;                 /* allow_insecure = clients or yes: clients may have other addresses than loopback */
         /* [peer] */
         bool has_advertise;
         struct address advertise;                    /* advertise: default none (peers, or for 0.0.0.0 and [::] the local address of its connections) */

@@ -38,9 +38,9 @@ const struct config_key config_keys[] = {
         { KEY("listen", "peers", VALUE_OWN, peers, .expected = "a numeric address, such as 127.0.0.1:7402"),
           "IP address and port where the other nodes connect", { "127.0.0.1:7402", "127.77.0.%i:7402" },
           &config_kind_address, .port = INI_PORT_PEERS, .numeric = true, .expands = true, .needs_restart = true },
-        { KEY("listen", "allow_insecure", VALUE_FLAG, allow_insecure),
-          "yes: other hosts may use locks over unencrypted TCP, and join without an invite",
-          .defaults = BOTH("no") },
+        { KEY("listen", "allow_insecure", VALUE_OWN, allow_insecure, .expected = "no, clients or yes"),
+          "clients: other hosts may use locks over unencrypted TCP. yes: they may also join without an invite",
+          BOTH("no"), .kind = &config_kind_insecure },
 
         { KEY("peer", "advertise", VALUE_OWN, advertise, .expected = "none, or a host name or address"),
           "Host name or address that the other nodes use for this one. none: use peers",

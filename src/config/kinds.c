@@ -185,3 +185,25 @@ static void advertise_format(_unused_ const struct config_key *key, const struct
 }
 
 const struct config_kind config_kind_advertise = { advertise_parse, advertise_format };
+
+/* --- allow_insecure ------------------------------------------------------ */
+
+static bool insecure_parse(_unused_ const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
+{
+        bool clients = strcasecmp(text, "clients") == 0, all = false;
+
+        if (!clients && !parse_bool(text, &all))
+                return config_refuse(wrong, text, "");
+        config->allow_insecure = all;
+        config->allow_insecure_clients = all || clients;
+        return true;
+}
+
+static void insecure_format(_unused_ const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
+{
+        const char *without_nodes = config->allow_insecure_clients ? "clients" : "no";
+
+        (void)snprintf(text, CONFIG_VALUE_BYTES, "%s", config->allow_insecure ? "yes" : without_nodes);
+}
+
+const struct config_kind config_kind_insecure = { insecure_parse, insecure_format };

@@ -11,6 +11,7 @@ extern const struct config_kind config_kind_directory;
 extern const struct config_kind config_kind_addresses;      /* struct config_addresses; "none" */
 extern const struct config_kind config_kind_address;        /* struct address */
 extern const struct config_kind config_kind_advertise;      /* advertise and has_advertise; "none" */
+extern const struct config_kind config_kind_insecure;       /* allow_insecure and allow_insecure_clients */
 
 /* Shows the wrong part of a value, and the reason if the accepted values do not make it clear. Returns false. */
 bool config_refuse(char wrong[CONFIG_WRONG_BYTES], const char *part, const char *why);

@@ -93,10 +93,10 @@ static int check_insecure(const struct config_settings *settings, const struct c
 {
         char name[LIMIT_ADDRESS_BYTES + 16], what[512];
 
-        for (size_t i = 0; i < config->clients.count && !config->allow_insecure; i++) {
+        for (size_t i = 0; i < config->clients.count && !config->allow_insecure_clients; i++) {
                 if (address_is_local(&config->clients.items[i]))
                         continue;
-                (void)snprintf(what, sizeof(what), "%s is not a loopback address, and TCP with clients is not encrypted: expected a loopback address, or allow_insecure = yes in [listen]",
+                (void)snprintf(what, sizeof(what), "%s is not a loopback address, and TCP with clients is not encrypted: expected a loopback address, or allow_insecure = clients in [listen]",
                                address_format(&config->clients.items[i], name));
                 return settings_refuse(settings, &config->clients, NULL, config, what, error);
         }

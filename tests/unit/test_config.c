@@ -363,7 +363,10 @@ TEST(hidden_characters_and_encodings_are_named)
 
 TEST(clients_on_other_hosts_need_allow_insecure)
 {
-        assert_refused("[listen]\nclients = 0.0.0.0:7401\n", 2, "allow_insecure = yes");
+        assert_refused("[listen]\nclients = 0.0.0.0:7401\n", 2, "allow_insecure = clients");
+        assert_refused("[listen]\nallow_insecure = client\n", 2, "expected no, clients or yes");
+        assert_typed("[listen]\nclients = 10.0.0.1:7401\nallow_insecure = Clients\n", "allow_insecure = clients");
+        ck_assert(config.allow_insecure_clients && !config.allow_insecure);
         ck_assert_int_eq(load_leader("[listen]\nclients = 10.0.0.1:7401\nallow_insecure = yes\n"), 0);
         ck_assert(config.allow_insecure);
         ck_assert_int_eq(load_leader("[listen]\nclients = 127.1.2.3:7401, [::1]:7401\n"), 0);
