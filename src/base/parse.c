@@ -181,6 +181,8 @@ char *address_format(const struct address *address, char buffer[LIMIT_ADDRESS_BY
 
         if (address->kind == ADDRESS_UNIX)
                 (void)snprintf(buffer, LIMIT_ADDRESS_BYTES + 16, "%s", address->host);
+        else if (address->kind == ADDRESS_SSH)
+                (void)snprintf(buffer, LIMIT_ADDRESS_BYTES + 16, ADDRESS_SSH_PREFIX "%s", address->host);
         else
                 (void)snprintf(buffer, LIMIT_ADDRESS_BYTES + 16, "%s%s%s:%u", ipv6 ? "[" : "", address->host, ipv6 ? "]" : "", (unsigned)address->port);
         return buffer;

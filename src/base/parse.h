@@ -14,7 +14,9 @@ bool parse_bool(const char *text, bool *ret_value);
  * *ret_ms is untouched. */
 bool parse_duration_ms(const char *text, uint64_t *ret_ms);
 
-enum address_kind { ADDRESS_UNIX, ADDRESS_TCP };
+/* Only clients have ADDRESS_SSH (libdlock/tunnel.h). Its host is the whole text after the prefix. */
+enum address_kind { ADDRESS_UNIX, ADDRESS_TCP, ADDRESS_SSH };
+#define ADDRESS_SSH_PREFIX "ssh://"
 
 /* One place to listen or connect: an absolute socket path, or host and port. */
 struct address {

@@ -41,10 +41,10 @@ static int take_information(struct command_line *line, const struct command_opti
 
 static const struct command_option common_options[] = {
         OPTION({ "server", VALUE_POINTER, VALUE_IN(struct tool, servers),
-                 .expected = "the path of a socket, host:port or local" },
+                 .expected = "the path of a socket, ssh://user@host, host:port or local" },
                "ADDRESS[,ADDRESS...]",
-               "servers to try in turn: a socket's path, host:port, or local for the sockets in /run/dlock (default: "
-               "$DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
+               "servers to try in turn: a socket's path, ssh://user@host, host:port, or local for the sockets in "
+               "/run/dlock (default: $DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
                .letter = 's', .is_in_tool = true, .complete = complete_servers),
         OPTION(TOOL_VALUE("client", VALUE_POINTER, client), .letter = 'c', .word = "ID",
                "act as this client; '' gets a new id from the leader (default: "

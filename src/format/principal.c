@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/parse.h"
 #include "base/text.h"
 
@@ -128,6 +129,7 @@ size_t principal_said_size(const char *principal)
 
 /* The tags of other hosts are hexadecimal. */
 #define GUEST 'g'
+#define RELAY 's'
 
 char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES])
 {
@@ -138,6 +140,19 @@ char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES])
                 tag[i] = digits[node % (sizeof(digits) - 1)];
         tag[0] = GUEST;
         return tag;
+}
+
+char *principal_relay_tag(const char *user_name, char tag[PRINCIPAL_TAG_BYTES])
+{
+        principal_guest_tag(hash_text(0, user_name), tag)[0] = RELAY;
+        return tag;
+}
+
+static bool is_relayed(const char *principal)
+{
+        const char *tag = host_tag(principal);
+
+        return tag && tag[1] == RELAY;
 }
 
 bool principal_is_guest(const char *principal)
@@ -182,6 +197,12 @@ bool principal_is_same_user(const char *a, const char *b)
 {
         bool is_anywhere = (!host_tag(a) || !host_tag(b)) && !principal_is_guest(a) && !principal_is_guest(b);
 
+        /* Y5. Without its relay, such a user is known only by the number and the name of the host. */
+        if (is_relayed(a) && is_relayed(b))
+                return strcmp(host_tag(a), host_tag(b)) == 0;
+        if ((is_relayed(a) || is_relayed(b)) && !is_anywhere)
+                return !principal_is_guest(a) && !principal_is_guest(b) &&
+                       strncmp(a, b, principal_said_size(a) + 1) == 0 && strlen(a) == strlen(b);
         return principal_has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));
 }
 

@@ -2,6 +2,7 @@
  *
  *     uid:1000@web1.1a2b3c4d  user 1000 on web1. The tag after the point identifies the host, also if it is renamed
  *     uid:1000@web1.g00000k7  the same on a guest
+ *     uid:1000@web1.s0k3f9a2  the same through "dlockctl relay". The tag identifies the name of the user
  *     uid:1000                that user on all hosts but guests: before LEVEL_USERS, or without a machine id
  *     tcp, tcp@192.0.2.7      a client on another host. The address came with LEVEL_1_1 */
 #pragma once
@@ -22,6 +23,8 @@ struct principal principal_with_tag(const char *principal, const char *tag);
 struct principal principal_of_address(const char *address);
 /* Writes the tag of a guest. Returns tag. */
 char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES]);
+/* Writes the tag of the user with this name, for a client behind a relay. Returns tag. */
+char *principal_relay_tag(const char *user_name, char tag[PRINCIPAL_TAG_BYTES]);
 /* The account whose limits apply. All users of a guest share one, and so do all remote clients. */
 struct principal principal_account(const struct principal *principal);
 
@@ -42,7 +45,7 @@ bool principal_is_of_machine(const char *principal, uint32_t machine);
 bool principal_is_guest(const char *principal);
 bool principal_is_of_guest(const char *principal, uint64_t node);
 
-/* The first ignores the hosts. The second is false if the hosts differ. */
+/* The first ignores the hosts. The second is false if the hosts differ, unless both came through relays. */
 bool principal_has_same_number(const char *a, const char *b);
 bool principal_is_same_user(const char *a, const char *b);
 /* An operator on a guest may act only for the users of that guest. Other operators reach all users. */

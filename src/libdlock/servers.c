@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "config/table.h"
+#include "libdlock/tunnel.h"
 
 static int _printf_(2, 3) refuse(char error[SERVERS_ERROR_BYTES], const char *format, ...)
 {
@@ -28,12 +29,16 @@ static int _printf_(2, 3) refuse(char error[SERVERS_ERROR_BYTES], const char *fo
 
 static int take_server(struct address *server, const char *item, char error[SERVERS_ERROR_BYTES])
 {
-        const char *why;
+        const char *why, *login = text_after(item, ADDRESS_SSH_PREFIX);
 
         if (strcasecmp(item, "local") == 0) {
                 *server = (struct address){ .kind = ADDRESS_UNIX };
                 return 0;
         }
+        if (login && !tunnel_parse(login, server))
+                return refuse(error, "invalid server %.120s: expected ssh://[USER@]HOST[:PORT], with names of letters, digits, '.', '_' and '-'", item);
+        if (login)
+                return 0;
         why = ini_address(item, INI_PORT_CLIENTS, server);
         if (!why)
                 return 0;

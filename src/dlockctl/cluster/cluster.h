@@ -6,6 +6,7 @@
  *   for operators    transfer.c, remove.c, leave.c, backup.c
  *   after a loss     rescue.c: see rescue.h
  *   this client      whoami.c, forget_cluster.c
+ *   remote clients   relay.c
  *
  * node.h has the steps that create and join share. host/units.h knows the units of this host's nodes. */
 #pragma once

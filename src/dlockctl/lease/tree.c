@@ -186,6 +186,15 @@ static bool is_child(const struct tree_process *process)
         return process->parent == getpid();
 }
 
+/* The tunnel of libdlock renews the lease, and is no part of the tree. It is the only child without an exit signal: exec(2) and the adoption
+ * of an orphan set one. Waits without __WCLONE do not see it. */
+static bool is_tunnel(const struct tree_process *process)
+{
+        siginfo_t info;
+
+        return is_child(process) && waitid(P_PID, (id_t)process->pid, &info, WEXITED | WNOHANG | WNOWAIT | (int)__WCLONE) == 0;
+}
+
 /* A child keeps its number until this process reaps it. For another process, this opens a descriptor; the caller then checks that it is still the same
  * process. -1: a child, or the kernel has no pidfds. */
 static int open_process(const struct tree_process *process)
@@ -277,7 +286,9 @@ size_t tree_signal(struct tree *tree, int number)
                 /* A copy, because lists move when they grow. */
                 struct tree_process process = below.items[i];
 
-                if (i > 0)
+                if (i > 0 && is_tunnel(&process))
+                        is_one = process.alive = false;
+                else if (i > 0)
                         count += find(tree, &process, number, &is_one);
                 below.items[i] = process;
                 if (is_one && tree->scan)
@@ -358,7 +369,7 @@ static bool has_children(void)
 {
         siginfo_t info;
 
-        return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0 || errno != ECHILD;
+        return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 || errno != ECHILD;
 }
 
 static void spare_children(struct tree *tree)
@@ -375,7 +386,7 @@ static void spare_children(struct tree *tree)
         else
                 list_children(&(struct tree_process){ .pid = getpid() }, &children);
         for (size_t i = 0; i < children.count; i++)
-                if (look(children.items[i].pid, &process) && process.parent == getpid())
+                if (look(children.items[i].pid, &process) && is_child(&process) && !is_tunnel(&process))
                         (void)list_add(&tree->spared, &process);
         list_done(&children);
         list_done(&everybody);
@@ -439,7 +450,7 @@ bool tree_reap(struct tree *tree, pid_t pid, int *ret_status)
         int status;
 
         for (;;) {
-                pid_t ended = waitpid(-1, &status, WNOHANG | __WALL);
+                pid_t ended = waitpid(-1, &status, WNOHANG);
 
                 if (ended < 0 && errno == EINTR)
                         continue;
@@ -457,9 +468,9 @@ pid_t tree_reap_one(struct tree *tree, pid_t kept)
 {
         siginfo_t info = { 0 };
 
-        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0 || info.si_pid == 0 || info.si_pid == kept)
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid == 0 || info.si_pid == kept)
                 return 0;
-        (void)waitpid(info.si_pid, NULL, __WALL);
+        (void)waitpid(info.si_pid, NULL, 0);
         forget(&tree->spared, info.si_pid);
         return info.si_pid;
 }
@@ -479,7 +490,7 @@ bool tree_is_empty(struct tree *tree)
                 list_children(&(struct tree_process){ .pid = getpid() }, &children);
         count = 0;
         for (size_t i = 0; i < children.count; i++)
-                count += children.items[i].parent == getpid();
+                count += is_child(&children.items[i]) && !is_tunnel(&children.items[i]);
         list_done(&children);
         return count <= tree->spared.count;
 }

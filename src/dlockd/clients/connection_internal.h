@@ -51,9 +51,12 @@ struct connection {
         uint64_t id;
         struct loop_source *source;
         bool greeted, assigning, dirty, closing;
-        bool backlog;      /* it may have sent requests that were not taken yet */
-        bool backup;       /* the client has asked for a backup */
-        bool uses_reserve; /* it is closed unless its client is a holder or a waiter */
+        bool backlog;                        /* it may have sent requests that were not taken yet */
+        bool backup;                         /* the client has asked for a backup */
+        bool uses_reserve;                   /* it is closed unless its client is a holder or a waiter */
+        bool lacks_name;                     /* behind a relay: the hello waits for the name of the user */
+        bool wants_client;                   /* the hello asks for a client id */
+        char relay_tag[PRINCIPAL_TAG_BYTES]; /* "": the client is behind no relay */
         uint64_t hello_by;
         uint16_t version; /* of the protocol */
         struct client_id client;
@@ -129,6 +132,8 @@ struct bytes *connection_out(struct connection *connection);
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
 /* Answers the hello. The client may then send requests. */
 void connection_welcome(struct connection *connection);
+/* Goes on with a hello. Behind a relay, it does nothing until the name of the user is known. */
+void connection_finish_hello(struct connection *connection);
 /* Handles the hello or a request. */
 void connection_take(struct connection *connection, const struct wire_frame *frame);
 void connection_close(struct connection *connection);
@@ -160,6 +165,8 @@ void flow_forget(struct connection *connection);
 void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
 /* Finds the user of the client. */
 void host_find_user(struct connection *connection);
+/* The client is "dlockctl relay" of a user other than root. */
+bool host_is_relay(const struct connection *connection);
 /* The client's principal, in a form that all members understand. */
 struct principal connection_principal(const struct connection *connection);
 /* Writes the host of a local client into the request, until the next one. */
@@ -167,6 +174,8 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
 
 /* --- rules.c --- */
 
+/* False: a lookup has begun. When it ends, the hellos that lack a name go on. */
+bool rules_find_name(struct connection_table *table, uid_t uid, struct client_id *ret_name);
 /* Adds the user's name, if a rule needed it a moment ago. The table has a rule_desk. */
 void rules_recall_name(const struct connection *connection, struct lock_asker *asker);
 /* The replica needs the user's name for this request. */

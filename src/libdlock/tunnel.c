@@ -1,0 +1,234 @@
+#include "libdlock/tunnel.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/os/search.h"
+#include "format/relay.h"
+
+#define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define USER_BYTES 64
+#define WORDS_MAX 32
+#define ERRORS_BYTES 4096
+
+/* --- the address (Y1) --- */
+
+struct destination {
+        char user[USER_BYTES + 1]; /* "": the settings of ssh choose it */
+        const char *port;          /* NULL: the same */
+        struct address address;
+};
+
+/* ssh puts user and host into shell lines such as ProxyCommand, so they have only plain characters. */
+static bool split_address(const char *text, struct destination *to)
+{
+        const char *at = strchr(text, '@'), *host = at ? at + 1 : text, *colon = strrchr(host, ':');
+
+        if (at && (at == text || *text == '-' || text + strspn(text, PLAIN) != at || at - text > USER_BYTES))
+                return false;
+        (void)snprintf(to->user, sizeof(to->user), "%.*s", at ? (int)(at - text) : 0, text);
+        to->port = colon && !strchr(colon, ']') ? colon + 1 : NULL;
+        return !host[strspn(host, PLAIN "[]:%")] && address_parse(host, 1, &to->address) &&
+               address_is_plain(&to->address);
+}
+
+bool tunnel_parse(const char *text, struct address *ret_address)
+{
+        if (strlen(ADDRESS_SSH_PREFIX) + strlen(text) >= sizeof(ret_address->host) ||
+            !split_address(text, &(struct destination){ 0 }))
+                return false;
+        *ret_address = (struct address){ .kind = ADDRESS_SSH };
+        (void)strcpy(ret_address->host, text);
+        return true;
+}
+
+/* These options override the settings of the user that would prompt, change the bytes, leave a process behind, or hide
+ * the reason of a failure. The variable also reaches the ssh of a ProxyJump. */
+static void compose_command(const char *ssh, const struct destination *to, bool may_share, const char **words)
+{
+        static const char *const options[] = { "-Tax",
+                                               "-oBatchMode=yes",
+                                               "-oClearAllForwardings=yes",
+                                               "-oControlMaster=no",
+                                               "-oForkAfterAuthentication=no",
+                                               "-oLogLevel=ERROR",
+                                               "-oPermitLocalCommand=no",
+                                               "-oRemoteCommand=none",
+                                               "-oSessionType=default",
+                                               "-oStdinNull=no" };
+
+        *words++ = "/usr/bin/env";
+        *words++ = "SSH_ASKPASS_REQUIRE=never";
+        *words++ = ssh;
+        words = mempcpy(words, options, sizeof(options));
+        if (!may_share)
+                *words++ = "-oControlPath=none";
+        if (*to->user)
+                words = mempcpy(words, (const char *[]){ "-l", to->user }, 2 * sizeof(*words));
+        if (to->port)
+                words = mempcpy(words, (const char *[]){ "-p", to->port }, 2 * sizeof(*words));
+        (void)memcpy(words, (const char *[]){ "--", to->address.host, "dlockctl", "relay", NULL }, 5 * sizeof(*words));
+}
+
+/* --- the processes (Y2). Other threads of the program may have held locks, so these make only system calls. --- */
+
+_Noreturn static void become_ssh(const char *const *words, pid_t parent)
+{
+        sigset_t none;
+
+        (void)setpgid(0, 0);
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
+        (void)sigemptyset(&none);
+        (void)sigprocmask(SIG_SETMASK, &none, NULL);
+        if (getppid() == parent)
+                (void)execv(words[0], (char *const *)words);
+        _exit(127);
+}
+
+/* Returns when ssh or the program has ended, or the program has shut the socket down. */
+static void wait_for_end(pid_t ssh, pid_t program)
+{
+        struct pollfd ready[] = { { .fd = STDIN_FILENO }, { .events = POLLIN } };
+        struct signalfd_siginfo ignored;
+        siginfo_t info = { 0 };
+        sigset_t child;
+
+        (void)sigemptyset(&child);
+        (void)sigaddset(&child, SIGCHLD);
+        ready[1].fd = signalfd(-1, &child, SFD_NONBLOCK);
+        /* This signal also comes when only the thread ends that opened the tunnel. */
+        (void)prctl(PR_SET_PDEATHSIG, SIGCHLD, 0, 0, 0);
+        while (ready[1].fd >= 0 && ready[0].revents == 0 && getppid() == program &&
+               waitid(P_PID, (id_t)ssh, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == 0) {
+                (void)poll(ready, ARRAY_SIZE(ready), -1);
+                (void)!read(ready[1].fd, &ignored, sizeof(ignored));
+        }
+}
+
+/* It keeps the socket open until it knows the exit status of ssh, and exits with that. */
+_Noreturn static void become_tunnel(const char *const *words, int socket, int errors, pid_t program)
+{
+        pid_t self = getpid(), ssh;
+        int status = SIGKILL;
+
+        (void)setsid();
+        (void)prctl(PR_SET_NAME, "dlock-tunnel", 0, 0, 0);
+        (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
+        (void)signal(SIGCHLD, SIG_DFL);
+        /* In a program without standard files, both may have their numbers. */
+        socket = fcntl(socket, F_DUPFD, STDERR_FILENO + 1);
+        errors = fcntl(errors, F_DUPFD, STDERR_FILENO + 1);
+        for (int fd = 0; fd <= STDERR_FILENO; fd++)
+                if (dup2(fd == STDERR_FILENO ? errors : socket, fd) < 0)
+                        _exit(RELAY_EXIT_NO_NODE);
+        closefrom(STDERR_FILENO + 1);
+        ssh = _Fork();
+        if (ssh == 0)
+                become_ssh(words, self);
+        if (ssh > 0) {
+                (void)setpgid(ssh, ssh);
+                wait_for_end(ssh, program);
+                /* The group also has the processes of a ProxyCommand. */
+                (void)kill(-ssh, SIGKILL);
+                (void)waitpid(ssh, &status, 0);
+                while (waitpid(-ssh, NULL, 0) > 0) {
+                }
+        }
+        /* A ControlMaster has a copy of the socket. */
+        (void)shutdown(STDIN_FILENO, SHUT_RDWR);
+        _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+}
+
+int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_share)
+{
+        _cleanup_close_ int errors = -1, ours = -1, theirs = -1;
+        struct destination to = { 0 };
+        const char *words[WORDS_MAX];
+        pid_t program = getpid(), pid;
+        sigset_t all, before;
+        char ssh[PATH_MAX];
+        int ends[2];
+
+        /* Its user would choose ssh by PATH. */
+        if (getauxval(AT_SECURE))
+                return -EPERM;
+        if (search_program("ssh", ssh) < 0)
+                return -ENOENT;
+        (void)split_address(address->host, &to);
+        compose_command(ssh, &to, may_share, words);
+        errors = memfd_create("dlock-tunnel", MFD_CLOEXEC);
+        if (errors < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+                return -errno;
+        ours = ends[0];
+        theirs = ends[1];
+        (void)sigfillset(&all);
+        (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+        /* As fork(2), but without an exit signal, and without the handlers of pthread_atfork(3). */
+        pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+        if (pid == 0)
+                become_tunnel(words, theirs, errors, program);
+        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        if (pid < 0)
+                return -errno;
+        *tunnel = (struct tunnel){ .pid = pid, .errors = TAKE_FD(errors) };
+        return TAKE_FD(ours);
+}
+
+/* --- the end --- */
+
+/* ssh exits with 255 both for a host that is down and for a refusal. Only its words tell them apart. */
+static bool is_refusal(const char *line)
+{
+        static const char *const phrases[] = { "Permission denied (", "Host key verification failed",
+                                               "Too many authentication failures", "bad configuration options",
+                                               "Bad owner or permissions" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(phrases); i++)
+                if (strstr(line, phrases[i]))
+                        return true;
+        return false;
+}
+
+/* Copies the line with a refusal, or else the last one. Without a line, problem stays. */
+static void read_problem(int errors, char problem[TUNNEL_PROBLEM_BYTES])
+{
+        char text[ERRORS_BYTES + 1] = "", *rest = text;
+
+        (void)!pread(errors, text, ERRORS_BYTES, MAX(lseek(errors, 0, SEEK_END) - ERRORS_BYTES, (off_t)0));
+        for (const char *line; !is_refusal(problem) && (line = strtok_r(rest, "\r\n", &rest));)
+                (void)snprintf(problem, TUNNEL_PROBLEM_BYTES, "%s", line);
+        for (char *letter = problem; *letter; letter++)
+                if (*letter < ' ' || *letter > '~')
+                        *letter = '?';
+}
+
+bool tunnel_end(struct tunnel *tunnel, int socket, char problem[TUNNEL_PROBLEM_BYTES])
+{
+        int status = SIGKILL;
+        bool is_wrong;
+
+        (void)shutdown(socket, SHUT_RDWR);
+        (void)kill(tunnel->pid, SIGCONT);
+        while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
+        }
+        /* Other statuses come from a shell that lacks dlockctl, an older dlockctl, or another forced command. */
+        is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
+        (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
+        read_problem(tunnel->errors, problem);
+        (void)close(tunnel->errors);
+        *tunnel = (struct tunnel){ 0 };
+        return is_wrong || is_refusal(problem);
+}
