@@ -6,7 +6,7 @@ import sys
 from builds import make
 from dev_nodes import Programmer, finish
 from kinds import needs_more_packages, takes_long
-from nodes import ROOT, Cluster, Port, ms, wait_until
+from nodes import ROOT, Port, ms, wait_until
 from programs import FOR_PYTHON
 
 sys.path.append(str(ROOT / "tests"))
@@ -80,10 +80,3 @@ def test_the_client_for_node_renews_and_stops_its_work_without_the_lock():
             client = start_client(ann, web, ttl_ms=ms(3), work_ms=3600000)
             fault()
             assert "shop/deploy is lost" in finish(client, 1)
-
-
-def test_a_machine_that_is_no_member_needs_only_an_address():
-    with Cluster(followers=0) as cluster, Programmer() as ann:
-        text = for_programmers("A MACHINE THAT IS NO MEMBER").replace("10.0.0.1:7401", cluster.leader.tcp)
-        assert cluster.leader.tcp in text
-        assert ann.run("sh", "-ec", text) == "deploying\n"

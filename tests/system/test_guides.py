@@ -142,11 +142,11 @@ def test_a_witness_a_guest_and_a_host_without_a_node(labs):
     assert owner(a, "lock") == "owner" and ask(a, "status")[1]["voters"] == 3
     assert not d.ok("dlockctl remove follower-1") and not d.ok("dlockctl break lock")
 
-    leader_ini, client_ini = section("dlock-cluster", "HOSTS WITHOUT A NODE")
+    (leader_ini,) = section("dlock-remote", "CLOSED NETWORKS")
     _, of_leader, _ = section("dlock-cluster", "CHANGE ADDRESSES")
     edit(a, "leader.ini", leader_ini)
     type_in(a, of_leader)
-    edit(e, "client.ini", client_ini)
+    set_ini(e, "client.ini", client__servers=f"{a.address}:7401")
     assert owner(e, "lock") == "owner"
 
 

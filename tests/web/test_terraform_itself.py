@@ -5,13 +5,18 @@ import json
 import os
 import re
 import signal
+import socket
 import subprocess
+import sys
 import threading
 
 from exchanges import MANUAL
 from kinds import needs_terraform
-from nodes import BUILD, PATIENCE, Cluster, wait_until
+from nodes import BUILD, PATIENCE, ROOT, Cluster, Port, wait_until
 from serving import Web
+
+sys.path.append(str(ROOT / "tests"))
+from guides import section
 
 PROGRAMS = BUILD / "terraform/bin"
 BACKEND = re.search(r"^```hcl\n(.*?)^```$", MANUAL, re.M | re.S)[1]
@@ -136,3 +141,51 @@ def test_opentofu_and_terraform_lock_their_states():
             assert status == 0 and not project.holder(), output
             status, output = project.run("plan")
             assert status == 0 and not project.holder(), output
+
+
+@contextlib.contextmanager
+def nginx_with_token(web, port):
+    """With the settings of dlock-remote(7), and the token "right"."""
+    home, (server, *_) = web.directory, section("dlock-remote", "HTTPS")
+    server = server.replace("443", f"127.0.0.1:{port}").replace("/etc/nginx", str(home)).replace("/run/dlock-web/http.sock", str(web.socket))
+    paths = "".join(f"{kind}_temp_path {home}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    (home / "nginx.conf").write_text(f"daemon off; master_process off; pid {home}/pid; error_log stderr crit; events {{}} "
+                                     f"http {{ access_log off; {paths} {server} }}")
+    subprocess.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=web1 -addext subjectAltName=IP:127.0.0.1 -keyout dlock.key -out dlock.crt && "
+                   'echo "ci:$(openssl passwd -apr1 right)" >dlock.tokens', shell=True, cwd=home, check=True, capture_output=True)
+
+    def listens():
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+    with subprocess.Popen(["/usr/sbin/nginx", "-c", home / "nginx.conf"], stdin=subprocess.DEVNULL) as nginx:
+        try:
+            wait_until(listens, "nginx listens")
+            yield
+        finally:
+            nginx.terminate()
+
+
+@needs_terraform
+def test_they_lock_through_nginx_with_tls_and_a_token():
+    port = Port()
+    exports = section("dlock-remote", "HTTPS")[-1].partition("\n")[2].replace("web1", f"127.0.0.1:{port.number}")
+
+    def follow_guide(project, token):
+        names = subprocess.run(["sh", "-c", f"{exports}env"], env={"TOKEN": token}, capture_output=True, text=True, check=True)
+        project.environment |= dict(line.split("=", 1) for line in names.stdout.splitlines() if line.startswith("TF_"))
+
+    for program in ("tofu", "terraform"):
+        with Cluster(followers=0) as cluster, Web(cluster) as web, States() as states, nginx_with_token(web, port.number):
+            project = Project(program, cluster.directory, web, states)
+            main = project.directory / "main.tf"
+            main.write_text(re.sub(r".*lock_address.*\n", "", main.read_text()))
+            project.environment["SSL_CERT_FILE"] = str(cluster.directory / "dlock.crt")
+            follow_guide(project, "right")
+            assert project.run("init")[0] == 0
+            with project.applying() as apply:
+                status, output = project.run("plan")
+                assert status == 1 and project.holder()["ID"] in output, output
+            assert finish(apply)[0] == 0 and not project.holder()
+            follow_guide(project, "wrong")
+            status, output = project.run("plan")
+            assert status == 1 and "requires auth" in output, output
