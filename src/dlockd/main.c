@@ -472,9 +472,6 @@ int main(int argc, char **argv)
         if (r >= 0)
                 return r;
         diag_set_level((enum diag_level)config.log_level);
-        if (config.allow_insecure)
-                diag_warning("with allow_insecure = yes, any machine that reaches this node can join without a code, and control all locks: "
-                             "set it to no, or to clients, and see dlock-remote(7)");
         r = open_sockets(&config, &clients, &peers) < 0 ? EXIT_FAILURE : daemon_run(&config, arguments.directory, &clients, &peers);
         listen_close(&clients);
         listen_close(&peers);
