@@ -1,12 +1,12 @@
 """The values of allow_insecure, with a client and a node on other hosts."""
 import wire
 from hosts import Hosts, on_host
-from kinds import needs_root
+from kinds import takes_long
 
 WARNING = "with allow_insecure = yes, any machine"
 
 
-@needs_root
+@takes_long
 def test_clients_opens_the_port_for_clients_and_admits_no_node_without_a_code():
     cluster = Hosts(followers=0, spare=1)
     leader = cluster.leader
