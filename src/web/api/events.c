@@ -24,6 +24,7 @@ struct listener {
         struct cluster_subscription *subscription;
         char *prefix;                      /* of the names of locks */
         bool wants_keys;                   /* of dlock-redis */
+        bool wants_internal;               /* dlock's own locks */
         uint64_t per_second;               /* UINT64_MAX: all changes */
         uint64_t second_ms, sent, skipped; /* in the second that began then */
         struct loop_source *timer;         /* tells what was skipped; NULL: nothing is */
@@ -87,7 +88,8 @@ static void on_change(const struct dlock_change *change, void *context)
         bool is_anew = change->kind == DLOCK_CHANGE_ANEW;
         struct json_object *object;
 
-        if (!listener->wants_keys && rule_is_redis_key(change->lock))
+        if ((!listener->wants_keys && rule_is_redis_key(change->lock)) ||
+            (!listener->wants_internal && rule_is_reserved(change->lock)))
                 return;
         if (!is_anew && (!text_after(change->lock, listener->prefix) || !has_capacity(listener)))
                 return;
@@ -109,13 +111,14 @@ static void on_skipped(uint64_t changes, void *context)
 void events_answer(struct server_request *request)
 {
         const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"),
-                   *last = server_header(request, "Last-Event-ID"), *keys = server_query(request, "keys");
+                   *last = server_header(request, "Last-Event-ID"), *keys = server_query(request, "keys"),
+                   *internal = server_query(request, "internal");
         struct listener *listener;
         uint64_t number = UINT64_MAX, after = 0;
-        bool wants_keys = true;
+        bool wants_keys = true, wants_internal = true;
 
-        if (keys && !parse_bool(keys, &wants_keys)) {
-                server_problem(request, 400, "bad-query", "keys must be 1 or 0.");
+        if ((keys && !parse_bool(keys, &wants_keys)) || (internal && !parse_bool(internal, &wants_internal))) {
+                server_problem(request, 400, "bad-query", "keys and internal must be 1 or 0.");
                 return;
         }
         if (per_second && (!parse_u64(per_second, &number) || number == 0)) {
@@ -129,6 +132,7 @@ void events_answer(struct server_request *request)
         listener->prefix = alloc_text(prefix ? prefix : "", prefix ? strlen(prefix) : 0);
         listener->per_second = number;
         listener->wants_keys = wants_keys;
+        listener->wants_internal = wants_internal;
         if (loop_add_timer(request->loop, tell_skipped, listener, &listener->timer) < 0)
                 abort();
         listener->stream = server_stream_open(request, listener_free, listener);

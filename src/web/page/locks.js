@@ -1,31 +1,30 @@
 // locks.js - the table of held locks: searched and paged by the server.
 
 const PAGE = 25;
-/** The names of dlock's own locks begin with this. Only a search shows them. */
-const INTERNAL = 'dlock/';
 
-let locks = null;                   // { rows, next, at, search, skipped } as last answered
+let locks = null;                   // { rows, next, at, search, skipped, internal } as last answered
 let before = [];                    // where the earlier pages began
 let start = '';                     // where this one begins
 
 /** One answer may have few rows although more follow, because the server looks at a limited number of locks for each. */
 async function findLocks(query, limit, signal) {
     const rows = [];
-    let next = query.after, answers = 0, skipped = '';
+    let next = query.after, answers = 0, skipped = '', internal = '';
     do {
         const answer = await ask('v1/locks', { ...query, after: next, limit: limit - rows.length }, signal);
-        const wanted = answer.locks.filter((row) => query.search || !row.lock.startsWith(INTERNAL));
-        rows.push(...wanted);
+        rows.push(...answer.locks);
         next = answer.next;
-        skipped ||= answer.skipped_prefix ?? (wanted.length < answer.locks.length ? INTERNAL : '');
+        skipped ||= answer.skipped_prefix;
+        internal ||= answer.internal_prefix;
         answers++;
     } while (next && rows.length < limit);
-    return { rows, next, skipped, at: Date.now(), wasMuch: answers > 1 };
+    return { rows, next, skipped, internal, at: Date.now(), wasMuch: answers > 1 };
 }
 
 const locksLoad = new Repeated(async (signal) => {
     const search = by('search-text').value.trim();
-    locks = { search, ...await findLocks({ search, after: start, keys: search ? '' : '0' }, PAGE, signal) };
+    const all = search ? '' : '0';
+    locks = { search, ...await findLocks({ search, after: start, keys: all, internal: all }, PAGE, signal) };
     return locks.wasMuch;
 }, 2 * SECOND);
 
@@ -68,7 +67,9 @@ function found() {
     if (locksLoad.trouble?.heard && !clusterLoad.trouble)
         return locksLoad.trouble.message;
     if (!text && locks?.skipped)
-        return `To see ${locks.skipped === INTERNAL ? "dlock's own locks" : 'the keys of dlock-redis'}, search for ${locks.skipped}`;
+        return `To see the keys of dlock-redis, search for ${locks.skipped}`;
+    if (!text && locks?.internal)
+        return `To see dlock's own locks, search for ${locks.internal}`;
     if (!locks || (!text && locks.rows.length))
         return '';
     if (locks.search !== text)
@@ -86,7 +87,7 @@ function showLocks() {
     show(by('held'), cluster?.locks ? `${count(cluster.locks)} held` : '');
     if (!locks)
         return;
-    const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && isFirst;
+    const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && !locks.internal && isFirst;
     show(by('locks-table').tBodies[0], ...locks.rows.map((row) => lockRow(row, locks.at)));
     show(by('locks-hint'), ...isEmpty ? firstLock() : []);
     by('locks-table').hidden = !locks.rows.length;
