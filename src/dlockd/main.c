@@ -69,6 +69,7 @@ static const char usage[] =
         "  -h, --help               print this help and exit\n"
         "      --version            print the version and exit\n"
         "\n"
+        "After a disaster, prefer \"dlockctl recover\" or \"dlockctl restore\".\n"
         "Signals: TERM and INT stop the node cleanly, HUP reloads the settings.\n"
         "Exit status: 0 success; 1 failure; 2 wrong usage or settings, or no --accept-loss.\n";
 
