@@ -6,6 +6,7 @@
 #include "base/message.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/gossip.h"
+#include "replica/damage.h"
 
 /* Members and their addresses are looked at this often, */
 #define MEMBERS_MS 100
@@ -203,6 +204,9 @@ static bool shall_dial(const struct daemon *daemon, const struct view *view, con
         if (replica_said_bye(daemon->replica, member->id))
                 return view->in_vain && (daemon_has_majority_linked(daemon) || gossip_leads(&view->gossip, member->id) ||
                                          replica_may_be_left_out(daemon->replica));
+        /* Damaged nodes cannot record that a member is back. Its link to another member shows that it runs. */
+        if (replica_damage(daemon->replica) != DAMAGE_NONE && gossip_is_linked(&view->gossip, member->id))
+                return true;
         return view->in_vain || !replica_is_away(daemon->replica, member->id);
 }
 

@@ -61,7 +61,8 @@ DISKS = (
           "sed -i /tiemout/d /etc/dlock/follower.ini", "tiemout", **NODE_IS_LOST),
     Fault("the socket file of a node is deleted", "rm /run/dlock/$NAME.sock", cuts_off=True),
     Fault("the socket of a running node is stopped", "systemctl stop $NODE.socket", cuts_off=True),
-    Fault("all voters are damaged", damage_all_maps, "", "damaged", "dlockctl on host1", "host1 host2 host3", is_last=True),
+    Fault("all voters are damaged", damage_all_maps, "", "damaged", "dlockctl on host1", "host1 host2 host3",
+          says="map of .* is damaged", is_last=True),
 )
 
 # --- networks and lost hosts -----------------------------------------------------------------------------------------
