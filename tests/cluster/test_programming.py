@@ -51,7 +51,8 @@ def start_gateways(ann):
 
 
 def start_client(ann, web, ttl_ms=30000, work_ms=1):
-    text = for_programmers("A CLIENT FOR NODE").replace("= 30000", f"= {ttl_ms}").replace("sleep(1000", f"sleep({work_ms}")
+    text = (ROOT / "packaging/examples/lock.mjs").read_text(encoding="utf-8")
+    text = text.replace("= 30000", f"= {ttl_ms}").replace("sleep(1000", f"sleep({work_ms}")
     (ann.home / "lock.mjs").write_text(text.replace(":7480", f":{web.number}"))
     client = ann.start("node", "--no-warnings", "lock.mjs")
     assert client.stdout.readline().startswith("working with token "), client.stdout.read()
