@@ -244,6 +244,12 @@ static void doubt_server(struct dlock_hold *hold, uint64_t now)
         link_fail_silent(dlock, "does not answer a renewal");
 }
 
+/* Y7. The next host may be the leader that has just died, and a login there would take the rest of the lease. */
+bool hold_keeps_tunnel(const struct dlock_hold *hold)
+{
+        return hold->dlock->link.tunnel.pid != 0 && !*hold->reason;
+}
+
 void hold_take_answer(struct request *request)
 {
         struct dlock_hold *hold = request->hold;

@@ -189,6 +189,17 @@ def test_a_holder_leaves_a_silent_tunnel_in_time_although_ssh_is_slow():
 
 
 @takes_long
+def test_a_holder_asks_twice_before_it_leaves_a_tunnel_whose_node_has_no_leader():
+    with members(followers=1) as (cluster, logins):
+        with started(logins, BUILD / "tests/holder", ",".join(reversed(logins.addresses)), "db", "8000", "100") as holder:
+            sent_ms = int(holder.stdout.readline().split()[2]) - 7920
+            cluster.leader.process.send_signal(signal.SIGSTOP)
+            wait_until(lambda: len(logins.starts()) > 1, "the next login")
+            # The renewal begins after 30 to 37 % of the lease. One try ends 9 % later, and two end 19 % later.
+            assert time.clock_gettime(time.CLOCK_BOOTTIME) * 1000 - sent_ms > 0.48 * 8000
+
+
+@takes_long
 def test_no_process_outlives_a_program_that_is_killed():
     with members() as (_, logins):
         port = logins.ports[0].number
