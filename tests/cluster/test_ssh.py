@@ -261,6 +261,21 @@ def test_the_children_signals_and_files_of_a_program_are_not_disturbed():
         assert is_free(cluster)
 
 
+ADOPTS = """
+import ctypes, os, subprocess, sys
+ctypes.CDLL(None).prctl(36, 1)  # It adopts orphans and reaps none, as "sleep infinity" does in a container.
+subprocess.run([sys.executable, "-c", "import dlock; dlock.lock('db').acquire()"], check=True)
+assert open(f"/proc/self/task/{os.getpid()}/children").read() == ""
+"""
+
+
+@takes_long
+def test_the_end_of_a_python_program_leaves_no_zombie():
+    with members() as (cluster, logins), started(logins, sys.executable, "-c", ADOPTS) as parent:
+        ends_well(parent)
+        assert is_free(cluster)
+
+
 @takes_long
 def test_an_interrupt_and_the_end_of_leftovers_spare_the_tunnel():
     with members() as (cluster, logins):
