@@ -57,14 +57,14 @@ bool tunnel_parse(const char *text, struct address *ret_address)
 
 /* These options override the settings of the user that would prompt, change the bytes, leave a process behind, or hide
  * the reason of a failure. The variable also reaches the ssh of a ProxyJump. */
-static void compose_command(const char *ssh, const struct destination *to, bool may_share, const char **words)
+static void compose_command(const struct destination *to, bool may_share, const char **words)
 {
         static const char *const options[] = { "-Tax",
                                                "-oBatchMode=yes",
                                                "-oClearAllForwardings=yes",
                                                "-oControlMaster=no",
                                                "-oForkAfterAuthentication=no",
-                                               "-oLogLevel=ERROR",
+                                               "-oLogLevel=INFO",
                                                "-oPermitLocalCommand=no",
                                                "-oRemoteCommand=none",
                                                "-oSessionType=default",
@@ -72,7 +72,7 @@ static void compose_command(const char *ssh, const struct destination *to, bool 
 
         *words++ = "/usr/bin/env";
         *words++ = "SSH_ASKPASS_REQUIRE=never";
-        *words++ = ssh;
+        *words++ = "ssh"; /* env would take a path with '=' for a variable */
         words = mempcpy(words, options, sizeof(options));
         if (!may_share)
                 *words++ = "-oControlPath=none";
@@ -168,7 +168,7 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
         if (search_program("ssh", ssh) < 0)
                 return -ENOENT;
         (void)split_address(address->host, &to);
-        compose_command(ssh, &to, may_share, words);
+        compose_command(&to, may_share, words);
         errors = memfd_create("dlock-tunnel", MFD_CLOEXEC);
         if (errors < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
                 return -errno;
@@ -192,9 +192,10 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
 /* ssh exits with 255 both for a host that is down and for a refusal. Only its words tell them apart. */
 static bool is_refusal(const char *line)
 {
-        static const char *const phrases[] = { "Permission denied (", "Host key verification failed",
-                                               "Too many authentication failures", "bad configuration options",
-                                               "Bad owner or permissions" };
+        static const char *const phrases[] = {
+                "Permission denied (",       "Host key verification failed", "Too many authentication failures",
+                "bad configuration options", "Bad owner or permissions",     "Unable to negotiate"
+        };
 
         for (size_t i = 0; i < ARRAY_SIZE(phrases); i++)
                 if (strstr(line, phrases[i]))
@@ -227,7 +228,9 @@ bool tunnel_end(struct tunnel *tunnel, int socket, char problem[TUNNEL_PROBLEM_B
         /* Other statuses come from a shell that lacks dlockctl, an older dlockctl, or another forced command. */
         is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
-        read_problem(tunnel->errors, problem);
+        /* If ssh has succeeded or was killed, its last line is no reason. It may be the banner of the host. */
+        if (WIFEXITED(status) && WEXITSTATUS(status) != 0 && WEXITSTATUS(status) != 128 + SIGKILL)
+                read_problem(tunnel->errors, problem);
         (void)close(tunnel->errors);
         *tunnel = (struct tunnel){ 0 };
         return is_wrong || is_refusal(problem);

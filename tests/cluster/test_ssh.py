@@ -103,7 +103,7 @@ def test_a_login_that_cannot_relay_gives_one_clear_line():
         assert_refused(logins, "install openssh-client", PATH="/nonexistent")
         assert_refused(logins, "the login prints text", DLOCK_SERVER=logins.addresses[0].replace("daemon@", "sys@"))
         for command, words in (("echo hi; dlockctl relay", "the login prints text"), ("echo Welcome to web1", "the login prints text"),
-                               ("true", 'did not run "dlockctl relay"'), ("PATH=/nonexistent dlockctl relay", "dlockctl: not found"),
+                               ("echo a banner >&2", 'did not run "dlockctl relay"'), ("PATH=/nonexistent dlockctl relay", "dlockctl: not found"),
                                ("dlockctl relais", "unknown command")):
             logins.authorize(f'command="{command}"')
             assert_refused(logins, words)
@@ -111,7 +111,11 @@ def test_a_login_that_cannot_relay_gives_one_clear_line():
         assert remote(logins, "run", "db", "true") == (0, "", "")
         logins.configure("NoSuchOption yes")
         assert_refused(logins, "bad configuration options")
+        logins.configure("HostKeyAlgorithms ecdsa-sha2-nistp256")
+        assert_refused(logins, "no matching host key type")
         logins.configure()
+        (cluster.directory / "a=b").symlink_to(logins.home / "local")
+        assert remote(logins, "run", "db", "true", PATH=f"{cluster.directory}/a=b:{os.environ['PATH']}") == (0, "", "")
         cluster.leader.kill()
         status, _, error = remote(logins, "check", "db")
         assert status == 4 and "/run/dlock/leader.sock" in error and error.count("\n") == 1, error
