@@ -9,10 +9,10 @@ import subprocess
 import sys
 
 from asking import wait_for_queue
-from exchanges import NOBODY, begin, kind
+from exchanges import NOBODY, begin, info, kind
 from hosts import distant_hosts
 from kinds import takes_long
-from nodes import PATIENCE, STEADY, Cluster, for_seconds, ms, open_files, wait_until
+from nodes import PATIENCE, STEADY, Cluster, for_seconds, go_on, ms, open_files, pause, wait_until
 from serving import Web
 from users import acting_as
 
@@ -75,6 +75,25 @@ def test_a_user_has_1000_waits_and_leaves_more_to_others():
             wait_for_queue(cluster, "db", 1001)
             assert web.release("db", token).status == 204
             wait_for_queue(cluster, "db", 1000)
+
+
+@takes_long
+def test_a_flood_of_reads_keeps_no_other_user_from_renewing_or_releasing():
+    allow_descriptors()
+    with Cluster(followers=0, settings=STEADY) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
+        kept, freed = (web.take(lock, ttl_ms=ms(600)) for lock in ("kept", "freed"))
+        assert web.ask("LOCK", "/terraform/shop", info()).status == 200
+        pause(cluster.nodes)
+        with acting_as(NOBODY):
+            for _ in range(1100):
+                begin(stack, web, "GET", "/v1/locks")
+        web.wait_until_read()
+        asked = [begin(stack, web, "POST", "/v1/locks/kept", {"token": kept}), begin(stack, web, "DELETE", f"/v1/locks/freed?token={freed}"),
+                 begin(stack, web, "UNLOCK", "/terraform/shop", info())]
+        web.wait_until_read()
+        go_on(cluster.nodes)
+        statuses = [each.getresponse().status for each in asked]
+        assert statuses == [200, 204, 200], statuses
 
 
 def check_connections(web, count):

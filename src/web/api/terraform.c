@@ -44,7 +44,7 @@ static void find_holder(struct holding *holding, cluster_handler handler)
 {
         const struct dlock_request question = { .operation = DLOCK_OP_SHOW, .lock = holding->lock, .consistent = 1 };
 
-        holding_ask(holding, NULL, &question, handler);
+        holding_ask(holding, holding->client, &question, handler);
 }
 
 /* --- unlock --- */
