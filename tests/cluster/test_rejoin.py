@@ -1,5 +1,6 @@
 """A node that has lost its database gets its own place back, and no node takes that of another host."""
 import json
+import shutil
 
 from bad_disk import advice_in
 from kinds import needs_root, takes_long
@@ -117,6 +118,29 @@ def test_the_command_of_a_damaged_voter_needs_its_key_and_a_majority():
         assert "does not know this code" in stranger.tool(*command, check=False).stderr
         second.tool(*command)
         first.wait_for_voters(*THREE)
+
+
+@needs_root
+def test_the_command_leaves_a_voter_alone_that_works():
+    with Machines(3) as (first, second, third):
+        make_cluster(first, second, third)
+        wait_for_command(second, "follower-1", first.invite()[1])
+        third.cut_power()
+        command = (second.state / "follower-1/rejoin").read_text().split()[1:]
+        assert "already" in second.tool(*command).stdout
+        first.tool("transfer", "follower-1")
+        assert "already" in second.tool(*command).stdout, "the leader is asked about its own key"
+
+
+@needs_root
+def test_a_key_that_an_interrupted_join_has_left_does_not_bring_the_damaged_member_back():
+    with Machines(3) as (first, second, third):
+        make_cluster(first, second, third)
+        (second.state / "joining").mkdir()
+        shutil.copy(second.state / "follower-1/node.key", second.state / "joining")
+        for path in second.state / "joining", second.state / "joining/node.key":
+            shutil.chown(path, (second.state / "follower-1").stat().st_uid)
+        come_back(second, "follower-1", third)
 
 
 def make_code(data):

@@ -200,7 +200,9 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 options.key = key;
-                outcome = with_code_join(&options, entered);
+                /* P7: an earlier join has left the key of the node that has lost its database since then. */
+                if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
+                        outcome = with_code_join(&options, entered);
                 (void)tls_key_free(key);
                 if (outcome == WITH_CODE_NEW_KEY)
                         drop_file(work, "node.key");

@@ -97,7 +97,8 @@ static int query_cluster(const struct join *join, struct node *node)
         return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* The code is for a new node in the place of this one. */
+/* The code is for a new node in the place of this one. A node that runs and is connected needs no successor, and the
+ * cluster may need its vote. Only the address of a connected member is in the reply. */
 static bool is_named_by_code(const struct node *node)
 {
         const struct with_code_answer *answer = &node->answer;
@@ -106,8 +107,9 @@ static bool is_named_by_code(const struct node *node)
         const struct raft_invite *invite =
                 configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
 
-        return invite_code_replaces(node->code.secret, tls_key_digest(node->key)) ||
-               (invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0);
+        if (invite_code_replaces(node->code.secret, tls_key_digest(node->key)))
+                return !node->runs || !answer->reply.address[0];
+        return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
 }
 
 static bool is_of_this_host(const struct address *address)

@@ -8,6 +8,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "base/os/random.h"
 #include "config/reader.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/join/joining.h"
@@ -286,7 +287,9 @@ static int start_attempt(struct attempt *attempt)
                                               .join_up = on_join_up,
                                               .join_message = on_join_message,
                                               .join_down = on_join_down };
-        const struct peer_hello self = { .incarnation = attempt->answer->incarnation,
+        /* A node that runs may be asked about its own key, and would refuse a hello with its incarnation. */
+        const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
+        const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,
                                          .name = "new-node" };
         struct listen_sockets none = { 0 };
