@@ -234,7 +234,8 @@ def test_mounts_of_the_hosts_own_disks_delay_no_move(labs):
             host.run(f"mkfs.ext4 -q {plain} && systemctl daemon-reload && systemctl start data.mount pool.mount")
             host.run("mkdir /data/app")
         assert "protection" not in add([a, b], app)
-        for old, new in ((a, b), (b, a)):
+        for _ in range(2):
+            old, new = settle([a, b], app)
             assert old.is_active("dlock-disk@app") and old.ok("mountpoint /srv/bind && mountpoint /srv/two")
             assert old.out("dlockctl service move app").startswith(f"app: {new.name} has it after ")
         wait_for_no_problem(hosts)
