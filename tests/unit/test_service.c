@@ -281,6 +281,18 @@ TEST(workers_that_crash_together_count_once)
         ck_assert(!restart_workers(20000, 1) && !restart_workers(20000, 2) && restart_workers(20000, 3));
 }
 
+TEST(a_missing_carrier_does_not_hide_that_the_service_is_down)
+{
+        start_workers("exit-code");
+        facts.dead_link = "10.0.0.9";
+        for (unsigned restarts = 1; restarts <= SUPERVISOR_FAILURES; restarts++)
+                (void)restart_workers(20000, restarts);
+        (void)look_after(100);
+        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        (void)look_after(5000);
+        ck_assert_int_eq(supervisor.mark, MARK_UNHEALTHY);
+}
+
 TEST(clean_exits_are_no_failures_unless_they_loop)
 {
         unsigned restarts = 0;
