@@ -85,7 +85,7 @@ def come_back(host, name, other):
     return command
 
 
-@needs_root
+@takes_long
 def test_a_damaged_voter_comes_back_by_the_command_in_its_message():
     with Machines(3) as (first, second, third):
         make_cluster(first, second, third)
