@@ -5,6 +5,7 @@ import shutil
 from bad_disk import advice_in
 from kinds import needs_root, takes_long
 from machines import Machines
+from network import address
 from nodes import Cluster, wait_until
 from sites import LEADER, Site
 from stranger import DIGITS
@@ -65,15 +66,15 @@ def damage_and_start(host, name):
     return wait_until(lambda: "replace this node" in log.read_text() and log.read_text(), host.logs)
 
 
-def wait_for_command(host, name, words=""):
+def wait_for_contact(host, name, words=""):
     file = host.state / name / "rejoin"
-    wait_until(lambda: file.exists() and words in file.read_text(), "the node has noted its command")
+    wait_until(lambda: file.exists() and words.encode() in file.read_bytes(), "the node has noted a voter")
 
 
 def come_back(host, name, other):
     """The node is damaged, and its host types the command of the message."""
     before = other.members()[name]
-    wait_for_command(host, name)
+    wait_for_contact(host, name)
     command = advice_in(damage_and_start(host, name))
     assert "and votes" in host.tool(*command).stdout
     other.wait_for_voters(*THREE)
@@ -111,7 +112,7 @@ def test_the_command_of_a_damaged_voter_needs_its_key_and_a_majority():
     with Machines(4) as (first, second, third, stranger):
         make_cluster(first, second, third)
         first.cut_power()
-        wait_for_command(second, "follower-1", third.invite()[1])
+        wait_for_contact(second, "follower-1", third.invite()[1])
         command = advice_in(damage_and_start(second, "follower-1"))
         assert "has no leader" in second.tool(*command, check=False).stderr and second.directories() == ["follower-1"]
         first.systemctl("boot")
@@ -124,9 +125,8 @@ def test_the_command_of_a_damaged_voter_needs_its_key_and_a_majority():
 def test_the_command_leaves_a_voter_alone_that_works():
     with Machines(3) as (first, second, third):
         make_cluster(first, second, third)
-        wait_for_command(second, "follower-1", first.invite()[1])
+        command = command_of_successor(first, "follower-1")
         third.cut_power()
-        command = (second.state / "follower-1/rejoin").read_text().split()[1:]
         assert "already" in second.tool(*command).stdout
         first.tool("transfer", "follower-1")
         assert "already" in second.tool(*command).stdout, "the leader is asked about its own key"
@@ -151,16 +151,20 @@ def make_code(data):
     return "".join(DIGITS[digit] for digit in (*digits, check))
 
 
+def command_of_successor(first, name):
+    """What the message of this node would name."""
+    keys = [bytes.fromhex(first.members()[each]["key"]) for each in ("leader", name)]
+    return "join", address(first.number), make_code(keys[0][:10] + bytes(5) + keys[1][:5])
+
+
 @takes_long
 def test_a_damaged_guest_needs_an_invite():
     with Machines(2) as (first, guest):
         first.lead()
-        _, member, _ = first.invite()
         guest.tool(*first.invite("--guest"))
-        keys = [bytes.fromhex(first.members()[name]["key"]) for name in ("leader", "follower-1")]
+        command = command_of_successor(first, "follower-1")
         assert '"dlockctl invite ' in damage_and_start(guest, "follower-1")
-        code = make_code(keys[0][:10] + bytes(5) + keys[1][:5])
-        assert "does not know this code" in guest.tool("join", member, code, check=False).stderr
+        assert "does not know this code" in guest.tool(*command, check=False).stderr
 
 
 def test_a_node_beside_the_leader_whose_database_was_moved_away_joins_by_itself():

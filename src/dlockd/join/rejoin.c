@@ -27,27 +27,20 @@ void rejoin_load(struct rejoin *rejoin, const char *directory)
         text_add(rejoin->directory, sizeof(rejoin->directory), "%s", directory);
         file = fopen(path_of(directory, REJOIN_FILE, path), "re");
         if (file)
-                (void)!fgets(rejoin->command, REJOIN_BYTES, file);
+                (void)!fread(&rejoin->voter, 1, sizeof(rejoin->voter) - 1, file);
 }
 
-/* A node that joins through loopback would listen there, so only a node on loopback may name such a voter. */
-static bool make_command(const struct daemon *daemon, const struct raft_member *voter, char command[REJOIN_BYTES])
+/* A node that joins through loopback would listen there, so only a node on loopback may ask such a voter. */
+static bool may_ask(const struct daemon *daemon, const char *text)
 {
-        const char *text = replica_address(daemon->replica, voter->id);
-        const struct invite_code code = invite_code_of_successor(&voter->key, tls_key_digest(daemon->key));
-        char letters[INVITE_CODE_TEXT_BYTES];
         struct address address;
 
-        if (!text || !address_parse(text, 0, &address) ||
-            (address_is_local(&address) && !address_is_local(&daemon->config.peers)))
-                return false;
-        text_add(command, REJOIN_BYTES, "dlockctl join %s %s\n", address.port == INI_PORT_PEERS ? address.host : text,
-                 invite_code_format(&code, letters));
-        return true;
+        return text && address_parse(text, 0, &address) &&
+               (!address_is_local(&address) || address_is_local(&daemon->config.peers));
 }
 
-/* False: no other voter is linked now, so the last command is still the best. */
-static bool find_command(const struct daemon *daemon, char command[REJOIN_BYTES])
+/* False: no other voter is linked now, so the last one is still the best. */
+static bool find_voter(const struct daemon *daemon, struct rejoin_voter *voter)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *members = raft_configuration(raft);
@@ -57,8 +50,12 @@ static bool find_command(const struct daemon *daemon, char command[REJOIN_BYTES]
                 return false;
         for (const struct raft_member *each = members->members; each < members->members + members->count; each++)
                 if (each->standing == RAFT_VOTER && raft_is_linked(raft, each->id) &&
-                    make_command(daemon, each, command))
+                    may_ask(daemon, replica_address(daemon->replica, each->id))) {
+                        voter->key = each->key;
+                        text_add(voter->address, sizeof(voter->address), "%s",
+                                 replica_address(daemon->replica, each->id));
                         return true;
+                }
         return members->count == 1;
 }
 
@@ -74,8 +71,8 @@ static void *write_file(void *context)
 {
         const struct rejoin *rejoin = context;
 
-        if (*rejoin->command)
-                (void)file_replace(rejoin->directory, REJOIN_FILE, rejoin->command, strlen(rejoin->command), 0600);
+        if (*rejoin->voter.address)
+                (void)file_replace(rejoin->directory, REJOIN_FILE, &rejoin->voter, sizeof(rejoin->voter), 0600);
         else
                 rejoin_forget(rejoin->directory);
         return NULL;
@@ -84,16 +81,16 @@ static void *write_file(void *context)
 void rejoin_tick(struct daemon *daemon)
 {
         struct rejoin *rejoin = &daemon->rejoin;
-        char command[REJOIN_BYTES] = "";
+        struct rejoin_voter voter = { .address = "" };
 
         rejoin->is_writing = rejoin->is_writing && pthread_tryjoin_np(rejoin->writer, NULL) != 0;
-        if (rejoin->is_writing || !find_command(daemon, command) || strcmp(command, rejoin->command) == 0) {
+        if (rejoin->is_writing || !find_voter(daemon, &voter) || memcmp(&voter, &rejoin->voter, sizeof(voter)) == 0) {
                 rejoin->unchanged_at = daemon->now;
                 return;
         }
-        if (*rejoin->command && daemon->now - rejoin->unchanged_at < SETTLE_MS)
+        if (*rejoin->voter.address && daemon->now - rejoin->unchanged_at < SETTLE_MS)
                 return;
-        memcpy(rejoin->command, command, sizeof(command));
+        rejoin->voter = voter;
         rejoin->is_writing = pthread_create(&rejoin->writer, NULL, write_file, rejoin) == 0;
 }
 
@@ -106,15 +103,23 @@ void rejoin_done(struct rejoin *rejoin)
 /* Only the node can sign with a key that systemd decrypts for it. */
 void rejoin_add_advice(const struct daemon *daemon, char error[512])
 {
-        const char *command = daemon->rejoin.command;
-        char path[CONFIG_PATH_BYTES];
+        const struct rejoin_voter *voter = &daemon->rejoin.voter;
+        char path[CONFIG_PATH_BYTES], letters[INVITE_CODE_TEXT_BYTES];
+        struct address address;
+        struct tls_key *key;
 
-        if (*command && access(path_of(daemon->config.directory, "node.key", path), F_OK) == 0)
-                text_add(error, 512, ": replace this node with \"%.*s\" on this host", (int)strcspn(command, "\n"),
-                         command);
-        else
+        if (address_parse(voter->address, 0, &address) && address_is_plain(&address) &&
+            tls_key_load(path_of(daemon->config.directory, "node.key", path), &key) >= 0) {
+                const struct invite_code code = invite_code_of_successor(&voter->key, tls_key_digest(key));
+
+                text_add(error, 512, ": replace this node with \"dlockctl join %s %s\" on this host",
+                         address.port == INI_PORT_PEERS ? address.host : voter->address,
+                         invite_code_format(&code, letters));
+                (void)tls_key_free(key);
+        } else {
                 text_add(error, 512, ": replace this node with \"dlockctl invite %s\" on another host",
                          daemon->config.name);
+        }
         text_add(error, 512,
                  "; without a majority, run \"dlockctl recover\" on the best node, "
                  "or restore a backup with \"dlockctl restore\"");

@@ -1,21 +1,26 @@
 /* rejoin.h - the command that replaces this node if its database is damaged (K6).
  *
- * It needs the address and key of another voter, which a damaged database cannot tell. So a sound node keeps the
- * command in a file. The code in it is no secret, because it works only together with this node's key. */
+ * It needs the address and key of another voter, which a damaged database cannot tell. So a sound node keeps them
+ * in a file. The code in the command is no secret, because it works only together with this node's key. */
 #pragma once
 
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/digest.h"
 #include "config/settings.h"
-
-#define REJOIN_BYTES (LIMIT_ADDRESS_BYTES + 80)
 
 struct daemon;
 
+/* As in the file. All zero: there is none. */
+struct rejoin_voter {
+        struct digest key;
+        char address[LIMIT_ADDRESS_BYTES + 1];
+};
+
 struct rejoin {
-        char command[REJOIN_BYTES];        /* as in the file; "": there is none */
+        struct rejoin_voter voter;
         char directory[CONFIG_PATH_BYTES]; /* a copy for the thread, because a reload rewrites the settings */
         uint64_t unchanged_at;
         pthread_t writer;
