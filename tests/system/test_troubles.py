@@ -104,7 +104,9 @@ def test_services_on_hosts_that_are_in_no_queue(labs):
     a.run("dlockctl break --now --reason test disk")
     wait_until(lambda: b.is_active("disk") or c.is_active("disk"), "the next host to run it")
 
-    assert "busy" in advise(a, listed(hosts, "disk/a", "srv-disk.mount has not stopped"))
+    command = listed(hosts, "disk/a", "srv-disk.mount has not stopped")
+    # The status shows only the last attempts to unmount, and the hold kills some before they say why they fail.
+    wait_until(lambda: "busy" in advise(a, command), "the advice to show the cause")
     assert "/run/nowhere" in advise(c, listed(hosts, "standby/other/c", "cannot wait for its lock"))
     b.run(shlex.split(listed(hosts, "dlock-hold@app.service/b", "hangs")))
     a.run("systemctl stop shell")
