@@ -96,6 +96,17 @@ TEST(a_standby_stops_what_runs_and_resets_what_has_failed)
         ck_assert_str_eq(fake_actions(), "reset " APP ", stop srv.mount");
 }
 
+TEST(a_standby_tries_to_unmount_its_busy_disks_once_a_second)
+{
+        fake_set(HOLD, "PropagatesStopTo", APP " srv.mount opt.mount");
+        for (int tenth = 0; tenth <= 10; tenth++) {
+                change("srv.mount", UNIT_ACTIVE);
+                change("opt.mount", UNIT_ACTIVE);
+                (void)look_after(100);
+                ck_assert_str_eq(fake_actions(), tenth % 10 == 0 ? "stop srv.mount, stop opt.mount" : "");
+        }
+}
+
 TEST(a_standby_reports_a_late_or_failed_stop_but_resets_a_failed_start_and_its_address)
 {
         fake_set(APP, "Service.RemainAfterExit", "1");
