@@ -1,4 +1,4 @@
-"""Hosts of 1.1.0 and 1.2.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+"""Hosts of 1.1.0 to 1.3.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
 import contextlib
 import time
 
@@ -9,6 +9,7 @@ from lab import wait_until
 from pace import paced
 from services import REDIS, WITH_WEB, add, listed, service_hosts, settle, wait_for_no_problem
 from test_failover import VANISHED_S
+from test_service_disk import BOOKS, SANDBOX, books, move_past
 from test_upgrade import contended, upgrade_without_a_question, version
 from watcher import Watcher
 
@@ -133,12 +134,10 @@ def downgrade_and_follow_the_advice(host, old):
     upgrade_without_a_question(host, FOLLOWER_2, debs(names=WITH_REDIS))
 
 
-@layer.needs("redis")
-def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
-    old = debs(BUILD / "released-5/build", WITH_REDIS)
-    lab, hosts = service_hosts(labs, REDIS, packages=old)
+def upgrade_with_timers_and_keys(hosts):
+    """Returns the time at which the key "hour" was set."""
     a, b, c = hosts
-    lab.each(jobs.set_up)
+    a.lab.each(jobs.set_up)
     a.run("dlockctl allow --yes redis-key/ dlock-redis")
     for host in hosts:
         host.run("dlockctl job add minutely '* * * * *' -- /usr/local/bin/note timer ran")
@@ -149,6 +148,15 @@ def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
     upgrade_in_use(hosts, WITH_REDIS, ["success", "timer"], lambda: racing_for_keys(hosts, won))
     assert report.wait(PATIENCE) == 0, report.stderr.read()
     wait_until(lambda: len(ask(c, "jobs", "minutely")[1]["hosts"]) == 3, "the old timers to record their hosts")
+    return begin
+
+
+@layer.needs("redis")
+def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
+    old = debs(BUILD / "released-5/build", WITH_REDIS)
+    _, hosts = service_hosts(labs, REDIS, packages=old)
+    a, _, c = hosts
+    begin = upgrade_with_timers_and_keys(hosts)
 
     downgrade_and_follow_the_advice(c, old)
     assert (redis(c, "get", "endless"), redis(c, "ttl", "endless"), redis(c, "get", "hour")) == ("one", "-1", "two")
@@ -161,3 +169,24 @@ def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
 
 
 test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back.takes_long = True
+
+
+@layer.needs("redis")
+def test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk(labs):
+    with books(labs, "-O mmp", fsck=0, packages=debs(BUILD / "released-6/build", WITH_REDIS)) as (hosts, _):
+        a, _, c = hosts
+
+        def invocations():
+            return [a.unit(unit, "InvocationID") for unit in ("books", "srv-books.mount")]
+
+        a.lab.each(lambda host: host.run(f"systemctl -q enable --now {REDIS.name}"))
+        before = invocations()
+        with Watcher(hosts, BOOKS) as watcher:
+            watcher.compares = False
+            upgrade_with_timers_and_keys(hosts)
+            assert invocations() == before and not watcher.starts
+            assert (redis(c, "get", "endless"), redis(c, "get", "hour")) == ("one", "two")
+            move_past(hosts, SANDBOX, 1)
+
+
+test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk.takes_long = True
