@@ -16,7 +16,7 @@ bool record_has_gate(const char *path, const char *gate);
 /* The file system of this path is full, so a hold cannot write its record. */
 bool record_lacks_space(const char *path);
 
-/* What the supervisor knows of the deadline. */
+/* The supervisor's view of the deadline. */
 struct record_watch {
         const char *path, *hold; /* of the record, and its unit */
         uint64_t deadline_ms;    /* at the last look; 0: the lock was not held */

@@ -5,7 +5,7 @@
 
 #include "systemd.h"
 
-/* What is known of one unit. It begins zeroed. */
+/* The facts about one unit. They begin zeroed. */
 struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;      /* NRestarts= */

@@ -1,4 +1,4 @@
-/* What dlock reads from a disk (V15). tests/system/test_service_disk.py has real devices. */
+/* Tests how dlock reads a disk (V15). tests/system/test_service_disk.py has real devices. */
 #include <errno.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
