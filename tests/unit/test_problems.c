@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "base/os/clock.h"
 #include "report/job_state.h"
 #include "report/json.h"
@@ -158,6 +159,19 @@ TEST(a_job_whose_last_host_has_left_is_a_problem_before_its_next_due_time)
         ck_assert_int_eq(judge_hosts(0, (struct job_run){ .host = "web2", .user = "tcp" }), VERDICT_WELL);
 }
 
+static enum problem_verdict judge_beside(uint32_t level, struct job job)
+{
+        PHRASE_SCOPE;
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        problems->members = alloc_zeroed(1, sizeof(struct members) + sizeof(struct member));
+        problems->members->all[problems->members->count++] =
+                (struct member){ .linked = true, .link.host_name = "web1", .level = level };
+        job_judge(&job);
+        problems_find_job(problems, &job);
+        return problems_judge(problems, TOPIC_JOB, "backup");
+}
+
 /* The unit of the job has ended on web1 at this time, with a status that also stands for a failed start. */
 static bool lists_failed_start(enum job_result result, uint64_t unit_wall_ms)
 {
@@ -189,6 +203,19 @@ static struct job job_of(const char *runs)
                 job.runs[i] = (struct job_run){ .result = isupper(runs[i]) ? JOB_FAILED : JOB_OK,
                                                 .host = { (char)tolower(runs[i]) } };
         return job;
+}
+
+TEST(a_job_has_no_problem_that_the_alarm_of_an_older_member_would_call_over)
+{
+        struct job hostless = job_of("b");
+
+        hostless.knows_hosts = true;
+        (void)snprintf(hostless.schedule, sizeof(hostless.schedule), "@monthly");
+        ck_assert_int_eq(judge_beside(LEVEL_1_4, hostless), VERDICT_LASTS);
+        ck_assert_int_eq(judge_beside(LEVEL_1_3, hostless), VERDICT_WELL);
+        ck_assert_int_eq(judge_beside(LEVEL_1_4, job_of("aAaAaAaAaA")), VERDICT_LASTS);
+        ck_assert_int_eq(judge_beside(LEVEL_1_3, job_of("aAaAaAaAaA")), VERDICT_WELL);
+        ck_assert_int_eq(judge_beside(LEVEL_1_3, job_of("AaAaAaAaAa")), VERDICT_LASTS);
 }
 
 TEST(a_job_that_keeps_failing_between_successes_is_one_lasting_problem)
