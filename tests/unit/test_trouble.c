@@ -101,6 +101,21 @@ TEST(a_trouble_names_its_host_and_is_listed_once)
         ck_assert_int_eq(problems_judge(problems, TOPIC_HOST, "b/web2"), VERDICT_LASTS);
 }
 
+TEST(a_failed_stop_is_not_over_while_the_problem_of_its_service_hides_it)
+{
+        _cleanup_problems_ struct problems *problems = hear(TROUBLES_NONE);
+
+        problems_add(problems,
+                     (struct problem){ .kind = PROBLEM_SERVICE_NOT_STOPPED,
+                                       .topic = TOPIC_SERVICE,
+                                       .subject = "web",
+                                       .command = "df" },
+                     "web has not stopped on web1");
+        problems_find_hosts(problems, "7 plain - - 1.4.0 - web2 0 - - 0 0 ok - ok service-not-stopped,web,5,df,no;\n");
+        ck_assert_uint_eq(problems->count, 1);
+        ck_assert_int_eq(problems_judge(problems, TOPIC_HOST, "web/web2"), VERDICT_UNKNOWN);
+}
+
 TEST(a_trouble_is_over_only_if_its_host_has_told_a_whole_list)
 {
         struct bytes list = {};
