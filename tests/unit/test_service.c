@@ -424,6 +424,18 @@ TEST(a_host_whose_check_fails_starts_nothing_until_it_passes)
         ck_assert_str_eq(fake_actions(), START);
 }
 
+TEST(a_holder_whose_check_has_never_passed_stops_what_somebody_else_has_started)
+{
+        supervisor.has_check = supervisor.checks_standbys = true;
+        (void)look_after(0);
+        (void)end_check("no");
+        change(HOLD, UNIT_ACTIVE);
+        (void)look_after(90);
+        change(APP, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(1), "stopped; check=fails; reason=no");
+        ck_assert_str_eq(fake_actions(), "stop " APP);
+}
+
 TEST(a_standby_that_has_passed_starts_at_once_and_three_quick_failures_make_it_unfit)
 {
         supervisor.has_check = supervisor.checks_standbys = true;
