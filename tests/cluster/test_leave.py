@@ -37,8 +37,13 @@ def test_hosts_leave_or_are_removed_by_their_names():
         assert "host2 is follower-1" in first.tool("transfer", "host2").stderr
 
         enable_other_units(second)
+        # apt leaves this link when it removes the package. systemctl fails to stop such a unit.
+        removed = second.top / "etc/systemd/system/multi-user.target.wants/dlock-redis.socket"
+        removed.symlink_to("/nonexistent")
         shown = second.tool("leave", check=False)
         assert shown.returncode == 1 and "removes follower-1" in shown.stdout and OTHER_UNITS[0] in shown.stdout, shown
+        assert removed.name not in shown.stdout
+        removed.unlink()
         assert len(second.enabled()) == 3
         with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as hold:
             (second.run_directory / "dlock-hold@site.pid").write_text(str(hold.pid))
