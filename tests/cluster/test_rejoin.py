@@ -132,15 +132,35 @@ def test_the_command_leaves_a_voter_alone_that_works():
         assert "already" in second.tool(*command).stdout, "the leader is asked about its own key"
 
 
+def leave_key(host):
+    """As a join does that is interrupted while it copies its files."""
+    (host.state / "joining").mkdir(exist_ok=True)
+    shutil.copy(host.state / "follower-1/node.key", host.state / "joining")
+    for path in host.state / "joining", host.state / "joining/node.key":
+        shutil.chown(path, (host.state / "follower-1").stat().st_uid)
+
+
 @needs_root
 def test_a_key_that_an_interrupted_join_has_left_does_not_bring_the_damaged_member_back():
     with Machines(3) as (first, second, third):
         make_cluster(first, second, third)
-        (second.state / "joining").mkdir()
-        shutil.copy(second.state / "follower-1/node.key", second.state / "joining")
-        for path in second.state / "joining", second.state / "joining/node.key":
-            shutil.chown(path, (second.state / "follower-1").stat().st_uid)
+        leave_key(second)
         come_back(second, "follower-1", third)
+
+
+@needs_root
+def test_a_voter_that_has_lost_its_directory_does_not_come_back_with_such_a_key():
+    with Machines(3) as (first, second, third):
+        make_cluster(first, second, third)
+        before = first.members()["follower-1"]
+        leave_key(second)
+        second.cut_power()
+        shutil.rmtree(second.state / "follower-1")
+        wait_until(lambda: first.members()["follower-1"]["state"] != "connected", "the leader misses the node")
+        second.tool(*first.invite("follower-1"), "--timeout", "20s")
+        first.wait_for_voters(*THREE)
+        after = first.members()["follower-1"]
+        assert after["id"] > before["id"] and after["key"] != before["key"], "it must not vote as the member that had the log"
 
 
 def make_code(data):

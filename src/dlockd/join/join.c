@@ -186,6 +186,15 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
         return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
 }
 
+/* P7: only a node that has run gets a vote. So the key is that of an earlier node, which had a log. */
+static bool has_vote(const struct with_code_answer *entered)
+{
+        _cleanup_free_ struct raft_configuration *members = raft_configuration_get(
+                entered->reply.configuration_index, entered->members.data, entered->members.size);
+
+        return members && raft_configuration_votes(members, entered->reply.node);
+}
+
 static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
 {
         struct with_code options = {
@@ -203,6 +212,8 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 /* P7: an earlier join has left the key of the node that has lost its database since then. */
                 if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
                         outcome = with_code_join(&options, entered);
+                if (outcome == WITH_CODE_DONE && has_vote(entered))
+                        outcome = WITH_CODE_NEW_KEY;
                 (void)tls_key_free(key);
                 if (outcome == WITH_CODE_NEW_KEY)
                         drop_file(work, "node.key");
