@@ -184,6 +184,14 @@ def test_a_new_host_restores_a_backup_once_and_never_repeats_tokens():
         (new.state / "leader").rename(new.top / "lost")
         said = new.tool("restore", backup, "--yes", "--grants-after", "0s").stdout
         assert acquire(new, "later") > later
+
+        # The operator remembers the tokens of a cluster on another host.
+        high = 9 << 40
+        assert "still works" in refusal(new, *restore, "--tokens-above", str(high))
+        new.cut_power()
+        said = new.tool(*restore, "--tokens-above", str(high)).stdout
+        assert acquire(new, "later") > high
+        assert "has its new cluster already" in new.tool(*restore, "--tokens-above", str(high)).stdout
         old.tool(*join_line(said))
         assert cluster_of(old) == cluster_of(new)
 

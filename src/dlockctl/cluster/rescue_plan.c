@@ -124,7 +124,8 @@ static bool plan_restore(struct rescue *rescue)
         rescue->tokens_above = MAX(rescue->tokens_above, options->tokens_above);
         node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &rescue->facts));
         rescue->is_made = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0 && entry >= noted &&
-                          !rescue_fact(own, "needed") && rescue_fact(own, "members") == 1;
+                          entry >= options->tokens_above && !rescue_fact(own, "needed") &&
+                          rescue_fact(own, "members") == 1;
         return had_node;
 }
 
