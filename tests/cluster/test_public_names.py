@@ -113,4 +113,5 @@ def test_released_functions_exist():
 def test_released_settings_are_accepted():
     run(DLOCKD, "--config-dir", NAMES / "settings", "--check-config", "leader")
     run(DLOCKD, "--config-dir", NAMES / "settings", "--check-config", "follower", "1")
+    run(DLOCKD, "--config-dir", NAMES / "settings/1.4.0", "--check-config", "leader")
     run(serving.PROGRAM, "--config", NAMES / "settings/web.ini", "--check-config")
