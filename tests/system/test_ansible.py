@@ -55,6 +55,7 @@ def test_the_play_creates_a_cluster_and_leaves_no_code(labs):
     said, changed, failed = play(a)
     assert (changed, failed) == ([1, 1, 0], [0, 0, 1]), said[-4000:]
     assert re.search(r'"msg": "dlockctl: .*dlock-leader', said), said[-4000:]
+    assert "TASK [Remove the rest]" not in said, "the other hosts must not go on"
     wait_for_voters(b, None, 2)
     assert open_codes(a) == []
 
