@@ -52,6 +52,14 @@ static void check_holds(struct sim *sim, unsigned lock)
         }
 }
 
+/* An entry frees only some holds of a session. The leader frees the rest with entries of its own. */
+static bool is_evicted(const struct sim *sim, const struct dlock_hold *hold)
+{
+        uint64_t end = hold ? sim->history->ended[dlock_hold_get_session(hold)] : 0;
+
+        return end != 0 && sim->committed[end]->kind == RAFT_ENTRY_EVICT;
+}
+
 /* T6: a hold lasts as long as its program counts on it, unless an operator ends it. */
 void promise_ended(struct program *program, unsigned lock, enum raft_entry_kind kind)
 {
@@ -61,7 +69,7 @@ void promise_ended(struct program *program, unsigned lock, enum raft_entry_kind 
         if (belief->token == 0 || is_held(sim, lock, belief->token))
                 return;
         system_enter(sim, program);
-        if (kind == RAFT_ENTRY_EVICT || (kind == RAFT_ENTRY_BREAK && !belief->hold))
+        if (kind == RAFT_ENTRY_EVICT || is_evicted(sim, belief->hold) || (kind == RAFT_ENTRY_BREAK && !belief->hold))
                 program->beliefs[lock].token = 0;
         else if (!belief->hold || dlock_hold_get_state(belief->hold) != DLOCK_LOST)
                 sim_fail(sim, "program %u counts on hold %" PRIu64 ", which has ended", program->number, belief->token);
