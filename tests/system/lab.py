@@ -218,7 +218,8 @@ class Host:
         for deb, place in zip(debs, places):
             self.push(deb, place)
         self.run(f"apt-get -q -y --no-install-recommends {options} install {shlex.join(places)}", bound=300)
-        self.run("sync")  # dpkg is told not to: a host that is installed half must not be what a power cut leaves
+        # dpkg does not sync here, and a power cut must not leave half an installation. A plain sync would wait for all other hosts.
+        self.run("sync --file-system /")
 
     # --- what systemd says -------------------------------------------------------------
 
