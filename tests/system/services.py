@@ -145,10 +145,10 @@ def problems(host):
     return json.loads(host.run("dlockctl --json status --problems", check=False).stdout)["problems"]
 
 
-def wait_for_problem(host, kind, text):
+def wait_for_problem(host, kind, *texts):
     def found():
-        return [each for each in problems(host) if each["kind"] == kind and text in each["text"]]
-    return wait_until(found, f"a problem {kind} with {text}")[0]
+        return [each for each in problems(host) if each["kind"] == kind and all(text in each["text"] for text in texts)]
+    return wait_until(found, f"a problem {kind} with {texts}")[0]
 
 
 def wait_for_no_problem(hosts):

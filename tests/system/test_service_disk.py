@@ -80,8 +80,8 @@ def move_past(hosts, way, seconds):
     holder, _, other = settle(hosts, BOOKS)
     keep_mounted(holder, way)
     move = holder.start("dlockctl service move books", bound=180)
-    problem = wait_for_problem(other, "service-not-stopped", "because visitor.service (process ")
-    assert f"On {holder.name}, the disk " in problem["text"], problem
+    # The last holder's problem may still be listed for a moment.
+    problem = wait_for_problem(other, "service-not-stopped", f"On {holder.name}, the disk ", "because visitor.service (process ")
     holds_for(seconds, lambda: users(hosts) == [holder], "the disk stays where it is")
     assert listed(other, BOOKS)["host"] == holder.name and not any("break" in str(each) for each in problems(other))
     holder.run(problem["command"])
