@@ -20,7 +20,7 @@ LAYERS = {
     "keepalived": ("keepalived", "keepalived"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "remote": ("openssh-server nginx curl ca-certificates", "ssh nginx"),
-    "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),
+    "redis": ("adduser e2fsprogs liblua5.4-0 python3-redis redis-server", "redis-server"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
     "duplicity": ("cron duplicity", "cron"),
