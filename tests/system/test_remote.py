@@ -66,6 +66,9 @@ def use_ssh(web1, web2, runner):
     for command in HOLDERS.values():
         done = runner.run(SERVERS + command, check=False)
         assert done.returncode != 0 and "ci@web2: Permission denied" in done.stderr, (command, done)
+    # After these refusals, the sshd of Debian 13 blocks the runner for a while.
+    for host in web1, web2:
+        host.run("systemctl restart ssh")
 
 
 def use_https(web1, runner):
@@ -96,7 +99,8 @@ def test_a_machine_with_only_the_client_follows_the_guide(labs):
     web1, web2, web3, runner = members_and_runner(labs)
     begin, long_wait = use_https(web1, runner)
     use_ssh(web1, web2, runner)
-    assert "ci on leader may not take it" in says(runner, f"{SERVERS}dlockctl lock terraform/a")[1]
+    _, said = says(runner, f"{SERVERS}dlockctl lock terraform/a")
+    assert "ci on leader may not take it" in said, said
     assert long_wait.communicate()[0] == "201" and time.monotonic() - begin > 60
 
     runner.run(f"{SERVERS}dlockctl lock ci/kept", user="alice")
