@@ -149,6 +149,7 @@ def test_a_recovery_names_a_newer_survivor():
     with Machines(4) as (first, second, third, guest):
         make_cluster(first, second, third)
         guest.tool(*first.invite("--guest"))
+        wait_until(lambda: third.members().get("follower-3", {}).get("host_name"), "the name of the guest's host")
         third.cut_power()
         acquire(guest, "late")
         first.cut_power()
