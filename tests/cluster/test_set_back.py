@@ -76,7 +76,7 @@ def test_a_copy_of_a_voter_waits_for_a_leader_or_for_all_other_voters():
         assert "is a copy" not in read_status(cluster, second)
         assert "the database is a copy" in second.log()
         wait_for_words(second, "the copied database is up to date now")
-        second.kill()
+        second.stop()                       # it notes that on its disk after it has said so, and a kill could come between
         assert second.start().log().count("the database is a copy") == 1
 
 
