@@ -1,9 +1,9 @@
-"""The memory of dlock-web stays level, although each reading makes words: see src/base/phrase.h."""
+"""The memory of dlock-web stays level, although each reading makes words (src/base/phrase.h), and whatever clients send."""
 import contextlib
 import socket
 
 from kinds import takes_long
-from nodes import BUILD, Cluster
+from nodes import BUILD, PATIENCE, Cluster, wait_until
 from runs import run
 from serving import Web
 from stand_in_holds import ask_as_hold, set_state
@@ -17,6 +17,9 @@ PATHS = {"/v1/problems": b"SIGKILL", "/v1/jobs": b"SIGKILL", f"/v1/jobs/{JOBS[0]
          f"/here/{SERVICES[0]}": b"is stopping", "/v1/nodes": b"may_fail"}
 # An answer may be on its way. One lost phrase in each of 10,000 readings would take 320,000 bytes.
 SLACK_BYTES = 8192
+# Requests that reach no route. The first one uses up the memory that libmicrohttpd has for a connection.
+BROKEN = ["GET /?" + "a&" * 5000 + " HTTP/1.1\r\nHost: localhost\r\n\r\n", "GET / HTTP/1.1\r\n" + "a: b\r\n" * 5000 + "\r\n",
+          "GET / HTTP/1.1\r\nno colon\r\n\r\n", "GET / HTTP/7.0\r\n\r\n", "PUT /v1/locks/a HTTP/1.1\r\nContent-Length: 10000000\r\n\r\n"]
 
 
 def make_trouble(cluster):
@@ -41,14 +44,18 @@ def allocated_bytes(web):
         return int(heap.recv(64))
 
 
+def measured_web(cluster):
+    web = Web(cluster)
+    # The cache of malloc would count as allocated.
+    web.environment |= {"LD_PRELOAD": str(BUILD / "tests/heap.so"), "HEAP_SOCKET": str(cluster.directory / "heap"),
+                        "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0", "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    return web
+
+
 def check_level(readings):
     with Cluster(followers=0) as cluster:
         make_trouble(cluster)
-        web = Web(cluster)
-        # The cache of malloc would count as allocated.
-        web.environment |= {"LD_PRELOAD": str(BUILD / "tests/heap.so"), "HEAP_SOCKET": str(cluster.directory / "heap"),
-                            "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0", "ASAN_OPTIONS": "verify_asan_link_order=0"}
-        with web, contextlib.closing(web.connect(local=True)) as connection:
+        with measured_web(cluster) as web, contextlib.closing(web.connect(local=True)) as connection:
             read_all(connection, 10)
             before = allocated_bytes(web)
             read_all(connection, readings)
@@ -63,3 +70,19 @@ def test_the_memory_of_dlock_web_stays_level_over_60_readings():
 @takes_long
 def test_the_memory_of_dlock_web_stays_level_over_10000_readings():
     check_level(10_000)
+
+
+def send_broken_requests(web, times):
+    for request in BROKEN * times:
+        with socket.create_connection((web.host, web.port), timeout=PATIENCE) as connection:
+            connection.sendall(request.encode())
+            with contextlib.suppress(ConnectionResetError):
+                connection.makefile("rb").read()
+
+
+def test_broken_requests_leave_no_memory_behind():
+    with Cluster(followers=0) as cluster, measured_web(cluster) as web:
+        send_broken_requests(web, 1)
+        before = allocated_bytes(web)
+        send_broken_requests(web, 100)
+        wait_until(lambda: allocated_bytes(web) - before < SLACK_BYTES, lambda: f"{allocated_bytes(web) - before} bytes are freed")
