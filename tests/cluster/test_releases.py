@@ -2,7 +2,7 @@
 import threading
 
 import wire
-from builds import dlockd_of_level_5, own_level, programs_of_level_3, programs_of_level_4, programs_of_level_6, released
+from builds import dlockd_of_level_5, own_level, programs_of_level_3, programs_of_level_4, programs_of_level_6, programs_of_level_7, released
 from kinds import needs_history, takes_long
 from nodes import DLOCKD, STEADY, Cluster, wait_until
 from workers import check_history, finish, run_load
@@ -95,3 +95,8 @@ def test_a_cluster_of_1_2_0_is_upgraded_under_load():
 @takes_long
 def test_a_cluster_of_1_3_0_is_upgraded_under_load():
     upgrade_under_load(programs_of_level_6() / "dlockd", 6)
+
+
+@takes_long
+def test_a_cluster_of_1_4_0_is_upgraded_under_load():
+    upgrade_under_load(programs_of_level_7() / "dlockd", 7)
