@@ -74,13 +74,19 @@ def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
             assert len(pages) == 1 and packages[pages[0]] == packages[pages[0].resolve(strict=True)], (name, pages)
 
 
+def words_of_prose(path):
+    """Examples and their output do not count, so that a page never has to choose between showing and explaining."""
+    text = path.read_text(encoding="utf-8")
+    return len(re.sub(r"^```.*?^```$|^<!--.*?-->$|^\.Bd -literal.*?^\.Ed$", "", text, flags=re.M | re.S).split())
+
+
 def test_the_manual_and_the_readme_stay_short():
-    words = sum(len(path.read_bytes().split()) for path in MAN.glob("[!.]*"))
+    words = sum(words_of_prose(path) for path in MAN.glob("[!.]*"))
     lines = (ROOT / "README.md").read_bytes().count(b"\n")
     assert words <= 33_000, f"the manual has {words} words"
     assert lines <= 120, f"README.md has {lines} lines"
     for path in MAN.glob("*.7.md"):
-        words = len(path.read_bytes().split())
+        words = words_of_prose(path)
         assert words <= (1200 if "concepts" in path.name else 2000), f"{path.name} has {words} words"
 
 
