@@ -28,6 +28,7 @@ LAYERS = {
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
+    "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),
     "containers": ("docker.io docker-compose podman busybox-static" + (" docker-cli" if SUITE == "trixie" else ""),
                    "docker docker.socket containerd podman.socket podman podman-restart podman-auto-update "
                    "podman-auto-update.timer"),
