@@ -25,6 +25,7 @@ struct progress {
         bool link_up;
         bool votes;
         bool active;                         /* heard from in this term */
+        bool was_heard;                      /* at the last tick, it had answered within an election timeout */
         uint64_t contact_ms;
         uint64_t match, next;
         uint64_t sent_ms;                    /* of the last message */
@@ -144,6 +145,7 @@ struct raft {
         uint64_t handed_term;                /* the newest that began by a transfer */
         uint64_t seen_leader, seen_leader_ms, seen_leader_term;
         uint64_t return_wait_ms, return_after_ms;
+        uint64_t contact_changed_ms;         /* when a leader last saw a member fall silent or come back (T19) */
         struct {
                 uint64_t commit;             /* at the last flush */
                 uint64_t due_ms;             /* the next append is in time before this; 0: no commit since the last one */

@@ -168,6 +168,10 @@ bool raft_transfer(struct raft *raft, uint64_t target, bool holds);
 bool raft_transfer_to_best(struct raft *raft, const uint64_t *except, size_t except_count);
 /* A leader keeps leadership from now on, although another node may be preferred. */
 void raft_hold(struct raft *raft);
+/* The preferred leader, if leadership is due to go back to it; otherwise 0. Raft knows no leases, so the caller decides when, by raft_return.
+ * *ret_contact_changed_ms: when a member last fell silent or came back. */
+uint64_t raft_return_target(struct raft *raft, uint64_t *ret_contact_changed_ms);
+void raft_return(struct raft *raft, uint64_t target);
 /* 0: none is under way. */
 uint64_t raft_transfer_target(const struct raft *raft);
 

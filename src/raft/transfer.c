@@ -5,9 +5,6 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
-/* The lease and the lock-delay of "dlockctl service add" last 12 s together. */
-#define RETURN_AFTER_LOSS_MS 15000
-
 static bool is_full_voter(const struct raft_member *member)
 {
         return member && member->standing == RAFT_VOTER && !member->witness;
@@ -173,37 +170,49 @@ static const struct raft_member *rightful(struct raft *raft)
         return other;
 }
 
-/* A member that has just fallen silent may be lost with its host. Each new leader gives the leases of that host their
- * whole time again (T4), so a change of the leader would delay the take-over of its services. */
-static bool waits_for_lost_leases(const struct raft *raft)
+/* A witness hands over as soon as it can. Another leader waits until the preferred one has been connected and up to date for some time.
+ * Returns the member that is due to lead; NULL: none is. */
+static const struct raft_member *find_successor(struct raft *raft, bool is_witness)
 {
-        for (size_t i = 0; i < raft->progress_count; i++) {
-                uint64_t silent_ms = raft->now - raft->progress[i]->contact_ms;
-
-                if (silent_ms >= raft->settings.election_timeout_ms && silent_ms < RETURN_AFTER_LOSS_MS)
-                        return true;
-        }
-        return false;
-}
-
-/* A witness hands over as soon as it can; else who gets leadership back has to be there, and up to date, for some time. */
-static void return_leadership(struct raft *raft)
-{
-        const struct raft_member *self = raft_configuration_find(raft_configuration(raft), raft->id), *member = rightful(raft);
+        const struct raft_member *self = raft_configuration_find(raft_configuration(raft), raft->id);
+        const struct raft_member *member = self && self->witness == is_witness ? rightful(raft) : NULL;
         const struct progress *progress = member ? raft_progress_of(raft, member->id) : NULL;
 
-        if (!progress || (!self->witness && (raft->now < raft->return_after_ms || raft->now - progress->unsteady_ms < LIMIT_RETURN_STEADY_MS)))
-                return;
-        if (self->witness ? raft->now - progress->unsteady_ms < raft->settings.heartbeat_ms : waits_for_lost_leases(raft))
-                return;
-        (void)begin(raft, member->id, false, true);
+        if (!progress || (!is_witness && (raft->now < raft->return_after_ms || raft->now - progress->unsteady_ms < LIMIT_RETURN_STEADY_MS)))
+                return NULL;
+        return is_witness && raft->now - progress->unsteady_ms < raft->settings.heartbeat_ms ? NULL : member;
+}
+
+uint64_t raft_return_target(struct raft *raft, uint64_t *ret_contact_changed_ms)
+{
+        const struct raft_member *member = raft->role == RAFT_LEADER && !raft->is_damaged ? find_successor(raft, false) : NULL;
+
+        *ret_contact_changed_ms = raft->contact_changed_ms;
+        return member ? member->id : 0;
+}
+
+void raft_return(struct raft *raft, uint64_t target)
+{
+        (void)begin(raft, target, false, true);
+}
+
+static void watch_member(struct raft *raft, struct progress *progress)
+{
+        bool is_heard = progress->active && raft->now - progress->contact_ms < raft->settings.election_timeout_ms;
+
+        if (is_heard != progress->was_heard)
+                raft->contact_changed_ms = raft->now;
+        progress->was_heard = is_heard;
+        if (!raft_keeps_up(raft, progress))
+                progress->unsteady_ms = raft->now;
 }
 
 void raft_transfer_tick(struct raft *raft)
 {
+        const struct raft_member *successor;
+
         for (size_t i = 0; i < raft->progress_count; i++)
-                if (!raft_keeps_up(raft, raft->progress[i]))
-                        raft->progress[i]->unsteady_ms = raft->now;
+                watch_member(raft, raft->progress[i]);
         if (raft->transfer.target != 0) {
                 const struct progress *progress = raft_progress_of(raft, raft->transfer.target);
 
@@ -213,6 +222,6 @@ void raft_transfer_tick(struct raft *raft)
         }
         if (raft->is_damaged)
                 (void)raft_transfer_to_best(raft, NULL, 0);
-        else
-                return_leadership(raft);
+        else if ((successor = find_successor(raft, true)))
+                raft_return(raft, successor->id);
 }

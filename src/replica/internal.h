@@ -24,6 +24,7 @@ struct bye {
 struct session_timer {
         RB_ENTRY(session_timer) by_id, by_due;
         uint64_t id, due;
+        uint64_t heard;                      /* when this leader saw the client open or renew it; 0: never */
         uint32_t ttl_ms;                     /* 0: of a fixed lease, which nothing restarts */
 };
 
@@ -115,6 +116,7 @@ struct replica {
 
         struct timer_tree timers;
         struct due_tree timers_due;
+        uint64_t return_next;                /* when a leader that is due to hand back looks at the leases again (T19) */
         uint64_t timed_term;                 /* the term of this node's leadership in which all sessions have a timer; 0: none */
         uint64_t own_last;                   /* the newest entry that ends a session or grants a lock unasked; 0: none */
         uint64_t expiry_round, expiry_asked; /* the proof of leadership that is waited for, and when it was asked for; ROUND 0: none */

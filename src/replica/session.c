@@ -18,6 +18,8 @@
 #define END_PER_TURN 256
 /* Entries for one session that holds more than an entry may free. */
 #define FREE_PER_TURN 16
+/* The longest lease that dlock chooses by itself (T11). A return of leadership never restarts a lease of up to this length. */
+#define SHORT_LEASE_MS 300000
 
 static int compare_ids(const struct session_timer *a, const struct session_timer *b)
 {
@@ -55,7 +57,7 @@ static void set_due(struct replica *replica, struct session_timer *timer, uint64
         (void)RB_INSERT(due_tree, &replica->timers_due, timer);
 }
 
-static void add_timer(struct replica *replica, uint64_t id, uint32_t ttl_ms, uint64_t due)
+static struct session_timer *add_timer(struct replica *replica, uint64_t id, uint32_t ttl_ms, uint64_t due)
 {
         struct session_timer *timer = alloc_zeroed(1, sizeof(*timer));
 
@@ -64,6 +66,7 @@ static void add_timer(struct replica *replica, uint64_t id, uint32_t ttl_ms, uin
         timer->due = due;
         (void)RB_INSERT(timer_tree, &replica->timers, timer);        /* an id is one session's */
         (void)RB_INSERT(due_tree, &replica->timers_due, timer);
+        return timer;
 }
 
 void replica_sessions_init(struct replica *replica)
@@ -114,7 +117,7 @@ static void time_all(struct replica *replica)
 void replica_session_opened(struct replica *replica, uint64_t id, uint32_t ttl_ms)
 {
         if (replica->timed_term != 0)
-                add_timer(replica, id, ttl_ms, replica->now + ttl_ms);
+                add_timer(replica, id, ttl_ms, replica->now + ttl_ms)->heard = replica->now;
 }
 
 void replica_session_over(struct replica *replica, uint64_t id)
@@ -138,8 +141,10 @@ void replica_session_renewed(struct replica *replica, uint64_t id)
 {
         struct session_timer *timer = find_timer(replica, id);
 
-        if (timer)
-                set_due(replica, timer, replica->now + timer->ttl_ms);
+        if (!timer)
+                return;
+        timer->heard = replica->now;
+        set_due(replica, timer, replica->now + timer->ttl_ms);
 }
 
 /* T5: renewals of that time may be waiting to be read. */
@@ -284,6 +289,30 @@ static void grant_held_up(struct replica *replica)
         }
 }
 
+/* T19: a lease that nobody has renewed since then may belong to a lost host. The next leader would give it its whole time again (T4), and the
+ * take-over would come that much later. A lease of hours often gets no renewal at all, and a restart in its first tenth changes little. */
+static bool delays_return(const struct replica *replica, const struct session_timer *timer, uint64_t since)
+{
+        bool has_just_begun = timer->due > replica->now + timer->ttl_ms - timer->ttl_ms / 10;
+
+        return timer->ttl_ms != 0 && timer->heard < since && !(timer->ttl_ms > SHORT_LEASE_MS && has_just_begun);
+}
+
+/* There may be very many leases, so this looks at them only while a return is due, and once a second. */
+static void return_leadership(struct replica *replica)
+{
+        uint64_t since, target = replica->now >= replica->return_next ? raft_return_target(replica->raft, &since) : 0;
+        struct session_timer *timer;
+
+        if (target == 0)
+                return;
+        replica->return_next = replica->now + LIMIT_TTL_MIN_MS;
+        RB_FOREACH(timer, due_tree, &replica->timers_due)
+                if (delays_return(replica, timer, since))
+                        return;
+        raft_return(replica->raft, target);
+}
+
 void replica_sessions_turn(struct replica *replica)
 {
         if (!replica_may_decide(replica))
@@ -295,6 +324,7 @@ void replica_sessions_turn(struct replica *replica)
         free_ended(replica);
         end_due(replica);
         grant_held_up(replica);
+        return_leadership(replica);
 }
 
 int64_t replica_session_left_ms(const struct replica *replica, uint64_t session)
