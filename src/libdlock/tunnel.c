@@ -189,35 +189,55 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
 
 /* --- the end --- */
 
-/* ssh exits with 255 both for a host that is down and for a refusal. Only its words tell them apart. */
-static bool is_refusal(const char *line)
-{
-        static const char *const phrases[] = {
-                "Permission denied (",       "Host key verification failed", "Too many authentication failures",
-                "bad configuration options", "Bad owner or permissions",     "Unable to negotiate"
-        };
+/* ssh exits with 255 for a host that is down, for a dropped login and for a refusal. Only its words tell them apart. */
+static const struct reason {
+        const char *words;
+        enum tunnel_failure failure;
+} reasons[] = {
+        { "Permission denied (", TUNNEL_REFUSED },
+        { "Host key verification failed", TUNNEL_REFUSED },
+        { "Too many authentication failures", TUNNEL_REFUSED },
+        { "bad configuration options", TUNNEL_REFUSED },
+        { "Bad owner or permissions", TUNNEL_REFUSED },
+        { "Unable to negotiate", TUNNEL_REFUSED },
+        /* Behind a ProxyJump, "Connection closed by" follows each of these three. */
+        { "Could not resolve hostname", TUNNEL_DOWN },
+        { "connect to host", TUNNEL_DOWN },
+        { "open failed", TUNNEL_DOWN },
+        { "Connection closed by", TUNNEL_DROPPED },
+        { "Connection reset by", TUNNEL_DROPPED },
+        { "during banner exchange", TUNNEL_DROPPED },
+};
 
-        for (size_t i = 0; i < ARRAY_SIZE(phrases); i++)
-                if (strstr(line, phrases[i]))
-                        return true;
-        return false;
+/* NULL: the text has none. */
+static const struct reason *find_reason(const char *text)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(reasons); i++)
+                if (strstr(text, reasons[i].words))
+                        return &reasons[i];
+        return NULL;
 }
 
-/* Copies the line with a refusal, or else the last one. Without a line, problem stays. */
-static void read_problem(int errors, char problem[TUNNEL_PROBLEM_BYTES])
+/* Copies the last line with the reason, or else the last one. Without a line, problem stays. */
+static enum tunnel_failure read_problem(int errors, char problem[TUNNEL_PROBLEM_BYTES])
 {
         char text[ERRORS_BYTES + 1] = "", *rest = text;
+        const struct reason *reason;
 
         (void)!pread(errors, text, ERRORS_BYTES, MAX(lseek(errors, 0, SEEK_END) - ERRORS_BYTES, (off_t)0));
-        for (const char *line; !is_refusal(problem) && (line = strtok_r(rest, "\r\n", &rest));)
-                (void)snprintf(problem, TUNNEL_PROBLEM_BYTES, "%s", line);
+        reason = find_reason(text);
+        for (const char *line; (line = strtok_r(rest, "\r\n", &rest));)
+                if (!reason || strstr(line, reason->words))
+                        (void)snprintf(problem, TUNNEL_PROBLEM_BYTES, "%s", line);
         for (char *letter = problem; *letter; letter++)
                 if (*letter < ' ' || *letter > '~')
                         *letter = '?';
+        return reason ? reason->failure : TUNNEL_DOWN;
 }
 
-bool tunnel_end(struct tunnel *tunnel, int socket, char problem[TUNNEL_PROBLEM_BYTES])
+enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[TUNNEL_PROBLEM_BYTES])
 {
+        enum tunnel_failure failure = TUNNEL_DOWN;
         int status = SIGKILL;
         bool is_wrong;
 
@@ -230,8 +250,8 @@ bool tunnel_end(struct tunnel *tunnel, int socket, char problem[TUNNEL_PROBLEM_B
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
         /* If ssh has succeeded or was killed, its last line is no reason. It may be the banner of the host. */
         if (WIFEXITED(status) && WEXITSTATUS(status) != 0 && WEXITSTATUS(status) != 128 + SIGKILL)
-                read_problem(tunnel->errors, problem);
+                failure = read_problem(tunnel->errors, problem);
         (void)close(tunnel->errors);
         *tunnel = (struct tunnel){ 0 };
-        return is_wrong || is_refusal(problem);
+        return is_wrong ? TUNNEL_REFUSED : failure;
 }

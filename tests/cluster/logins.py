@@ -61,10 +61,11 @@ def send(pids, number):
 
 
 class Logins:
-    """Use as a context manager. addresses: one for each node. variables: for a client that uses all of them."""
+    """Use as a context manager. addresses: one for each node. variables: for a client that uses all of them.
+    settings: more lines for each sshd_config."""
 
-    def __init__(self, cluster):
-        self.cluster, self.home = cluster, cluster.directory / "ssh"
+    def __init__(self, cluster, settings=""):
+        self.cluster, self.home, self.settings = cluster, cluster.directory / "ssh", settings
         self.ports, self.servers = [Port() for _ in cluster.nodes], []
         self.addresses = [f"ssh://daemon@web{number}:{port.number}" for number, port in enumerate(self.ports)]
         self.variables = {"PATH": f"{self.home}/local:{os.environ['PATH']}", "DLOCK_SERVER": ",".join(self.addresses)}
@@ -107,7 +108,7 @@ class Logins:
     def __enter__(self):
         for node, port in zip(self.cluster.nodes, self.ports):
             settings = self.home / f"{node.name}.conf"
-            settings.write_text(SERVER.format(port=port.number, home=self.home))
+            settings.write_text(SERVER.format(port=port.number, home=self.home) + self.settings)
             with open(self.home / "log", "ab") as log:
                 self.servers.append(subprocess.Popen(
                     ["unshare", "--mount", "sh", "-c", ENTER, "-", node.address, self.home / "passwd", settings],

@@ -98,6 +98,42 @@ TEST(refused_key_ends_a_wait_after_one_login)
         ck_assert_uint_eq(fail_to_lock("ssh://web1", "ssh://web1: ci@jump: Permission denied (publickey).", seen), 1);
 }
 
+TEST(empty_line_before_the_welcome_ends_a_wait)
+{
+        char seen[1024];
+
+        /* The shortest frame, after one byte. */
+        write_ssh("echo >>seen; printf '\\n\\11\\0\\0\\0'; exec sleep 60");
+        ck_assert_uint_eq(fail_to_lock("ssh://web1", "the login prints text", seen), 1);
+}
+
+TEST(only_a_dropped_login_is_tried_until_the_timeout)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = "db", .timeout_ms = 60000 };
+        /* A host that is down is given up after seven logins. The eighth is refused, which ends the test. */
+        const char *script =
+                "echo >>seen; [ $(wc -l <seen) -lt 8 ] || echo 'Permission denied (publickey).' >&2\n"
+                "printf '%s\\n' \"$said\" 'Connection closed by UNKNOWN port 65535' >&2; exit 255";
+        static const char *const cases[][2] = {
+                { "kex_exchange_identification: read: Connection reset by peer", "Permission denied" },
+                { "ssh: Could not resolve hostname jump", "Could not resolve hostname jump" },
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                struct dlock_answer answer;
+                struct dlock *dlock;
+                char line[400];
+
+                (void)unlink("seen");
+                (void)snprintf(line, sizeof(line), "said='%s'\n%s", cases[i][0], script);
+                write_ssh(line);
+                ck_assert_int_eq(dlock_new(&dlock, "ssh://web1", NULL, 0), 0);
+                ck_assert_int_eq(dlock_ask(dlock, &request, &answer), 0);
+                ck_assert_msg(strstr(answer.reason, cases[i][1]), "%s", answer.reason);
+                (void)dlock_free(dlock);
+        }
+}
+
 TEST(hello_names_no_process)
 {
         struct wire_frame frame;
