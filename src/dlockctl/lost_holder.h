@@ -7,4 +7,4 @@
  * It may wait for a node, but leaves the answers of the tool's handle alone. */
 const char *lost_holder_describe(const struct dlock_row *hold);
 /* After a refusal: asks for the holders, and prints that phrase on standard error. */
-void lost_holder_warn(const char *lock);
+void lost_holder_warn(struct dlock *dlock, const char *lock);

@@ -18,8 +18,8 @@ from runs import environment_of
 
 
 @contextlib.contextmanager
-def members(followers=0):
-    with Cluster(followers=followers, settings=STEADY) as cluster, Logins(cluster) as logins:
+def members(followers=0, sshd=""):
+    with Cluster(followers=followers, settings=STEADY) as cluster, Logins(cluster, sshd) as logins:
         yield cluster, logins
 
 
@@ -97,12 +97,76 @@ def test_a_refused_key_or_host_key_ends_a_wait():
             assert_refused(logins, "Host key verification failed")
 
 
+@needs_root
+def test_a_refusal_needs_one_login():
+    """The holder is on another host, so dlockctl also asks for the name of its user, and whether that host is gone."""
+    with members() as (cluster, logins):
+        assert tool(cluster, "lock", "a", "b", "c", "d", user=4321)[0] == 0
+        elsewhere = ["unshare", "--uts", "sh", "-c", 'hostname runner && exec script -qec "$0" /dev/null']
+        for words, status in ("lock a b c d", 1), ("lock a", 1), ("run a true", 119), ("unlock a", 1), ("check a", 0), ("lock --wait=1500ms a", 1):
+            logins.configure()
+            with started(logins, *elsewhere, f"{DLOCKCTL} {words}") as person:
+                assert person.wait(PATIENCE) == status and "held" in person.stdout.read(), words
+            assert len(logins.starts()) == 1, (words, logins.starts())
+
+
+@takes_long
+def test_30_jobs_that_start_together_on_a_small_runner_all_run():
+    """The runner has one slow processor: each start of ssh needs a further 0.4 seconds of it."""
+    with members(followers=1, sshd="Include /usr/share/openssh/sshd_config\n") as (_, logins), contextlib.ExitStack() as stack:
+        logins.configure("KexAlgorithms +curve25519-sha256", before=f"{sys.executable} -Sc 'import time\nwhile time.process_time() < 0.4: pass'")
+        runner = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0))), DLOCKCTL]
+        jobs = [stack.enter_context(started(logins, *runner, "run", "--wait=5min", "deploy", "echo", "ran")) for _ in range(30)]
+        assert [(job.communicate(timeout=20 * PATIENCE)[0], job.returncode) for job in jobs] == 30 * [("ran\n", 0)]
+
+
+@takes_long
+def test_a_slow_login_delays_a_job_and_the_next_login_gets_as_long():
+    with members(followers=1) as (_, logins):
+        logins.configure(before="sleep 4.2")
+        assert remote(logins, "run", "db", "true") == (0, "", "")
+        logins.configure(before="sleep 9")
+        with holding(logins, "--wait=90", "--quiet", "--ttl", "1min") as run:
+            assert run.stdout.readline() == "begun\n", run.stderr.read()
+            before = logins.relays()
+            logins.configure(before="sleep 9")
+            send(before, signal.SIGKILL)
+            wait_until(lambda: have_ended(before) and logins.relays(), "the next tunnel")
+            assert len(logins.starts()) == 1
+            ends_well(run)
+
+
+@takes_long
+def test_two_silent_hosts_leave_time_for_the_third():
+    with members(followers=2) as (_, logins):
+        send([server.pid for server in logins.servers[:2]], signal.SIGSTOP)
+        assert remote(logins, "run", "db", "true") == (0, "", "")
+
+
+@takes_long
+def test_a_login_that_sshd_drops_is_repeated_and_a_closed_port_is_not():
+    with members(sshd="MaxStartups 1\n") as (_, logins):
+        def begin_login():
+            connection = socket.create_connection(("127.0.0.1", logins.ports[0].number))
+            return connection if connection.recv(4) == b"SSH-" else connection.close()
+
+        with wait_until(begin_login, "another login") as other, holding(logins, "--timeout", "1min") as run:
+            wait_until(lambda: len(logins.starts()) >= 10, "ten dropped logins")
+            other.close()
+            assert run.stdout.readline() == "begun\n", run.stderr.read()
+            ends_well(run)
+        logins.servers[0].kill()
+        status, _, error = remote(logins, "run", "--timeout", "1h", "db", "true")
+        assert status == 122 and "Connection refused" in error, error
+
+
 @takes_long
 def test_a_login_that_cannot_relay_gives_one_clear_line():
     with members() as (cluster, logins):
         assert_refused(logins, "install openssh-client", PATH="/nonexistent")
         assert_refused(logins, "the login prints text", DLOCK_SERVER=logins.addresses[0].replace("daemon@", "sys@"))
         for command, words in (("echo hi; dlockctl relay", "the login prints text"), ("echo Welcome to web1", "the login prints text"),
+                               ("echo; dlockctl relay", "the login prints text"),
                                ("echo a banner >&2", 'did not run "dlockctl relay"'), ("PATH=/nonexistent dlockctl relay", "dlockctl: not found"),
                                ("dlockctl relais", "unknown command")):
             logins.authorize(f'command="{command}"')

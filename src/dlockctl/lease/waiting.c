@@ -6,6 +6,7 @@
 
 #include "base/os/clock.h"
 #include "dlockctl/lost_holder.h"
+#include "dlockctl/user_text.h"
 #include "lease.h"
 
 #define SILENT_MS 1000
@@ -38,6 +39,7 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
         if (tool->json || !waiting_is_watched(tool) || dlock_ask(tool->dlock, &request, &answer) < 0 ||
             answer.count == 0)
                 return;
+        USER_TEXT_LEND(tool->dlock);
         lease_tell_holder(lock, answer.rows, 0, text, sizeof(text));
         tool_warn("%s", text);
 }
@@ -112,6 +114,8 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
         } else if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
+                USER_TEXT_LEND(waiting->dlock);
+
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
                 print_reason(waiting, text);
                 print_loss(waiting, answer->rows);
