@@ -14,6 +14,8 @@
 #define GAP 2
 /* No column becomes narrower. */
 #define NARROWEST 8
+/* A note is cut to this width before a column is left out. */
+#define NARROWEST_PROSE 12
 #define TEXT_COLUMNS 80
 #define CUT "..."
 /* Wider than any text. */
@@ -134,12 +136,26 @@ static int line_width(const int widths[], size_t count, int gap)
         return sum;
 }
 
-/* The widest column gives way first, so short columns stay whole. */
-static void narrow_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
+/* Leaves out all spare columns, and then takes back each that fits, beginning with the most important one. */
+static void leave_out_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
 {
-        for (size_t i = 0; i < TABLE_SPARE_MAX && line_width(widths, count, gap) > columns; i++)
+        int wanted[TABLE_COLUMNS_MAX] = { 0 };
+
+        (void)memcpy(wanted, widths, count * sizeof(*widths));
+        for (size_t i = 0; i < TABLE_SPARE_MAX; i++)
                 if (table->spare[i] > 0)
                         widths[table->spare[i] - 1] = 0;
+        for (size_t i = TABLE_SPARE_MAX; i-- > 0;) {
+                int at = table->spare[i] - 1;
+
+                if (at >= 0 && line_width(widths, count, gap) + gap + wanted[at] <= columns)
+                        widths[at] = wanted[at];
+        }
+}
+
+/* The widest column gives way first, so short columns stay whole. */
+static void cut_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
+{
         while (line_width(widths, count, gap) > columns) {
                 int *widest = NULL;
 
@@ -150,6 +166,17 @@ static void narrow_columns(const struct table *table, int widths[], size_t count
                         return;
                 (*widest)--;
         }
+}
+
+static void narrow_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
+{
+        int *prose = table->prose > 0 ? &widths[table->prose - 1] : &(int){ 0 }, wanted = *prose;
+
+        *prose = MIN(wanted, NARROWEST_PROSE);
+        leave_out_columns(table, widths, count, gap, columns);
+        cut_columns(table, widths, count, gap, columns);
+        while (*prose > 0 && *prose < wanted && line_width(widths, count, gap) < columns)
+                (*prose)++;
 }
 
 /* No line ends with spaces. */
@@ -173,7 +200,7 @@ void table_print(struct table *table, int columns)
 {
         size_t count = column_count(table);
         struct table_cell titles[TABLE_COLUMNS_MAX];
-        int widths[TABLE_COLUMNS_MAX], gap = GAP + table->extra_gap;
+        int widths[TABLE_COLUMNS_MAX] = { 0 }, gap = GAP + table->extra_gap;
 
         assert(count > 0 && count <= TABLE_COLUMNS_MAX);
         for (size_t i = 0; i < count; i++) {

@@ -5,7 +5,7 @@
 #include <stddef.h>
 
 #define TABLE_COLUMNS_MAX 9
-#define TABLE_SPARE_MAX 4
+#define TABLE_SPARE_MAX 5
 
 struct table_cell {
         char *text;
@@ -19,7 +19,8 @@ struct table {
         size_t count, capacity;     /* of cells */
         int whole;                  /* this column is never cut: a part of a time tells nothing */
         int state;                  /* nor is this one */
-        int spare[TABLE_SPARE_MAX]; /* these columns are left out, in this order, before any text is cut */
+        int prose;                  /* this column is cut first, because the beginning of a note still tells much */
+        int spare[TABLE_SPARE_MAX]; /* these columns are left out, in this order, before any other text is cut */
         int extra_gap;              /* spaces between columns, beyond the usual two */
 };
 
@@ -31,7 +32,7 @@ int table_terminal_lines(void);
 void table_add(struct table *table, const char *const texts[]);
 /* Shows this column of the last row in the colour of bad states. */
 void table_mark_bad(struct table *table, int column);
-/* Prints all rows and frees them. Cuts the widest columns until a line fits into that many columns; 0: cuts nothing. */
+/* Prints all rows and frees them. A line must fit into that many columns; 0: it may have any width. */
 void table_print(struct table *table, int columns);
 /* Prints a text for a terminal. It continues on indented lines if it is wider than that, or than 80 columns. */
 void table_print_wrapped(const char *text);

@@ -76,7 +76,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
 {
         const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
                                  "REQ/S", "SYNC MS", "COMMIT MS", "HOST NAME", NULL };
-        struct table table = { .titles = titles, .whole = 1, .state = 3 };
+        struct table table = { .titles = titles, .whole = 1, .state = 3, .spare = { 8, 7, 6, 5, 4 } };
         size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
         if (columns >= COLUMNS_OF_ALL)
@@ -107,7 +107,7 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
 {
         const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
                                  ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
-        struct table table = { .titles = titles, .whole = 1 };
+        struct table table = { .titles = titles, .whole = 1, .prose = 5, .spare = { 4, 5 } };
 
         if (columns > 0 && columns < COLUMNS_OF_MOST)
                 titles[3] = NULL;
