@@ -212,6 +212,9 @@ static int refuse_name(const struct command_line *line, const char *name)
                 return tool_fail(EXIT_USAGE, "%s", command->force_refusal);
         for (size_t i = 0; !elsewhere && (option = accepted_at(command, i)); i++)
                 suggest_compare(&guess, option->value.name);
+        /* The words of flock(1). */
+        if (TEXT_IS_ONE_OF(name, "nb", "nonblock", "nonblocking") && has_option(command, "--try"))
+                guess.word = "try";
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", name, guess.word);
         return refuse_option(line, phrase("--%s", elsewhere ? elsewhere : name));
