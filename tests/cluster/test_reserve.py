@@ -20,7 +20,7 @@ def test_status_begins_with_the_majority():
         assert (state["may_fail"], state["warnings"]) == (1, []), state
 
 
-def test_remove_tells_before_and_after_what_may_still_fail():
+def test_remove_tells_once_what_may_still_fail():
     with Cluster(followers=3, settings=STEADY) as cluster:
         def remove(*arguments):
             status, out, error = tool(cluster, "remove", *arguments, server=cluster.leader.address)
@@ -28,13 +28,15 @@ def test_remove_tells_before_and_after_what_may_still_fail():
             return out, error
         out, error = remove("follower-3")
         assert "without follower-3, 3 of 3 voters are connected, and 1 more may fail" in error, error
-        assert "warning" not in error and "Now 3 of 3 voters are connected, and 1 more may fail" in out, out
+        assert "warning" not in error and "may fail" not in out, out
+        # All nodes are on this host, so "dlockctl leave" is no advice.
+        assert 'run "systemctl disable --now dlock-follower@3.socket dlock-follower-peer@3.socket dlock-follower@3"' in out, out
         out, _ = remove("--dry-run", "follower-2")
         assert "none may fail" in out and cluster.leader.status()["voters"] == 3, out
         assert json.loads(remove("--json", "--dry-run", "follower-2")[0]) == {"removed": None, "changed": True, "may_fail": 0}
         out, error = remove("follower-2")
         assert "warning: without follower-2, 2 of 2 voters are connected, and none may fail" in error, error
-        assert out.startswith("follower-2 is removed") and "Now 2 of 2 voters are connected, and none may fail" in out, out
+        assert out.startswith("follower-2 is removed") and "may fail" not in out, out
 
 
 @needs_root
