@@ -48,8 +48,9 @@ def test_the_examples_of_rules(labs):
         r"alice on db1 \(12 times, last .* ago\)\.\n"
         r"Add them, or repeat the command with --yes\.\n", out), out
     assert says(db1, ALLOW.replace("allow", "allow --yes")) == (
-        0, "deploy/: only deploy and all users of web1 and web2 may take these locks. "
+        0, "deploy/: only deploy, all users of web1 and all users of web2 may take these locks. "
            "1 other holder keeps its lock until it releases it.\n")
+    db1.run("dlockctl allow deploy/ deploy '@web*'")
     db1.run(KEEP_FOR_ROOT)
     today = db1.out("date +%F").strip()
     assert says(web2, "dlockctl allow", "alice") == (0, "LOCKS     MAY BE TAKEN BY   SET BY\n"
