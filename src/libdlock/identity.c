@@ -43,8 +43,10 @@ static int load_kept_client(struct dlock *dlock)
         r = state_read(STATE_CLIENT, &id, problem);
         if (r == -ENOENT)
                 r = state_keep(STATE_CLIENT, id128_random(), &id, problem);
+        /* F9: an id belongs to one user on one host, so the advice names both. It has at most 64 bytes. */
         if (r < 0)
-                return set_error(dlock, r, "no client id: %s; set one with --client or DLOCK_CLIENT", problem);
+                return set_error(dlock, r, "no client id: %.360s; each user on each host needs its own, from --client or this line: "
+                                 "export DLOCK_CLIENT=$(id -u)@$(hostname | cut -c-53)", problem);
         (void)client_id_set(&client, id128_format(id, text), ID128_TEXT_BYTES - 1);
         set_client(dlock, &client);
         return 0;
