@@ -4,7 +4,7 @@ import operator
 from datetime import timedelta
 from typing import Any
 
-from ._library import UINT32_MAX
+from ._library import PERIOD_MAX, PERIOD_MIN, UINT32_MAX
 
 
 def invalid(name: str, value: object, expected: str) -> ValueError:
@@ -46,6 +46,16 @@ def milliseconds(value: float | timedelta, name: str = "timeout") -> int:
     """At least 1, because 0 stands for a default. A time that does not fit becomes one that the library refuses."""
     time = seconds(value, name)
     return max(1, round(time * 1000)) if 0 <= time < UINT32_MAX / 1000 else UINT32_MAX
+
+
+def period_ms(once_per: float | timedelta | None) -> int:
+    """None is 0, which stands for no period."""
+    if once_per is None:
+        return 0
+    time_ms = seconds(once_per, "once_per") * 1000
+    if isinstance(once_per, bool) or not PERIOD_MIN <= time_ms <= PERIOD_MAX:
+        raise invalid("once_per", once_per, "a time from 1 second to 366 days")
+    return round(time_ms)
 
 
 def integer(value: Any, name: str, least: int, most: int) -> int:

@@ -15,16 +15,19 @@ class Error(Exception):
 
 
 class Held(Error):
-    """The lock was not granted, because another client holds it or the wait is over.
+    """The lock was not granted, because another client holds it, the wait is over, or it was granted within `once_per`.
 
     `owner` is the client that holds the lock, and `token` its fencing token. They are None if no client was named: after a wait, and in the
     lock-delay after a loss.
 
     `user`, `host` and `note` describe the holder, also after a wait. `user` is a name, or a text such as "uid:1000" if its host tells none.
     All three are empty if the holder was gone before it was looked up.
+
+    With `once_per`, `period_left` is the number of seconds until the period of the last grant ends. Otherwise it is None, and also if no node told of it.
     """
 
     cause: str | None = "held"
+    period_left: float | None = None
 
     def __init__(self, message: str, owner: str | None = None, token: int | None = None) -> None:
         super().__init__(message)

@@ -1,5 +1,6 @@
-"""Who is behind the client that holds a lock."""
+"""The details of a refusal: the user behind the client that holds the lock, and the end of its period."""
 import ctypes
+import time
 from collections.abc import Generator
 
 from . import _library
@@ -49,3 +50,18 @@ def describe_holder(error: Held, locks: tuple[str, ...], slots: int) -> Generato
     who = error.user + (f"@{error.host}{'' if is_verified else '?'}" if error.host else "")
     what = f"{who}: {error.note}" if error.note else who
     error.args = (f"{error} ({what}){differ}" if error.owner else f"{error}; held by {what}{differ}",)
+
+
+def describe_refusal(error: Held, locks: tuple[str, ...], slots: int, period_ms: int) -> Generator[Request, Answer, None]:
+    """Like describe_holder, and it adds when the period ends."""
+    yield from describe_holder(error, locks, slots)
+    if not period_ms:
+        return
+    answer = yield Request(operation=_library.LAST_GRANT, lock=locks[0].encode(), consistent=True, timeout_ms=TIMEOUT_MS)
+    if answer.outcome != _library.YES or answer.count == 0:
+        return
+    # The shorter period counts: that of this request, or that of the grant.
+    left = max(min(period_ms - answer.rows[0].held_ms, answer.rows[0].expires_ms), 0) / 1000
+    if left > 0 or error.cause == "too-soon":
+        error.period_left = left
+        error.args = (f"{error}; the period ends in {left:.1f} s, at {time.strftime('%F %T', time.localtime(time.time() + left))}",)

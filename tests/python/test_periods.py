@@ -1,0 +1,122 @@
+"""dlock.lock(once_per=...), alone and in the example of dlock-python(7) with Debian's Celery."""
+import contextlib
+import re
+import subprocess
+
+from commands import tool
+from guides import PROGRAMMER, examples
+from kinds import takes_long
+from nodes import STEADY, Cluster, wait_until
+from programs import Program, run, run_alone
+
+
+def test_a_lock_is_granted_once_in_a_period_and_a_refusal_tells_its_end():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        lines = run(cluster, """
+            import asyncio, datetime, dlock, time
+
+            def refusal(name, once_per, **more):
+                try:
+                    dlock.lock(name, once_per=once_per, **more).acquire().release()
+                except dlock.Held as error:
+                    return error
+
+            with dlock.lock("report", once_per=3600):
+                error = refusal("report", 3600)
+                assert error.cause == "held" and 3500 < error.period_left <= 3600, error
+            for more in ({}, {"wait": True}):
+                error = refusal("report", datetime.timedelta(hours=2), **more)
+                assert error.cause == "too-soon" and error.temporary and 3500 < error.period_left <= 3600, error
+            print(error)
+            assert refusal("report", 600).period_left <= 600 and not refusal("report", None)
+
+            async def work():
+                async with dlock.lock("yearly", once_per=datetime.timedelta(days=366)):
+                    pass
+            asyncio.run(work())
+            try:
+                asyncio.run(work())
+            except dlock.Held as error:
+                print(round(error.period_left / 86400))
+
+            assert not refusal("short", 1)
+            if error := refusal("short", 1):
+                time.sleep(error.period_left + 0.1)
+                assert not refusal("short", 1)
+        """)
+        assert re.fullmatch(r"report: .*; the period ends in 3\d\d\d\.\d s, at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d", lines[0]) and lines[1:] == ["366"], lines
+        assert tool(cluster, "lock", "--once-per", "1h", "report")[0] == 1 and tool(cluster, "reset-period", "report")[0] == 0
+        run(cluster, 'import dlock; dlock.lock("report", once_per=3600).acquire()')
+
+
+def test_a_wrong_period_is_a_value_error():
+    assert run_alone("""
+        import dlock
+        for names, once_per in [*((["a"], wrong) for wrong in (0, 0.5, -1, 367 * 86400, float("nan"), "1h", True)), (["a", "b"], 60)]:
+            try:
+                dlock.lock(*names, once_per=once_per).acquire()
+            except ValueError:
+                continue
+            print(names, once_per)
+    """) == []
+
+
+def test_a_grant_that_a_cancelled_task_never_gets_leaves_the_period_unused():
+    assert run_alone("""
+        import asyncio, dlock, time
+
+        async def work():
+            async with dlock.lock("report", once_per=3600):
+                print("work")
+
+        async def main():
+            task = asyncio.create_task(work())
+            await asyncio.sleep(0)
+            # The event loop stands still, so the task does not hear of its grant.
+            while not dlock.check("report"):
+                time.sleep(0.01)
+            task.cancel()
+            while await asyncio.to_thread(dlock.check, "report"):
+                pass
+            await work()
+        asyncio.run(main())
+    """) == ["work"]
+
+
+@takes_long
+def test_two_beats_and_two_workers_of_celery_run_the_task_once_in_each_period():
+    """The hour of the example is 6 seconds here. The beats keep to the clock as its schedule does, and one is a second late."""
+    (example,) = (each.text for each in examples("dlock-python", PROGRAMMER))
+    on_the_clock = """
+import os, time
+class crontab(celery.schedules.schedule):
+    def __init__(self, minute=0, *_):
+        super().__init__(6)
+    def is_due(self, last):
+        def tick(seconds):
+            return (seconds - int(os.environ["LATE"])) // 6
+        return celery.schedules.schedstate(tick(time.time()) > tick(last.timestamp()), 0.1)
+"""
+    with Cluster(followers=0, settings=STEADY) as cluster, contextlib.ExitStack() as stack:
+        broker = cluster.directory / "redis.sock"
+        text = example.replace("redis://localhost", f"redis+socket://{broker}").replace("50 * 60", "4").replace("\napp = ", f"{on_the_clock}app = ")
+        (cluster.directory / "tasks.py").write_text(text)
+        redis = stack.enter_context(subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", broker, "--save", ""], stdout=subprocess.DEVNULL))
+        stack.callback(redis.terminate)
+        wait_until(broker.exists, "the broker")
+
+        def celery(*words, late=0):
+            command = ["env", f"LATE={late}", "/usr/bin/python3", "-u", "-m", "celery", "-A", "tasks", *words, "--loglevel"]
+            return stack.enter_context(Program(cluster, "info", command=command))
+
+        def said(programs, words):
+            return sum(words in line for program in programs for line in program.errors + list(program.lines.queue) if line)
+
+        workers = [celery("worker", "--concurrency", "1", "--hostname", name) for name in ("one", "two")]
+        wait_until(lambda: said(workers, " ready.") == 2, lambda: [worker.errors for worker in workers], 120)
+        for late in 0, 1:
+            celery("beat", "--schedule", f"beat{late}", late=late)
+        wait_until(lambda: said(workers, "the period ends in"), lambda: [worker.errors for worker in workers], 120)
+        before = said(workers, "sending the hourly report")
+        wait_until(lambda: said(workers, "the period ends in") == 5, "four more periods", 120)
+        assert said(workers, "sending the hourly report") - before == 4 and all(said([worker], "succeeded") for worker in workers)
