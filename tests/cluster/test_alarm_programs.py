@@ -78,3 +78,32 @@ def test_no_name_adds_a_header_to_a_mail():
             assert data.partition(b"\n\n")[0].isascii() and max(map(len, data.splitlines())) < 999, data
         sendmail.write_text("#!/bin/sh\nexit 75\n")
         assert send("alarm-mail", "", "subject", "text", f"{path}:/usr/bin") == (75, "")
+
+
+def forms_of(*lines):
+    """The ways in which an editor or Ansible writes these lines."""
+    return ["\n".join(lines), "\r\n".join(lines) + "\r\n", "\r\n".join(lines),
+            "# Ansible managed, do not edit\n\n" + "".join(f" {line}\t\n\n" for line in lines)]
+
+
+def test_all_addresses_of_a_file_get_the_mail():
+    cases = [(text, "ann") for text in forms_of("ann")] + [(text, "root") for text in forms_of()]
+    cases += [(text, "ann bob@example.org cy") for text in forms_of("ann, bob@example.org", "cy")]
+    with tempfile.TemporaryDirectory() as path:
+        sendmail = pathlib.Path(path, "sendmail")
+        sendmail.write_text(f'#!/bin/sh\necho "$@" >{path}/words\ncat >{path}/mail\n')
+        sendmail.chmod(0o755)
+        for text, addresses in cases:
+            assert send("alarm-mail", text, "subject", "text", f"{path}:/usr/bin")[0] == 0
+            assert pathlib.Path(path, "words").read_bytes().endswith(f" -- {addresses}\n".encode()), text
+            assert parse_mail(pathlib.Path(path, "mail").read_bytes())["To"] == addresses.replace(" ", ", "), text
+
+
+def test_all_urls_of_a_file_get_the_message():
+    with webhook() as one, webhook() as other:
+        for lines, media_type in (((), "application/json"), (("text",), "text/plain; charset=utf-8")):
+            for text in forms_of(f"{one.url}/a#b", f"{other.url}/c,d", *lines):
+                assert send("alarm-webhook", text, "subject", "text")[0] == 0, text
+                assert (one.posts.pop()[1:3], other.posts.pop()[1:3]) == (("/a", media_type), ("/c,d", media_type)), text
+        one.status = 503
+        assert send("alarm-webhook", f"{one.url}/\n{other.url}/", "subject", "text")[0] == 1 and len(other.posts) == 1
