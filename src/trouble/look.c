@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "format/job_unit.h"
 #include "service/bus.h"
 #include "trouble/report.h"
 
@@ -24,12 +25,6 @@
 #define DEAD_MS 30000
 /* A service is in a loop if so many looks have found a new restart, and no look between them has found it running. */
 #define LOOP_LOOKS 4
-/* The exit statuses of "dlockctl run" for "no server", and from "refused" to "not found". Then those of systemd. */
-#define EXIT_NO_SERVER 122
-#define EXIT_REFUSED 125
-#define EXIT_NOT_FOUND 127
-#define EXIT_SYSTEMD_FIRST 200
-#define EXIT_SYSTEMD_LAST 243
 
 struct restarts {
         char unit[UNIT_NAME_BYTES];
@@ -83,10 +78,10 @@ static void advise_start(struct systemd *systemd, const char *unit, char command
                 (void)trouble_command("systemctl start", unit, command);
 }
 
-/* verb NULL: the advice is to start the unit. */
+/* verb NULL: the advice is to start the unit. The kind tells these reports from those of version 1.4.0. */
 static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
 {
-        struct trouble trouble = { .since_wall_ms = 0 };
+        struct trouble trouble = { .kind = "host-trouble" };
 
         if (!unit_has(systemd, unit, "ActiveState", "active"))
                 trouble.since_wall_ms = unit_get_number(systemd, unit, "InactiveEnterTimestamp") / 1000;
@@ -118,16 +113,19 @@ static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_ot
                (also_by_others && (strcmp(state, "static") == 0 || strcmp(state, "indirect") == 0));
 }
 
-/* The unit of a job never fails. Its start runs as the job's user, so it can tell of itself only by its status. */
+/* The unit of a job never fails, and keeps its status until the next start. So the advice shows the cause, and then
+ * starts the unit again. That runs the job only if it is due. */
 static void judge_job(struct systemd *systemd, const char *unit, struct bytes *list)
 {
         uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
-        char words[96] = "";
+        char words[96] = "", verb[TROUBLE_COMMAND_BYTES] = "";
 
-        if (status == EXIT_NO_SERVER || (status >= EXIT_REFUSED && status <= EXIT_NOT_FOUND) ||
-            (status >= EXIT_SYSTEMD_FIRST && status <= EXIT_SYSTEMD_LAST))
-                put_unit(systemd, unit, "systemctl status",
-                         text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status), list);
+        if (!job_unit_has_not_begun(status))
+                return;
+        if (2 * strlen(unit) + 64 < sizeof(verb))
+                (void)trouble_command("systemctl --no-pager status", unit, verb);
+        put_unit(systemd, unit, text_add(verb, sizeof(verb), "%ssystemctl start", *verb ? "; " : ""),
+                 text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status), list);
 }
 
 static void judge_off(struct systemd *systemd, const struct unit *unit, struct bytes *list)
@@ -140,7 +138,7 @@ static void judge_off(struct systemd *systemd, const struct unit *unit, struct b
         } else if (!unit_is_kind(name, ".service")) {
                 if (is_wanted(systemd, name, false) && is_off_for(systemd, name, DEAD_MS))
                         put_unit(systemd, name, NULL, "is enabled, but stopped", list);
-        } else if (text_after(name, "dlock-job-")) {
+        } else if (text_after(name, JOB_UNIT_PREFIX)) {
                 judge_job(systemd, name, list);
         }
 }

@@ -3,7 +3,8 @@
 
 #include <stdbool.h>
 
-#define JOB_UNIT_PREFIX "dlock-job-"
+#include "format/job_unit.h"
+
 #define JOB_ESCAPED_BYTES_MAX 200
 
 /* kind: "timer" or "service". NULL: the name would be too long. */

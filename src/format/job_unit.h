@@ -1,0 +1,21 @@
+/* job_unit.h - the unit of "dlockctl job add", and what its exit status tells its host.
+ *
+ * The start of a job runs as the job's user, so it cannot write a report (O6). But systemd keeps its exit status. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define JOB_UNIT_PREFIX "dlock-job-"
+/* The drop-in that all these units share sets this variable, so it also reaches the units of older versions. */
+#define JOB_UNIT_VARIABLE "DLOCK_JOB_UNIT"
+
+/* "dlockctl run" could not begin. The status is in the range of systemd's own, which has no use for this one. So a node
+ * of version 1.4.0 understands it too. */
+#define JOB_UNIT_EXIT_NOT_BEGUN 223
+
+/* systemd could not start dlockctl, or dlockctl could not begin. The status of a job's command never looks so. */
+static inline bool job_unit_has_not_begun(uint64_t status)
+{
+        return status >= 200 && status <= 243;
+}
