@@ -1,11 +1,30 @@
 #include "dlockd/absence.h"
 
-#include "dlockd/daemon.h"
+#include "dlockd/gossip.h"
 #include "replica/reach.h"
 
 #define LOOK_MS 2000
 /* An election takes less. */
 #define CUT_OFF_MS 30000
+/* As for a voter. An idle learner answers at least twice in a timeout (C7). */
+#define SILENT_TIMEOUTS 10
+
+bool absence_is_silent(const struct daemon *daemon, uint64_t node)
+{
+        return !raft_configuration_votes(replica_members(daemon->replica), node) &&
+               raft_silent_ms(replica_raft(daemon->replica), node) >= SILENT_TIMEOUTS * daemon->config.timeout_ms;
+}
+
+/* O14: the clients of a learner need the leader. So all nodes take the leader's word, and their alarms agree. */
+static bool is_present(const struct daemon *daemon, uint64_t node)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct gossip leader = { .news = { peer_hub_gossip(daemon->hub, raft_leader(raft)) }, .count = 1 };
+
+        if (leader.news[0] && node != raft_id(raft) && node != raft_leader(raft))
+                return gossip_is_linked(&leader, node);
+        return daemon_is_connected(daemon, node) && !absence_is_silent(daemon, node);
+}
 
 static uint64_t find_since(const struct daemon *daemon, uint64_t node)
 {
@@ -22,11 +41,14 @@ static void look_at_members(struct daemon *daemon)
 
         /* A node that has had no leader for long may be the one that is cut off. */
         for (size_t i = 0; i < members->count && daemon->now - daemon->led_at < CUT_OFF_MS; i++) {
-                if (daemon_is_connected(daemon, members->members[i].id))
+                if (is_present(daemon, members->members[i].id))
                         continue;
                 found.all[found.count].node = members->members[i].id;
                 found.all[found.count++].since_ms = find_since(daemon, members->members[i].id);
         }
+        /* A learner that falls silent changes no link, but the leader has news. */
+        if (found.count != daemon->absences.count)
+                daemon->calm_at = MAX(daemon->calm_at, daemon->now + LOOK_MS);
         daemon->absences = found;
 }
 
@@ -40,5 +62,5 @@ uint64_t absence_ms(const struct daemon *daemon, uint64_t node)
 {
         if (raft_configuration_votes(replica_members(daemon->replica), node))
                 return reach_absent_ms(daemon->replica, node);
-        return daemon_is_connected(daemon, node) ? 0 : daemon->now - find_since(daemon, node);
+        return is_present(daemon, node) ? 0 : MAX(daemon->now - find_since(daemon, node), UINT64_C(1));
 }

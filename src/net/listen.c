@@ -128,6 +128,20 @@ int listen_bind(const struct address *address, struct listen_sockets *sockets)
         return 0;
 }
 
+bool listen_lacks_address(const struct address *address)
+{
+        struct address any_port = *address;
+        struct sockaddr_storage storage;
+        _cleanup_close_ int fd = -1;
+        socklen_t size;
+
+        any_port.port = 0;
+        if (address->kind != ADDRESS_TCP || resolve_numeric(&any_port, &storage, &size) < 0)
+                return false;
+        fd = socket(storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        return fd >= 0 && bind(fd, (const struct sockaddr *)&storage, size) < 0 && errno == EADDRNOTAVAIL;
+}
+
 static bool is_bound_to(int fd, const struct address *address)
 {
         struct sockaddr_storage bound = { 0 }, wanted = { 0 };

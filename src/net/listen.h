@@ -24,6 +24,8 @@ int listen_bind(const struct address *address, struct listen_sockets *sockets);
 /* True when one of the sockets is bound to address. */
 bool listen_has(const struct listen_sockets *sockets, const struct address *address);
 
+/* True: it is a numeric address that this host does not have now. */
+bool listen_lacks_address(const struct address *address);
 /* The next connection, non-blocking and close-on-exec, or -errno (-EAGAIN: none now). */
 int listen_accept(int fd);
 

@@ -43,6 +43,8 @@ struct reach {
 
 /* The gaps that count now. Returns their number. */
 size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH_GAPS]);
+/* The age of the oldest gap of this voter, at least 1, also if that gap does not count yet. 0: it has none. */
+uint64_t reach_apart_ms(const struct replica *replica, uint64_t node);
 /* For how long this voter has been absent, at least 1. 0: it is not absent, or is no voter. */
 uint64_t reach_absent_ms(const struct replica *replica, uint64_t node);
 

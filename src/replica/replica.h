@@ -216,6 +216,8 @@ struct id128 replica_cluster(const struct replica *replica);
 uint64_t replica_applied(const struct replica *replica);
 /* The newest entry that is in this node's log, or that a leader has called committed. */
 uint64_t replica_newest_index(const struct replica *replica);
+/* The highest index that another leader has called committed. */
+uint64_t replica_heard_commit(const struct replica *replica);
 /* Cluster time: now on the leader, as of its last word elsewhere. */
 uint64_t replica_cluster_ms(const struct replica *replica);
 /* The age of the cluster (T8), for durations that people read. While no leader is heard, this node's clock counts. */

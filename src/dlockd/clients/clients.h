@@ -41,3 +41,6 @@ void connection_stop(struct connection_table *table);
 size_t connection_count(const struct connection_table *table);
 /* The highest number of connections that the node accepts. */
 size_t connection_count_max(const struct connection_table *table);
+/* How near the node is to the first of its limits for connections. From 100 on, it turns clients away.
+ * *ret_user: the user or remote host with the most connections, or "". */
+size_t connection_percent_used(struct connection_table *table, const char **ret_user);

@@ -113,6 +113,7 @@ struct connection_table {
         TAILQ_HEAD(, connection) dirty, ungreeted;
         uint64_t now, next_scan, next_unread_warning;
         uint64_t accept_again, next_accept_warning; /* accept_again is 0 while the node accepts clients */
+        uint64_t lacks_files_until;                 /* each accept that fails for lack of resources moves this */
         bool held;                                  /* no request is taken now */
         bool stopped;
         char host_tag[PRINCIPAL_TAG_BYTES]; /* "1a2b3c4d", of the users of this host; "": it has no machine id */
@@ -146,6 +147,8 @@ void share_leave(const struct connection *connection);
 struct user *share_most_unread(struct connection_table *table);
 /* A local user other than root may have half of what a node has for all. True: count is more than that. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most);
+/* How near the first user is to that half. *ret_user: the name of the user with the most connections, or "". */
+size_t share_percent_used(struct connection_table *table, const char **ret_user);
 
 /* --- flow.c --- */
 

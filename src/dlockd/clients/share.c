@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/phrase.h"
 #include "dlockd/clients/connection_internal.h"
 
 static int compare_users(const struct user *a, const struct user *b)
@@ -59,4 +60,20 @@ struct user *share_most_unread(struct connection_table *table)
 bool share_passes_half(const struct connection *connection, size_t count, size_t most)
 {
         return !principal_is_root(connection->principal.text) && !is_remote(connection) && count > most / 2;
+}
+
+size_t share_percent_used(struct connection_table *table, const char **ret_user)
+{
+        size_t most = 0, limited = 0;
+        struct user *user;
+
+        *ret_user = "";
+        RB_FOREACH(user, user_tree, &table->users) {
+                if (user->count > most)
+                        *ret_user = phrase("%.*s", (int)principal_user_size(user->name.text), user->name.text);
+                most = MAX(most, user->count);
+                if (principal_is_local(user->name.text) && !principal_is_root(user->name.text))
+                        limited = MAX(limited, user->count);
+        }
+        return 100 * limited / MAX(table->count_max / 2, (size_t)1);
 }
