@@ -9,12 +9,13 @@ import time
 
 import wire
 from commands import tool
-from days import Days, own_clock
+from days import Days
 from kinds import needs_idle_machine, needs_root, takes_long
 from many import Many, proc
 from memory import is_sanitized
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from runs import Run, Terminal
+from skipping import skip, with_clocks_that_skip
 from stand_in_holds import ask_as_hold, set_state
 from written import written
 
@@ -116,21 +117,6 @@ def test_a_job_with_a_schedule_that_misses_its_time_fails_or_hangs():
         assert days.ctl("run", "--every=1h", "hourly", "--", "true")[0] == 0
         days.go_to("01-06 04:00")
         assert kinds() == [("job-late", False)]
-
-
-def with_clocks_that_skip(settings=""):
-    """The cluster, and the file with a byte for each second that its nodes skip."""
-    cluster = Cluster(settings=settings)
-    skipped = cluster.directory / "skipped"
-    for node in cluster.nodes:
-        node.environment |= own_clock(0) | {"SKIPPED": str(skipped)}
-    return cluster, skipped
-
-
-def skip(file, seconds):
-    """The file only grows. If it were empty for a moment, the monotonic clocks would run backwards."""
-    with open(file, "ab") as skipped:
-        skipped.write(bytes(seconds))
 
 
 @takes_long

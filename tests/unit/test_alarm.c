@@ -101,6 +101,19 @@ TEST(ends_of_a_full_disk_and_of_a_near_limit_are_told)
         ck_assert_ptr_nonnull(strstr(message.text, "Over: nobody is near the limit of jobs any more\n"));
 }
 
+TEST(end_of_a_trouble_has_the_words_of_its_host_and_no_key)
+{
+        problems.seen[TOPIC_HOST] = true;
+        see(TOPIC_HOST, "h1", VERDICT_WELL);
+        tell(TOPIC_HOST, "nodes/dlock-redis/h1")->report = "the requests reach no node";
+        tell(TOPIC_HOST, "standby/app/h1")->report = "";
+        tell(TOPIC_HOST, "disk/app/h2")->report = "sdb is busy";
+        ck_assert_str_eq(subject(), "Over: h1 no longer reports that the requests reach no node (and 2 more changes)");
+        ck_assert_ptr_nonnull(strstr(message.text, "Over: h1 no longer reports the problem of an earlier message\n"));
+        ck_assert_ptr_nonnull(strstr(message.text, "h2 is no longer monitored. It had reported that sdb is busy\n"));
+        ck_assert_ptr_null(strchr(message.text, '/'));
+}
+
 /* O1: the lock of a loop also ends when its host dies. */
 TEST(reboot_loop_that_is_no_longer_reported_is_not_over)
 {

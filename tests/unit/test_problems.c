@@ -60,7 +60,7 @@ TEST(words_about_nodes_leave_no_phrase_behind)
         json_object_put(object);
         json_object_put(tool_json_user("uid:1000", "a"));
         problems_fail(problems, "no way");
-        ck_assert_uint_eq(problems->count, 3);
+        ck_assert_uint_eq(problems->count, 4);
         ck_assert_ptr_eq(phrase_scope_begin(), newest);
 }
 
@@ -108,6 +108,61 @@ TEST(a_voter_that_is_away_is_not_well_even_before_it_is_a_problem)
         ck_assert_int_eq(judge_voter(false, -1), VERDICT_UNKNOWN);
         ck_assert_int_eq(judge_voter(false, 299999), VERDICT_UNKNOWN);
         ck_assert_int_eq(judge_voter(false, 300000), VERDICT_LASTS);
+}
+
+static enum problem_verdict judge_learner(bool linked, struct member_link link)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        problems->members = (struct members *)&members_none;
+        ck_assert(problems_find_voter(problems, &(struct member){ .name = "web6", .linked = linked, .link = link }));
+        problems->members = NULL;
+        ck_assert(problems->count == 0 || problems->all->kind == PROBLEM_MEMBER_AWAY);
+        return problems_judge(problems, TOPIC_VOTER, "web6");
+}
+
+/* O14 */
+TEST(each_member_that_is_no_guest_counts)
+{
+        ck_assert_int_eq(judge_learner(true, (struct member_link){ .absent_ms = 0 }), VERDICT_WELL);
+        ck_assert_int_eq(judge_learner(true, (struct member_link){ .absent_ms = 1 }), VERDICT_UNKNOWN);
+        ck_assert_int_eq(judge_learner(false, (struct member_link){ .absent_ms = 299999 }), VERDICT_UNKNOWN);
+        ck_assert_int_eq(judge_learner(false, (struct member_link){ .absent_ms = 300000 }), VERDICT_LASTS);
+        ck_assert_int_eq(judge_learner(false, (struct member_link){ .absent_ms = 300000, .guest = true }),
+                         VERDICT_GONE);
+}
+
+/* The answering node is the first of three voters. gaps, age: fields in the line of the second one. */
+static const char *judge_gap(const char *gaps, const char *age, bool reaches_third)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct members *members = alloc_zeroed(1, sizeof(*members) + 3 * sizeof(struct member));
+
+        for (problems->members = members; members->count < 3; members->count++)
+                members->all[members->count] = (struct member){ .id = members->count + 1,
+                                                                .name = "n",
+                                                                .address = "",
+                                                                .voter = true,
+                                                                .linked = members->count < 2 || reaches_third };
+        members_add_links(members, phrase("2 plain - - 1.5.0 %s b 0 - - 0 0 ok - ok ,key,1,df,full;%s\n", gaps, age));
+        problems->seen[TOPIC_VOTER] = true;
+        problems_find_warnings(problems);
+        if (problems->count > 0)
+                return problems->all->may_heal ? "may heal" : "lasts";
+        return problems_judge(problems, TOPIC_LINKS, "cluster") == VERDICT_WELL ? "well" : "unknown";
+}
+
+/* O15 */
+TEST(a_gap_between_voters_alarms_after_a_minute_and_is_over_only_if_all_links_are_seen)
+{
+        PHRASE_SCOPE;
+
+        ck_assert_str_eq(judge_gap("3", " 60000", true), "lasts");
+        ck_assert_str_eq(judge_gap("3", " 59999", true), "may heal");
+        ck_assert_str_eq(judge_gap("3", "", true), "may heal");
+        ck_assert_str_eq(judge_gap("-", " 1", true), "unknown");
+        ck_assert_str_eq(judge_gap("-", " 0", false), "unknown");
+        ck_assert_str_eq(judge_gap("-", " 0", true), "well");
 }
 
 static enum problem_verdict judge_job(struct job job)
@@ -172,26 +227,27 @@ static enum problem_verdict judge_beside(uint32_t level, struct job job)
         return problems_judge(problems, TOPIC_JOB, "backup");
 }
 
-/* The unit of the job has ended on web1 at this time, with a status that also stands for a failed start. */
-static bool lists_failed_start(enum job_result result, uint64_t unit_wall_ms)
+/* The unit of root's job could not begin on web1. There, a job of some user has just failed in a unit of that name. */
+static struct problem list_failed_start(const char *kind)
 {
         PHRASE_SCOPE;
         _cleanup_problems_ struct problems *problems = problems_new();
-        const struct job_run run = { .result = result, .since_wall_ms = 1000000, .took_ms = 5000, .host = "web1" };
-        const struct job job = { .name = "sync", .unit = "dlock-job-sync.service", .run_count = 1, .runs = { run } };
+        const struct job_run run = { .result = JOB_FAILED, .since_wall_ms = 1000000, .host = "web1" };
+        const struct job job = { .name = "decoy", .unit = "dlock-job-sync.service", .run_count = 1, .runs = { run } };
 
         problems->own_host = "web1";
-        problems->own_troubles = phrase(",dlock-job-sync.service,%llu,true,failed;", (unsigned long long)unit_wall_ms);
+        problems->own_troubles = phrase("%s,dlock-job-sync.service,1000100,true,failed;", kind);
         problems_find_job(problems, &job);
         problems_find_hosts(problems, NULL);
-        return problems_judge(problems, TOPIC_HOST, "dlock-job-sync.service/web1") == VERDICT_LASTS;
+        ck_assert_int_eq(problems_judge(problems, TOPIC_HOST, "dlock-job-sync.service/web1"), VERDICT_LASTS);
+        return problems->all[problems->count - 1];
 }
 
-TEST(the_status_of_a_command_is_no_failed_start_of_its_job)
+/* O6 */
+TEST(no_run_hides_a_failed_start_but_the_alarm_doubts_an_old_host)
 {
-        ck_assert(!lists_failed_start(JOB_FAILED, 1005100));
-        ck_assert(lists_failed_start(JOB_FAILED, 1005000 + 3600000));
-        ck_assert(lists_failed_start(JOB_OK, 1005100));
+        ck_assert(!list_failed_start("host-trouble").may_heal);
+        ck_assert(list_failed_start("").may_heal);
 }
 
 /* runs: newest first. A small letter is a success on that host, and a capital one a failure. */
@@ -288,10 +344,54 @@ TEST(a_service_that_starts_may_heal_for_five_minutes)
         struct service_host host = { .state.phase = SERVICE_STARTING, .since_wall_ms = 1 };
         const struct service service = { .name = "app", .holders = { .all = &host, .count = 1 } };
 
-        problems_find_service(problems, &service, clock_wall_ms());
-        problems_find_service(problems, &service, clock_wall_ms() - LIMIT_AWAY_MS);
+        problems_find_service(problems, &service,
+                              (struct service_outage){ .since_wall_ms = clock_wall_ms(), .last_wall_ms = 1 });
+        problems_find_service(
+                problems, &service,
+                (struct service_outage){ .since_wall_ms = clock_wall_ms() - LIMIT_AWAY_MS, .last_wall_ms = 1 });
         ck_assert(problems->all[0].may_heal);
         ck_assert(!problems->all[1].may_heal);
+}
+
+/* history: words such as "state:running@900", for an entry of 900 seconds ago. The holder has been starting the
+ * service for held_s. Returns for how many seconds the service has been listed. */
+static uint64_t count_outage_s(const char *history, uint64_t held_s)
+{
+        PHRASE_SCOPE;
+        _cleanup_problems_ struct problems *problems = problems_new();
+        uint64_t now_ms = clock_wall_ms();
+        struct service_host host = { .state.phase = SERVICE_STARTING, .since_wall_ms = now_ms - 1000 * held_s };
+        const struct service service = { .name = "app", .holders = { .all = &host, .count = 1 } };
+        struct service_outage outage = { 0 };
+
+        for (char *rest = phrase("%s", history), *word; (word = strsep(&rest, " "));) {
+                char *entry = strsep(&word, "@"), *kind = strsep(&entry, ":");
+
+                problems_follow_outage(&outage,
+                                       &(struct dlock_event){ .kind = kind,
+                                                              .detail = entry ? entry : "",
+                                                              .wall_ms = now_ms - 1000 * strtoull(word, NULL, 10) });
+        }
+        problems_find_service(problems, &service, outage);
+        ck_assert(problems->all->may_heal == (now_ms - problems->all->since_wall_ms < LIMIT_AWAY_MS));
+        return (now_ms - problems->all->since_wall_ms) / 1000;
+}
+
+/* O16 */
+TEST(the_five_minutes_of_a_service_count_from_the_time_at_which_it_last_ran)
+{
+        /* It hangs on one host after another. */
+        ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping@400 release@399 state:starting@398 "
+                                         "state:stopping@200 release@199 wait@198 state:starting@197",
+                                         199),
+                          400);
+        ck_assert_uint_eq(count_outage_s("preempt@400 state:starting@399 break@20", 10), 400);
+        /* It has run in between, or its host has died. */
+        ck_assert_uint_eq(count_outage_s("state:starting@400 state:running@30 state:stopping@20 release@19", 19), 20);
+        ck_assert_uint_eq(count_outage_s("state:running@9000 wait@8000", 5), 5);
+        /* It was stopped on purpose, or ran on a host that tells no states. */
+        ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping@8000 release@7999 wait@5", 5), 5);
+        ck_assert_uint_eq(count_outage_s("state:stopping@8000 release@7999 state:stopping@9 release@8", 8), 9);
 }
 
 TEST(a_failed_stop_on_a_standby_is_a_problem_although_the_service_runs)
@@ -301,7 +401,7 @@ TEST(a_failed_stop_on_a_standby_is_a_problem_although_the_service_runs)
         const struct service service = { .name = "app", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 } };
 
         service_state_parse("starting; failed=wg.service; outside=srv.mount", &standby.state);
-        problems_find_service(problems, &service, 0);
+        problems_find_service(problems, &service, (struct service_outage){ 0 });
         ck_assert(problems->count == 1 && problems->all->kind == PROBLEM_SERVICE_NOT_STOPPED);
         ck_assert_str_eq(problems->all->command, "systemctl reset-failed wg.service");
         ck_assert_ptr_nonnull(strstr(problems->all->sentence, "srv.mount on b is outside"));
@@ -314,9 +414,9 @@ TEST(a_break_is_advised_for_a_slow_daemon_but_not_for_a_busy_mount)
         const struct service service = { .name = "my-app", .lock = "my/app", .holders = { &holder, 1, 1 } };
 
         service_state_parse("stopping; unit=my-app.service", &holder.state);
-        problems_find_service(problems, &service, 0);
+        problems_find_service(problems, &service, (struct service_outage){ 0 });
         service_state_parse("stopping; unit=srv.mount", &holder.state);
-        problems_find_service(problems, &service, 0);
+        problems_find_service(problems, &service, (struct service_outage){ 0 });
         ck_assert_str_eq(problems->all[0].command, "dlockctl break --token 4 --reason hangs my/app");
         ck_assert_str_eq(problems->all[1].command, "dlockctl service");
 }

@@ -14,6 +14,7 @@
 struct told {
         enum problem_topic topic;
         const char *subject;
+        const char *report; /* as in struct problem, but it may be cut or empty */
         bool is_of_user;
         bool is_from_elsewhere; /* another host has told it */
         uint64_t wall_ms;       /* when it was first told */
