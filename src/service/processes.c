@@ -134,9 +134,9 @@ bool processes_exist(const char *cgroup, pid_t except_session)
         return visit_cgroup(cgroup, count_here, except_session) > 0;
 }
 
-void processes_terminate(const char *cgroup)
+void processes_signal(const char *cgroup, int number)
 {
-        (void)visit_cgroup(cgroup, signal_here, SIGTERM);
+        (void)visit_cgroup(cgroup, signal_here, number);
 }
 
 void processes_kill(const char *cgroup)

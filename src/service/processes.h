@@ -8,7 +8,7 @@
 
 /* Processes of this session do not count. 0: all count. */
 bool processes_exist(const char *cgroup, pid_t except_session);
-/* Sends SIGTERM once. */
-void processes_terminate(const char *cgroup);
+/* Sends the signal once. */
+void processes_signal(const char *cgroup, int number);
 /* Sends SIGKILL, also to processes that appear meanwhile. */
 void processes_kill(const char *cgroup);

@@ -5,6 +5,7 @@ The hosts have no udev, so systemd knows no devices there. Two changes make it t
 import contextlib
 import ctypes
 import fcntl
+import glob
 import itertools
 import os
 import pathlib
@@ -22,6 +23,7 @@ FSCK_CGROUP = rf"system-systemd\x2dfsck.slice/{FSCK}"
 MMP_S = 64
 # It delays fsck by this time, even after a clean unmount.
 MMP_FSCK_S = 11
+CHECKERS = {"ext4": ("e2fsck", "-fn"), "xfs": ("xfs_repair", "-fn"), "btrfs": ("btrfs", "check")}
 LOOP_SET_STATUS64, LOOP_GET_STATUS64, SIZE_LIMIT_AT = 0x4C04, 0x4C05, 32
 
 # systemd ignores the devices in /etc/fstab where /sys is read-only.
@@ -49,11 +51,12 @@ def detach_leftovers():
 
 def is_in_use(host):
     """The kernel has the file system of this host's device, whatever the mount tables say."""
-    return os.path.exists(f"/sys/fs/ext4/{os.path.basename(host.shared_device)}")
+    name = os.path.basename(host.shared_device)
+    return any(glob.glob(f"/sys/fs/{place}/{name}") for place in ("ext4", "xfs", "btrfs/*/devices"))
 
 
 @contextlib.contextmanager
-def shared_disk(lab):
+def shared_disk(lab, kind="ext4"):
     """While inside, each host has an empty disk at DISK. At the end it must be unmounted, and without damage."""
     def plug_in(host):
         number = os.stat(host.shared_device).st_rdev
@@ -72,7 +75,7 @@ def shared_disk(lab):
         lab.each(plug_in)
         yield
         wait_until(lambda: not any(map(is_in_use, lab.hosts)), "the disk to be unmounted")
-        done = subprocess.run(["e2fsck", "-fn", image], capture_output=True, text=True, check=False)
+        done = subprocess.run([*CHECKERS[kind], image], capture_output=True, text=True, check=False)
         assert done.returncode == 0 and "? no" not in done.stdout and "with errors" not in done.stdout, done
 
 

@@ -181,17 +181,12 @@ def a_bad_configuration_moves_it(watcher, hosts):
     forgive(hosts, PG)
 
 
-def a_busy_mount_keeps_the_lock(_, hosts):
+def a_shell_in_the_home_of_postgres_is_ended(_, hosts):
     holder = settle(hosts, PG)[0]
-    holder.run(f"systemd-run -q --unit=visitor sh -c 'cd {PG.mount}; exec sleep infinity'")
-    drain = holder.start("dlockctl drain")
-    wait_for_state(hosts[0], PG, "stopping", MOUNT)
-    # Longer than the lease and the lock-delay.
-    holds_for(16, lambda: [host for host in hosts if uses(host, PG)] == [holder], "the disk stays where it is")
-    assert listed(hosts[0], PG)["host"] == holder.name
-    holder.run("systemctl stop visitor")
-    said = drain.communicate()
-    assert drain.returncode == 0 and " has it after " in said[0], said
+    holder.run("systemd-run -q --collect --unit=visitor su - postgres -c 'exec sleep infinity'")
+    wait_until(lambda: holder.ok("pgrep -u postgres -x sleep"), "the shell")
+    assert " has it after " in holder.out("dlockctl drain", bound=180)
+    assert not holder.ok("pgrep -u postgres -x sleep")
     holder.run("dlockctl undrain")
     assert settle_with_data(hosts)[0] is not holder
 
@@ -292,7 +287,7 @@ def test_postgresql_on_a_shared_disk(labs):
                 the_journal_says_how_to_keep_it_stopped,
                 a_check_as_postgres_leaves_its_shared_memory_alone,
                 a_bad_configuration_moves_it,
-                a_busy_mount_keeps_the_lock,
+                a_shell_in_the_home_of_postgres_is_ended,
                 a_killed_hold_moves_it,
                 a_restart_of_the_holding_hold_moves_it,
                 a_hung_hold_moves_it_without_a_supervisor,

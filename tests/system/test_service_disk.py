@@ -12,7 +12,6 @@ from services import (
     UNITS,
     WITH_WEB,
     add,
-    forgive,
     holds_for,
     listed,
     moved,
@@ -28,7 +27,7 @@ from services import (
     write_units,
 )
 from shared_disk import DISK, MMP_S, cut_power, is_in_use, local_disks, shared_disk
-from watcher import Service, Watcher, has_processes, is_mounted
+from watcher import Service, Watcher, has_processes
 
 BOOKS = Service("books", mount="/srv/books")
 # It keeps the disk busy, and notes the file system on which it has started.
@@ -49,7 +48,8 @@ TIMER = "[Unit]\nPartOf=books.service\n[Timer]\nOnActiveSec=0.1\nAccuracySec=1ms
 # Ways to keep the disk mounted, as options and command of systemd-run.
 SANDBOX = f"-p ProtectSystem=strict -p ReadWritePaths={BOOKS.mount}/data sleep infinity"
 CONTAINER = "unshare --mount sleep infinity"
-SHELL = f"sh -c 'cd {BOOKS.mount} && exec sleep infinity'"
+# Like an interactive shell, it ignores SIGTERM.
+SHELL = f"sh -c 'trap \"\" TERM; cd {BOOKS.mount} && exec sleep infinity'"
 
 
 @contextlib.contextmanager
@@ -67,9 +67,9 @@ def books(labs, options, fsck=2, packages=None):
         hosts[0].run("dlockctl service stop books")
 
 
-def keep_mounted(host, way):
-    host.run(f"systemd-run -q --collect --unit=visitor {way}")
-    wait_until(lambda: host.ok("grep -qx sleep /proc/$(systemctl show --value -p MainPID visitor)/comm"), "the visitor")
+def keep_mounted(host, way, unit="visitor"):
+    host.run(f"systemd-run -q --collect --unit={unit} {way}")
+    wait_until(lambda: host.ok(f"grep -qx sleep /proc/$(systemctl show --value -p MainPID {unit})/comm"), f"the {unit}")
 
 
 def users(hosts):
@@ -94,15 +94,6 @@ def a_copy_of_the_mount_keeps_the_lock(_, hosts):
     # Longer than the lease and the lock-delay.
     move_past(hosts, SANDBOX, 16)
     move_past(hosts, CONTAINER, 1)
-    move_past(hosts, SHELL, 1)
-
-    holder, _, other = settle(hosts, BOOKS)
-    holder.run(f"mount --bind {BOOKS.mount}/data /mnt")
-    move = holder.start("dlockctl service move books", bound=180)
-    wait_for_problem(other, "service-not-stopped", "has a mount of it")
-    assert users(hosts) == [holder] and listed(other, BOOKS)["host"] == holder.name
-    holder.run("umount /mnt")
-    assert " has it after " in move.communicate()[0]
     wait_for_no_problem(hosts)
 
 
@@ -130,21 +121,6 @@ def the_task_of_a_timer_moves_too(_, hosts):
     wait_until(lambda: tasks() == [heir], "the task to run on the next host")
 
 
-def a_cut_with_a_shell_in_the_mount_is_a_problem_and_mounts_nothing(_, hosts):
-    holder, heir, other = settle(hosts, BOOKS)
-    keep_mounted(holder, SHELL)
-    holder.lab.cut(holder)
-    wait_until(lambda: listed(heir, BOOKS).get("host") == heir.name, "the lock to move")
-    holder.lab.heal()
-    wait_for_problem(other, "service-not-stopped", f"On {holder.name}, srv-books.mount has not stopped")
-    problem = wait_for_problem(other, "service-not-stopped", "has a file or directory open there")
-    wait_until(lambda: "MMP" in heir.out("journalctl -q -u 'systemd-fsck@*'"), "the next host to refuse the disk")
-    assert is_mounted(holder, BOOKS) and users(hosts) == [holder]
-    holder.run(problem["command"])
-    wait_for_state(other, BOOKS, "running")
-    forgive(hosts, BOOKS)
-
-
 def a_shutdown_ends_the_sandbox_and_moves_it(watcher, hosts):
     holder = settle(hosts, BOOKS)[0]
     keep_mounted(holder, SANDBOX)
@@ -154,7 +130,7 @@ def a_shutdown_ends_the_sandbox_and_moves_it(watcher, hosts):
     assert "ordering cycle" not in holder.out("journalctl -q -o cat")
 
 
-def a_cut_with_a_copy_of_the_mount_is_a_problem_too(_, hosts):
+def a_cut_with_a_copy_of_the_mount_is_a_problem_and_mounts_nothing(_, hosts):
     holder, heir, other = settle(hosts, BOOKS)
     keep_mounted(holder, CONTAINER)
     holder.lab.cut(holder)
@@ -163,6 +139,8 @@ def a_cut_with_a_copy_of_the_mount_is_a_problem_too(_, hosts):
     wait_for_problem(other, "service-not-stopped", "although another host may have the service books")
     problem = wait_for_problem(other, "service-not-stopped", "visitor.service")
     assert holder.name not in [each["host"] for each in listed(other, BOOKS)["next"]]
+    wait_until(lambda: "MMP" in heir.out("journalctl -q -u 'systemd-fsck@*'"), "the next host to refuse the disk")
+    assert users(hosts) == [holder] and holder.is_active("visitor")
     holder.run(problem["command"])
     wait_for_state(other, BOOKS, "running")
 
@@ -186,10 +164,7 @@ def test_a_disk_is_mounted_on_one_host(labs):
         protect(hosts, said)
         # The next host runs fsck, which refuses the disk.
         watcher.compares = False
-        play(watcher, [
-            a_cut_with_a_shell_in_the_mount_is_a_problem_and_mounts_nothing,
-            a_cut_with_a_copy_of_the_mount_is_a_problem_too,
-        ], hosts)
+        play(watcher, [a_cut_with_a_copy_of_the_mount_is_a_problem_and_mounts_nothing], hosts)
 
 
 test_a_disk_is_mounted_on_one_host.takes_long = True
@@ -270,7 +245,7 @@ def power_cut(watcher, hosts, holder):
 
 @layer.needs("groups")
 def test_random_moves_cuts_and_power_cuts_leave_a_busy_disk_whole(labs):
-    """No host runs fsck, which could hide a damage."""
+    """A shell sits in the mount at each fault. No host runs fsck, which could hide a damage."""
     seed = os.environ.get("SEED") or str(time.time_ns())
     dice = random.Random(seed)
     print(f"    SEED={seed}", flush=True)
@@ -280,10 +255,12 @@ def test_random_moves_cuts_and_power_cuts_leave_a_busy_disk_whole(labs):
             wait_for_voters(hosts[0], None, 3)
             holder = settle(hosts, BOOKS)[0]
             holder.run(f"cd {BOOKS.mount} && echo {number} >>rounds && sync rounds .")
+            keep_mounted(holder, SHELL, "shell")
             fault = dice.choice([move, move_past_a_container, cut, cut, power_cut, power_cut])
             print(f"    {time.strftime('%T')} {number}: {fault.__name__} on {holder.name}", flush=True)
             fault(watcher, hosts, holder)
             rounds = settle(hosts, BOOKS)[0].read(f"{BOOKS.mount}/rounds").split()
+            assert not holder.is_active("shell")
             assert rounds == [str(each + 1) for each in range(number)], rounds
             watcher.check()
 

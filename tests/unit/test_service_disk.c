@@ -1,11 +1,14 @@
-/* Tests how dlock reads a disk (V15). tests/system/test_service_disk.py has real devices. */
+/* Tests how dlock reads a disk (V15), and whom it takes for its user (V19). Booted hosts have real devices. */
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include "base/phrase.h"
 #include "service/disk.h"
+#include "service/file_system.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 
@@ -44,6 +47,85 @@ TEST(a_device_that_the_host_mounts_at_boot_is_no_shared_disk)
         in_group = is_guarded_with("StopPropagatedFrom", "dlock-hold@app.service");
         ck_assert_int_eq(unlink(device), 0);
         ck_assert(by_hand && !at_boot && from_ours && in_group);
+}
+
+TEST(only_a_mount_that_somebody_has_added_by_hand_ends_with_the_service)
+{
+        static const struct {
+                const char *property, *value;
+                bool is_foreign;
+        } cases[] = {
+                { "FragmentPath", "", false },
+                { "FragmentPath", "/etc/systemd/system/pool.mount", true },
+                { "ActiveEnterTimestampMonotonic", "1", true },
+                { "StopPropagatedFrom", "dlock-hold@other.service", true },
+                { "StopPropagatedFrom", "dlock-hold@app.service", false },
+        };
+        const char *device = phrase("/tmp/dlock-device-%d", getpid());
+        size_t right = 0;
+
+        if (mknod(device, S_IFBLK | 0600, makedev(0, 1)) < 0)
+                SKIP("it needs root");
+        fake_set("srv.mount", "Mount.What", device);
+        fake_set("srv.mount", "StopPropagatedFrom", "dlock-hold@app.service");
+        fake_set("srv.mount", "ActiveEnterTimestampMonotonic", "2");
+        fake_set("pool.mount", "Mount.What", device);
+        fake_unit("pool.mount")->phase = UNIT_ACTIVE;
+        for (; right < ARRAY_SIZE(cases); right++) {
+                fake_set("pool.mount", "ActiveEnterTimestampMonotonic", "3");
+                fake_set("pool.mount", cases[right].property, cases[right].value);
+                if ((disk_find_foreign(&fake_systemd, "srv.mount") != NULL) != cases[right].is_foreign)
+                        break;
+                fake_set("pool.mount", cases[right].property, "");
+        }
+        ck_assert_int_eq(unlink(device), 0);
+        ck_assert_uint_eq(right, ARRAY_SIZE(cases));
+}
+
+TEST(a_process_uses_a_file_system_only_while_it_has_a_file_open_or_mapped)
+{
+        struct file_system system = { .mounts = "" };
+        int fd = open("/dev/shm", O_TMPFILE | O_RDWR, 0600);
+        struct stat status, parent;
+        void *mapping;
+
+        if (fd < 0 || stat("/dev", &parent) < 0 || fstat(fd, &status) < 0 || status.st_dev == parent.st_dev)
+                SKIP("it needs a tmpfs of its own on /dev/shm");
+        system.number = status.st_dev;
+        ck_assert(file_system_is_used_by(&system, getpid()));
+        mapping = mmap(NULL, 1, PROT_READ, MAP_SHARED, fd, 0);
+        ck_assert_int_eq(close(fd), 0);
+        ck_assert(file_system_is_used_by(&system, getpid()));
+        ck_assert_int_eq(munmap(mapping, 1), 0);
+        ck_assert(!file_system_is_used_by(&system, getpid()));
+}
+
+static int open_error;
+
+/* Plays a driver that refuses. Hosts with 32 bits call open64. */
+#define WRAP_OPEN(name)                                                         \
+        int __real_##name(const char *path, int flags, mode_t mode);            \
+        int __wrap_##name(const char *path, int flags, mode_t mode);            \
+        int __wrap_##name(const char *path, int flags, mode_t mode)             \
+        {                                                                       \
+                errno = open_error;                                             \
+                return open_error != 0 ? -1 : __real_##name(path, flags, mode); \
+        }
+WRAP_OPEN(open)
+WRAP_OPEN(open64)
+
+TEST(a_drbd_without_a_quorum_is_free)
+{
+        static const int errors[][2] = { { ENODATA, 0 }, { EAGAIN, 0 }, { EMEDIUMTYPE, 0 }, { EBUSY, -EBUSY } };
+
+        for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
+                int r;
+
+                open_error = errors[i][0];
+                r = disk_probe("/dev/null");
+                open_error = 0;
+                ck_assert_int_eq(r, errors[i][1]);
+        }
 }
 
 TEST(only_a_block_device_is_a_disk)

@@ -1,0 +1,134 @@
+#include "file_system.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "base/phrase.h"
+#include "disk.h"
+
+/* Returns the ids of the mounts of the file system that this process sees. A btrfs has a number that no device has, so
+ * this function learns it from a mount of the device.
+ * seen: the numbers of each btrfs that it has compared with the device. NULL: the number is known already. */
+static char *list_mounts(struct file_system *system, pid_t pid, const char *device, char **seen)
+{
+        _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
+        _cleanup_free_ char *line = NULL;
+        char *ids = "";
+
+        for (size_t size = 0; file && getline(&line, &size, file) > 0;) {
+                const char *source = seen ? strstr(line, " - btrfs ") : NULL;
+                char id[16], number[32];
+
+                if (sscanf(line, "%15s %*s %31s", id, number) != 2)
+                        continue;
+                if (source && !strstr(*seen, phrase(" %s ", number))) {
+                        source += strlen(" - btrfs ");
+                        if (disk_is_same(device, phrase("%.*s", (int)strcspn(source, " "), source)))
+                                system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
+                        phrase_add(seen, " %s ", number);
+                }
+                if (strcmp(number, phrase("%u:%u", major(system->number), minor(system->number))) == 0)
+                        phrase_add(&ids, " %s ", id);
+        }
+        return ids;
+}
+
+/* A file may be on a server that does not answer, so this asks no file system for fresh data. */
+static bool has_link(const struct file_system *system, const char *mounts, const char *pattern)
+{
+        _cleanup_(globfree) glob_t links = { 0 };
+        struct statx status;
+
+        (void)glob(pattern, GLOB_NOSORT | GLOB_BRACE, NULL, &links);
+        for (size_t i = 0; i < links.gl_pathc; i++)
+                if (statx(AT_FDCWD, links.gl_pathv[i], AT_STATX_DONT_SYNC, 0, &status) == 0 &&
+                    (makedev(status.stx_dev_major, status.stx_dev_minor) == system->number ||
+                     (*mounts && strstr(mounts, phrase(" %u ", (unsigned)status.stx_mnt_id)))))
+                        return true;
+        return false;
+}
+
+static bool has_mapping(const struct file_system *system, const char *thread)
+{
+        _cleanup_fclose_ FILE *file = fopen(phrase("%s/maps", thread), "re");
+        _cleanup_free_ char *line = NULL;
+        const char *ours = phrase("%02x:%02x", major(system->number), minor(system->number));
+        char number[32];
+
+        for (size_t size = 0; file && getline(&line, &size, file) > 0;)
+                if (sscanf(line, "%*s %*s %*s %31s", number) == 1 && strcmp(number, ours) == 0)
+                        return true;
+        return false;
+}
+
+/* Each thread can have its own directories. Threads share the other files, but one that has ended shows none. */
+bool file_system_is_used_by(const struct file_system *system, pid_t pid)
+{
+        PHRASE_SCOPE;
+        _cleanup_(globfree) glob_t threads = { 0 };
+        struct file_system copy = *system;
+        const char *mounts = "";
+        char letter;
+
+        /* After chroot(2), a process does not see the mount that its root is in. */
+        if (major(system->number) == 0)
+                mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
+        if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
+                return true;
+        (void)glob(phrase("/proc/%d/task/*", pid), GLOB_NOSORT, NULL, &threads);
+        for (size_t i = 0; i < threads.gl_pathc; i++)
+                if (readlink(phrase("%s/exe", threads.gl_pathv[i]), &letter, 1) > 0)
+                        return has_link(system, mounts, phrase("%s/{exe,fd/*}", threads.gl_pathv[i])) ||
+                               has_mapping(system, threads.gl_pathv[i]);
+        return false;
+}
+
+/* Returns the next process of an open /proc, which lists them in ascending order. 0: none is left. */
+static pid_t next_process(DIR *processes)
+{
+        for (const struct dirent *entry; processes && (entry = readdir(processes));)
+                if (*entry->d_name >= '1' && *entry->d_name <= '9')
+                        return (pid_t)strtol(entry->d_name, NULL, 10);
+        return 0;
+}
+
+static void close_directory(DIR **directory)
+{
+        if (*directory)
+                (void)closedir(*directory);
+}
+
+bool file_system_find(const char *device, struct file_system *ret_system)
+{
+        _cleanup_(close_directory) DIR *processes = opendir("/proc");
+        struct file_system *system = ret_system;
+        struct stat status;
+        char *seen = "";
+
+        if (stat(device, &status) < 0)
+                return false;
+        *system = (struct file_system){ .number = status.st_rdev, .mounts = "" };
+        do {
+                system->mounter = next_process(processes);
+                system->mounts = list_mounts(system, system->mounter, device, &seen);
+        } while (system->mounter != 0 && !*system->mounts);
+        /* disk_of_mount misses the root file system if systemd knows its device only as /dev/root. */
+        return !has_link(system, system->mounts, "/proc/1/{root,exe}");
+}
+
+pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pid_t pid, void *data), void *data)
+{
+        _cleanup_(close_directory) DIR *processes = opendir("/proc");
+        pid_t user = 0;
+
+        for (pid_t pid; (pid = next_process(processes)) != 0;)
+                if (file_system_is_used_by(system, pid)) {
+                        visit(pid, data);
+                        user = pid;
+                }
+        return user;
+}

@@ -1,0 +1,349 @@
+"""The guard ends the processes that keep the disk of a stopped service busy, and no others (V19)."""
+import contextlib
+import pathlib
+import subprocess
+import time
+
+import layer
+from lab import wait_until
+from services import (
+    UNITS,
+    add,
+    holds_for,
+    listed,
+    moved,
+    play,
+    problems,
+    service_hosts,
+    settle,
+    wait_for_no_problem,
+    wait_for_problem,
+    within,
+    write_units,
+)
+from shared_disk import DISK, is_in_use, local_disks, shared_disk
+from watcher import Service, Watcher, has_processes, is_mounted
+
+APP = Service("app", mount="/srv/app")
+DATA = f"{APP.mount}/data"
+APP_UNIT = f"[Unit]\nRequiresMountsFor={APP.mount}\n[Service]\nExecStart=sleep infinity\n"
+# It needs the disk to stop, and for longer than the guard waits after SIGTERM.
+SLOW_STOP = f"[Service]\nWorkingDirectory={DATA}\nExecStop=sh -c 'sleep 5 && touch /run/stopped-cleanly'\n"
+STUBBORN = "[Service]\nKillSignal=SIGCONT\n"
+# A part without a daemon, whose stop command nobody may kill.
+LATE_UNIT = f"""[Unit]
+PartOf=app.service
+RequiresMountsFor={APP.mount}
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+WorkingDirectory={DATA}
+ExecStart=true
+ExecStop=sh -c 'while [ -e /run/late ]; do sleep 0.1; done'
+"""
+# As cryptsetup does, this helper of the mount fails to stop while the device is in use.
+HELPER_UNIT = f"""[Unit]
+DefaultDependencies=no
+Before=srv-app.mount
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=true
+ExecStop=python3 -c 'import os; os.open("{DISK}", os.O_EXCL)'
+"""
+WAYS = ("cwd", "root", "file", "mapping", "thread", "container", "nobody")
+# All hosts have one kernel, which would refuse a second xfs with the same id. Real hosts do not.
+OPTIONS = {"ext4": "", "xfs": ",nouuid", "btrfs": ""}
+
+
+@contextlib.contextmanager
+def app_on(labs, kind):
+    """Yields the hosts and their watcher. /proc hides the processes of other users."""
+    lab, hosts = service_hosts(labs)
+    with shared_disk(lab, kind):
+        hosts[0].run(f"mkfs.{kind} -q {DISK} && mount {DISK} /mnt")
+        # A subvolume has a device number of its own.
+        hosts[0].run(f"{'btrfs subvolume create' if kind == 'btrfs' else 'mkdir'} /mnt/data && umount /mnt")
+        write_units(hosts, app=APP_UNIT, late=LATE_UNIT, helper=HELPER_UNIT)
+        for host in hosts:
+            host.push(pathlib.Path(__file__).with_name("disk_user.py"), "/srv/disk_user.py")
+            host.write("/etc/fstab", f"{DISK} {APP.mount} {kind} noauto,nofail{OPTIONS[kind]} 0 0\n")
+            host.write(f"{UNITS}/srv-app.mount.d/helper.conf", "[Unit]\nRequires=helper.service\n")
+            host.run("systemctl -q add-wants app.service late.service")
+            host.run("mount -o remount,hidepid=2 /proc")
+        add(hosts, APP)
+        with Watcher(hosts, APP) as watcher:
+            watcher.compares = False
+            yield hosts, watcher
+        hosts[0].run("dlockctl service stop app")
+
+
+def start(host, unit, command):
+    """Returns the process id."""
+    host.run(f"systemd-run -q --collect --unit={unit} -p TimeoutStopSec=1 {command}")
+    return host.unit(unit, "MainPID")
+
+
+def start_sleeper(host, unit, command):
+    pid = start(host, unit, command)
+    wait_until(lambda: host.ok(f"grep -qx sleep /proc/{pid}/comm"), f"{unit} to be ready")
+    return pid
+
+
+def visit(host, *ways, directory=DATA):
+    """Starts a user of the directory for each way. Returns their process ids."""
+    host.run("rm -rf /run/users && mkdir -m 777 /run/users")
+    pids = [start(host, f"visitor-{way}", f"python3 /srv/disk_user.py {way} {directory}") for way in ways]
+    wait_until(lambda: host.ok(f"cd /run/users && ls {' '.join(ways)}"), "the visitors to be ready")
+    return pids
+
+
+def has_visitor(host, way="cwd"):
+    return has_processes(host, f"visitor-{way}.service")
+
+
+def guard_log(host):
+    return "\n".join(host.messages("dlock-disk@app.service"))
+
+
+def move(hosts, holder):
+    """Another host gives the command. Returns the seconds that it took."""
+    begin = time.time()
+    asker = next(host for host in hosts if host is not holder)
+    assert " has it after " in asker.out("dlockctl service move app") and not is_in_use(holder)
+    return time.time() - begin
+
+
+@contextlib.contextmanager
+def changed_unit(host, text):
+    host.write("/run/systemd/system/app.service.d/test.conf", text)
+    host.run("systemctl daemon-reload")
+    yield
+    host.run("rm /run/systemd/system/app.service.d/test.conf && systemctl daemon-reload")
+
+
+def start_bystanders(host):
+    """Returns their process ids, and that of a FUSE server which no longer answers."""
+    host.run("mknod /dev/fuse c 10 229; mkdir -p /srv/hung /srv/app-old /srv/plain && touch /srv/plain/file")
+    server = start(host, "bystander-server", "bindfs -f -o attr_timeout=0,entry_timeout=0 /srv/plain /srv/hung")
+    wait_until(lambda: host.ok("test -e /srv/hung/file"), "the FUSE mount")
+    pids = [start_sleeper(host, f"bystander-{name}", command) for name, command in {
+        "hung": "sh -c 'cd /srv/hung && exec sleep infinity <file'",
+        "beside": "sh -c 'cd /srv/app-old && exec sleep infinity'",
+        "sandbox": "-p ProtectSystem=strict -p PrivateTmp=yes sleep infinity",
+        "device": f"sh -c 'exec sleep infinity <{DISK}'",
+        "same-path": f"unshare -m sh -c 'umount {APP.mount} && mount -t tmpfs none {APP.mount} && mkdir {DATA} && "
+                     f"cd {DATA} && exec sleep infinity'",
+        "crowd": "-p TasksMax=infinity sh -c 'for n in $(seq 2000); do sleep infinity & done; exec sleep infinity'",
+    }.items()]
+    host.run(["kill", "-STOP", server])
+    return pids, server
+
+
+def a_move_ends_each_user_and_no_bystander(_, hosts):
+    holder = settle(hosts, APP)[0]
+    bystanders, server = start_bystanders(holder)
+    holder.run(f"cp /bin/sleep {DATA}")
+    program = start_sleeper(holder, "visitor-program", f"sh -c 'exec {DATA}/sleep infinity'")
+    pids = visit(holder, *WAYS)
+    within("the move", move(hosts, holder), 8)
+    log = guard_log(holder)
+    for way, pid in zip(WAYS, pids):
+        assert not has_visitor(holder, way) and holder.ok(f"test -e /run/users/{way}.term"), way
+        for name in ("SIGTERM", "SIGKILL"):
+            assert log.count(f"sent {name} to visitor-{way}.service (process {pid}, python3)") == 1, log
+    assert f"SIGTERM to visitor-program.service (process {program}, sleep)" in log, log
+    assert "SIGKILL to visitor-program" not in log and "bystander" not in log, log
+    holder.run(["kill", "-CONT", server, *bystanders])
+    holder.run("systemctl stop 'bystander-*'; umount /srv/hung; true")
+    wait_for_no_problem(hosts)
+
+
+def a_user_that_systemd_restarts_delays_no_move(_, hosts):
+    holder = settle(hosts, APP)[0]
+    start_sleeper(holder, "visitor-again", "-p Restart=always -p RestartSec=0.5 -p StartLimitIntervalSec=0 "
+                                           f"sh -c 'trap \"\" TERM; cd {DATA} && exec sleep infinity'")
+    within("the move", move(hosts, holder), 10)
+    holder.run("systemctl stop visitor-again")
+
+
+def nothing_is_ended_before_the_service_has_stopped(_, hosts):
+    holder = settle(hosts, APP)[0]
+    visit(holder, "cwd")
+    holder.run("systemctl stop --no-block dlock-disk@app")
+    holds_for(4, lambda: has_visitor(holder), "a stop of the guard by hand ends nothing")
+    with changed_unit(holder, SLOW_STOP):
+        move(hosts, holder)
+    assert holder.ok("test -e /run/stopped-cleanly -a ! /run/users/cwd.term -ot /run/stopped-cleanly")
+    assert holder.ok("test -e /run/users/cwd.term")
+
+
+def wait_for_heir(hosts, holder):
+    """Returns as soon as another host has the lock. The visitor must be dead by then."""
+    records = [pathlib.Path(f"/proc/{host.leader}/root/run/dlock-hold/dlock-hold@app.hold")
+               for host in hosts if host is not holder]
+    wait_until(lambda: any(record.exists() for record in records), "another host to get the lock")
+    assert not has_visitor(holder) and not is_in_use(holder)
+
+
+def a_cut_frees_the_disk_before_another_host_starts(watcher, hosts):
+    """Also if the service has to be killed, and also without a supervisor."""
+    for text, supervisor in (("", "start"), (STUBBORN, "start"), ("", "stop")):
+        holder = settle(hosts, APP)[0]
+        visit(holder, "cwd")
+        with changed_unit(holder, text):
+            holder.run(["systemctl", supervisor, APP.supervisor])
+            begin = time.time()
+            holder.lab.cut(holder)
+            wait_for_heir(hosts, holder)
+            moved(watcher, APP, begin, holder)
+        assert text or holder.ok("test -e /run/users/cwd.term")
+        holder.lab.heal()
+        holder.run(["systemctl", "start", APP.supervisor])
+
+
+def a_break_frees_the_disk_before_the_lock_delay_ends(watcher, hosts):
+    holder, _, other = settle(hosts, APP)
+    visit(holder, "cwd")
+    begin = time.time()
+    other.run("dlockctl break --now --reason test app")
+    wait_for_heir(hosts, holder)
+    moved(watcher, APP, begin, holder)
+
+
+def a_late_stop_command_is_spared_but_saves_no_other_user(watcher, hosts):
+    holder, *others = settle(hosts, APP)
+    visit(holder, "cwd")
+    holder.run("touch /run/late")
+    # The disk stays mounted here, so no other host may mount it.
+    for host in others:
+        host.run(["systemctl", "stop", APP.supervisor])
+    holder.lab.cut(holder)
+    wait_until(lambda: holder.unit("late", "ActiveState") == "deactivating", "the stop to begin")
+    within("from the stop to SIGKILL", seconds_until(lambda: not has_visitor(holder), "the visitor to end"), 2.5)
+    holds_for(2, lambda: has_processes(holder, "late.service") and is_mounted(holder, APP), "the stop command goes on")
+    holder.run("rm /run/late")
+    wait_until(lambda: not is_in_use(holder), "the disk to be free")
+    holder.lab.heal()
+    for host in others:
+        host.run(["systemctl", "start", APP.supervisor])
+    assert "late.service" not in guard_log(holder)
+
+
+def seconds_until(event, what):
+    begin = time.time()
+    wait_until(event, what)
+    return time.time() - begin
+
+
+def mounts_by_hand_delay_no_move_and_no_reboot(watcher, hosts):
+    mounts = f"mkdir -p {DATA}/below && mount --bind {DATA} /mnt && mount -t tmpfs none {DATA}/below"
+    holder = settle(hosts, APP)[0]
+    holder.run(mounts)
+    visit(holder, "cwd", directory="/mnt")
+    within("the move", move(hosts, holder), 8)
+    assert not has_visitor(holder) and not holder.ok("mountpoint /mnt")
+
+    holder = settle(hosts, APP)[0]
+    holder.run(mounts)
+    begin = time.time()
+    holder.reboot()
+    within("the move", moved(watcher, APP, begin, holder)[0] - begin, 4)
+    assert "ordering cycle" not in holder.out("journalctl -q -o cat")
+
+
+def advice_names_no_unit_that_does_not_keep_the_disk_busy(_, hosts):
+    """A socket keeps it busy, which /proc does not show. Hundreds of processes see the mount of the host."""
+    holder, _, other = settle(hosts, APP)
+    start_sleeper(holder, "bystander-crowd", "sh -c 'for n in $(seq 300); do sleep infinity & done; exec sleep infinity'")
+    start_sleeper(holder, "bystander-sandbox", "-p ProtectSystem=strict sleep infinity")
+    holder.run(f"rm -f {DATA}/socket")
+    start(holder, "listener", "python3 -c 'import socket, time; s = socket.socket(socket.AF_UNIX); "
+                              f"s.bind(\"{DATA}/socket\"); time.sleep(3600)'")
+    wait_until(lambda: holder.ok(f"test -S {DATA}/socket"), "the socket")
+    moving = other.start("dlockctl service move app", bound=180)
+    problem = wait_for_problem(other, "service-not-stopped", f"On {holder.name}, the disk ")
+    assert ".service" not in problem["text"] + problem["command"] and "a socket" in problem["text"], problem
+    assert holder.is_active("bystander-crowd", "bystander-sandbox", "listener")
+    holder.run("systemctl stop listener 'bystander-*'")
+    assert " has it after " in moving.communicate()[0]
+    wait_for_no_problem(hosts)
+
+
+def a_copy_of_the_mount_is_a_problem_and_is_not_ended(_, hosts):
+    holder, _, other = settle(hosts, APP)
+    pid = start_sleeper(holder, "bystander-copy", "unshare --mount sleep infinity")
+    visit(holder, "cwd", "container")
+    moving = other.start("dlockctl service move app", bound=180)
+    problem = wait_for_problem(other, "service-not-stopped", f"bystander-copy.service (process {pid}, sleep) has a mount")
+    assert not has_visitor(holder) and not has_visitor(holder, "container") and holder.is_active("bystander-copy")
+    assert is_in_use(holder) and listed(other, APP)["host"] == holder.name
+    holder.run(problem["command"])
+    assert " has it after " in moving.communicate()[0]
+    wait_for_no_problem(hosts)
+
+
+def the_last_remove_ends_nothing(_, hosts):
+    holder, *others = settle(hosts, APP)
+    visit(holder, "cwd")
+    for host in (*others, holder):
+        host.run("dlockctl service remove app")
+    assert holder.is_active("app", "visitor-cwd") and not holder.is_active("dlock-disk@app")
+    assert not holder.ok("test -e /run/users/cwd.term")
+    add([holder, *others], APP)
+
+
+@layer.needs("disks")
+def test_users_of_xfs(labs):
+    with app_on(labs, "xfs") as (hosts, watcher):
+        play(watcher, [
+            a_move_ends_each_user_and_no_bystander,
+            a_user_that_systemd_restarts_delays_no_move,
+            nothing_is_ended_before_the_service_has_stopped,
+            a_cut_frees_the_disk_before_another_host_starts,
+            a_break_frees_the_disk_before_the_lock_delay_ends,
+            a_late_stop_command_is_spared_but_saves_no_other_user,
+            advice_names_no_unit_that_does_not_keep_the_disk_busy,
+            a_copy_of_the_mount_is_a_problem_and_is_not_ended,
+            mounts_by_hand_delay_no_move_and_no_reboot,
+            the_last_remove_ends_nothing,
+        ], hosts)
+
+
+test_users_of_xfs.takes_long = True
+
+
+@layer.needs("disks")
+def test_users_of_btrfs(labs):
+    with app_on(labs, "btrfs") as (hosts, watcher):
+        play(watcher, [
+            a_move_ends_each_user_and_no_bystander,
+            a_copy_of_the_mount_is_a_problem_and_is_not_ended,
+        ], hosts)
+
+
+@layer.needs("disks")
+def test_users_of_the_hosts_own_disks_are_not_ended(labs):
+    """The host has mounted one disk at boot, and the other by hand. The service has a directory of each."""
+    lab, hosts = service_hosts(labs)
+    a, b, _ = hosts
+    app = Service("app")
+    write_units([a, b], app="[Unit]\nRequiresMountsFor=/srv/one /srv/two\n[Service]\nExecStart=sleep infinity\n")
+    with local_disks(lab, [a, b], 2) as devices:
+        for host in (a, b):
+            pool, plain = devices[host]
+            subprocess.run(["mkfs.btrfs", "-q", pool], capture_output=True, check=True)
+            host.write("/etc/fstab", f"{pool} /pool btrfs defaults\n{pool} /srv/one btrfs subvol=one,noauto,nofail\n"
+                                     "/data/two /srv/two none bind,noauto,nofail\n")
+            host.run("systemctl daemon-reload && systemctl start pool.mount && btrfs subvolume create /pool/one")
+            host.run(f"mkfs.ext4 -q {plain} && mkdir /data && mount {plain} /data && mkdir /data/two")
+        add([a, b], app)
+        places = ("pool", "data", "srv/one", "srv/two")
+        pids = [start_sleeper(a, f"shell-{place[-3:]}", f"sh -c 'cd /{place} && exec sleep infinity'") for place in places]
+        moving = b.start("dlockctl service move app", bound=180)
+        problem = wait_for_problem(b, "service-not-stopped", "because the host also has it as data.mount")
+        a.run(["kill", "-0", *pids])
+        a.run("systemctl stop shell-one shell-two")
+        assert " has it after " in moving.communicate()[0], (problem, problems(b))
+        a.run(["kill", "-0", *pids[:2]])
+        a.run("mountpoint /pool && mountpoint /data")
