@@ -1,7 +1,8 @@
 #include "dlockd/health.h"
 
-#include "base/phrase.h"
+#include "base/text.h"
 #include "dlockd/clients/clients.h"
+#include "format/principal.h"
 #include "net/listen.h"
 #include "replica/damage.h"
 #include "replica/reach.h"
@@ -12,36 +13,34 @@
 /* A reboot of another host, or a snapshot for this node, takes less. */
 #define LASTING_MS 60000
 
-/* Several nodes of a host can report the same. */
-static const char *make_key(const struct daemon *daemon, const char *topic)
-{
-        return phrase("%s/%s", topic, daemon->config.name);
-}
+#define TEXT_BYTES sizeof(((struct trouble *)NULL)->text)
 
-/* text: follows the name of the node. NULL: all is well. */
+/* text follows the name of the node. "": all is well. The key names the node, because a host can have several. */
 static void report(const struct daemon *daemon, const char *topic, uint64_t after_ms, const char *command,
                    const char *text)
 {
-        const struct trouble_report trouble = { .key = make_key(daemon, topic),
-                                                .command = command,
-                                                .after_ms = after_ms };
+        char key[LIMIT_NODE_NAME_BYTES + 16] = "";
 
-        if (text)
-                trouble_report(trouble, "%s %s", daemon->config.name, text);
+        (void)text_add(key, sizeof(key), "%s/%s", topic, daemon->config.name);
+        if (*text)
+                trouble_report((struct trouble_report){ .key = key, .command = command, .after_ms = after_ms }, "%s %s",
+                               daemon->config.name, text);
         else
-                trouble_end(trouble.key);
+                trouble_end(key);
 }
 
 /* O4. A full node also refuses the alarm of its host, so the other hosts must hear of it. */
 static void check_connections(const struct daemon *daemon)
 {
-        const char *user, *text = NULL;
+        char text[TEXT_BYTES] = "";
+        const char *user;
         size_t percent = connection_percent_used(daemon->connections, &user);
 
         if (percent >= LIMIT_NEAR_PERCENT)
-                text = phrase("%s clients away, because it has too many connections%s%s",
-                              percent >= 100 ? "turns" : "will soon turn", *user ? ", most of them from " : "", user);
-        if (text || percent < LIMIT_WELL_PERCENT)
+                (void)text_add(text, sizeof(text), "%s clients away, because it has too many connections%s%.*s",
+                               percent >= 100 ? "turns" : "will soon turn", *user ? ", most of them from " : "",
+                               (int)principal_user_size(user), user);
+        if (*text || percent < LIMIT_WELL_PERCENT)
                 report(daemon, "connections", FULL_MS, "ss -xtp", text);
 }
 
@@ -58,7 +57,7 @@ static void check_log(const struct daemon *daemon)
                 goal = replica_heard_commit(daemon->replica);
         report(daemon, "log", LASTING_MS, "man dlock-troubleshooting",
                is_behind ? "does not catch up with its leader, so its clients get no lock: check the MTU of its network"
-                         : NULL);
+                         : "");
 }
 
 /* Any voter may lead next. The voters tell of their own links (replica/reach.h), but not of those to learners. */
@@ -67,13 +66,14 @@ static void check_links(const struct daemon *daemon)
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *members = raft_configuration(raft);
         bool learns = raft_has_quorum(raft) && !raft_configuration_votes(members, raft_id(raft));
-        const char *text = NULL;
+        char text[TEXT_BYTES] = "";
 
-        for (const struct raft_member *member = members->members; learns && member < members->members + members->count;
-             member++)
+        for (const struct raft_member *member = members->members;
+             learns && !*text && member < members->members + members->count; member++)
                 if (member->standing == RAFT_VOTER && !raft_is_linked(raft, member->id) &&
                     reach_absent_ms(daemon->replica, member->id) == 0)
-                        text = phrase(
+                        (void)text_add(
+                                text, sizeof(text),
                                 "does not reach the voter %s, and would get no lock under that leader: check the firewalls",
                                 member->name);
         report(daemon, "links", LASTING_MS, "dlockctl members", text);
@@ -84,17 +84,16 @@ static void check_links(const struct daemon *daemon)
 static void check_address(const struct daemon *daemon)
 {
         const struct address *peers = &daemon->config.peers;
-        bool is_lost = !daemon->config.has_advertise && listen_lacks_address(peers);
+        char text[TEXT_BYTES] = "";
 
-        report(daemon, "address", LASTING_MS, "dlockctl status",
-               is_lost ? phrase("cannot be reached at %s, because the host does not have that address", peers->host)
-                       : NULL);
+        if (!daemon->config.has_advertise && listen_lacks_address(peers))
+                (void)text_add(text, sizeof(text),
+                               "cannot be reached at %s, because the host does not have that address", peers->host);
+        report(daemon, "address", LASTING_MS, "dlockctl status", text);
 }
 
 void health_check(const struct daemon *daemon)
 {
-        PHRASE_SCOPE;
-
         check_connections(daemon);
         check_log(daemon);
         check_links(daemon);

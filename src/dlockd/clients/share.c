@@ -4,7 +4,6 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/phrase.h"
 #include "dlockd/clients/connection_internal.h"
 
 static int compare_users(const struct user *a, const struct user *b)
@@ -70,7 +69,7 @@ size_t share_percent_used(struct connection_table *table, const char **ret_user)
         *ret_user = "";
         RB_FOREACH(user, user_tree, &table->users) {
                 if (user->count > most)
-                        *ret_user = phrase("%.*s", (int)principal_user_size(user->name.text), user->name.text);
+                        *ret_user = user->name.text;
                 most = MAX(most, user->count);
                 if (principal_is_local(user->name.text) && !principal_is_root(user->name.text))
                         limited = MAX(limited, user->count);
