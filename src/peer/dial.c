@@ -84,7 +84,7 @@ void peer_hub_join(struct peer_hub *hub, const char *address, const struct peer_
         }
         (void)snprintf(hub->join_address, sizeof(hub->join_address), "%s", address ? address : "");
         hub->join_pin = pin ? *pin : (struct peer_pin){ .size = 0 };
-        hub->join_wants_tls = false;
+        hub->join_wants_tls = hub->join_pin.always_encrypts;
         hub->join_due = address != NULL;
         if (address)
                 dial_join(hub);

@@ -182,7 +182,7 @@ def test_a_follower_goes_on_alone_when_the_other_two_are_gone_and_the_cluster_gr
         assert status == 0 and not error, (status, out, error)
         assert "forget-cluster" in out and "systemctl start dlock-follower@1" in out, out
         kept = [file for file in survivor.data.iterdir() if re.fullmatch(r"dlock\.db\.before-recover-\d{8}T\d{6}Z", file.name)]
-        assert sorted(file.name for file in survivor.data.iterdir() if file.name != "origin") == sorted(["dlock.db", "members", "node.id", "node.key", *[file.name for file in kept]]), out
+        assert sorted(file.name for file in survivor.data.iterdir() if file.name != "origin") == sorted(["dlock.db", "former-voters", "members", "node.id", "node.key", *[file.name for file in kept]]), out
         assert len(kept) == 1 and sql(kept[0], "SELECT max(idx) FROM log") == [(last,)] and str(kept[0]) in out
 
         survivor.bring_up()
@@ -366,7 +366,7 @@ def test_root_leaves_every_file_to_the_nodes_user():
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert recover(follower, "--accept-loss")[0] == 0
         found = {entry for entry in owners(leader.data) | owners(follower.data) if entry[0] != "origin"}
-        assert {entry[1:3] for entry in found} == {(1001, 1002)} and len(found) == 5 + 1, found
+        assert {entry[1:3] for entry in found} == {(1001, 1002)} and len(found) == 5 + 3, found
         assert {entry[3] for entry in owners(leader.data)} == {"0o600"}, found
 
 

@@ -56,6 +56,10 @@ def test_a_survivor_recovers_and_the_old_majority_joins_it():
         assert shown.returncode == 1 and "add --yes" in shown.stderr, shown
         assert "Later changes are lost" in shown.stdout and "Grants wait for 1 h" in shown.stdout, shown.stdout
         assert re.search(r"up to entry \d+ of 2\d{3}-.* ago", shown.stdout), shown.stdout
+        assert "No answer came from leader on host1, follower-2 on host3.\n" in shown.stdout, shown.stdout
+        assert "its node ends as soon as it reaches this host" in shown.stdout
+        moved = second.tool("recover", f"{address(second.number)}:7500", check=False).stdout
+        assert "they can go on as a second cluster" in moved, moved
         assert files_of(second) == before and cluster_of(second) == old
 
         log = second.run_directory / "dlock-follower@1.log"
@@ -68,11 +72,11 @@ def test_a_survivor_recovers_and_the_old_majority_joins_it():
         assert "Grants do not wait" in second.tool("recover", "--yes", "--grants-after", "0s").stdout
         assert cluster_of(second) == new and acquire(second, "new") > token
 
-        # The others only seemed lost, and have a majority again.
+        # The others only seemed lost, and come back.
         for host in (first, third):
             host.systemctl("boot")
-        third.wait_for_leader()
         for host in (third, first):
+            wait_until(lambda host=host: "a recovery on host2 has replaced this cluster" in host.logs(), host.logs)
             assert "kept its state directory" in host.tool(*join_line(said)).stderr
             assert cluster_of(host) == new and len(host.running()) == len(host.enabled()) == 1
         second.wait_for_voters("follower-1", "follower-2", "follower-3")

@@ -90,6 +90,13 @@ int file_replace(const char *directory, const char *name, const void *data, size
         return r;
 }
 
+bool file_read(const char *path, void *ret_data, size_t size)
+{
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
+
+        return file && fread(ret_data, size, 1, file) == 1;
+}
+
 bool file_has_text(const char *path, const char *text)
 {
         _cleanup_fclose_ FILE *file = fopen(path, "re");

@@ -9,6 +9,8 @@
  * there keeps its owner and mode, and a new one gets mode. Blocks on the disk. */
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode);
 
+/* Reads the first size bytes. False: the file is shorter, or cannot be read. */
+bool file_read(const char *path, void *ret_data, size_t size);
 /* The file can be read, and has exactly this text. */
 bool file_has_text(const char *path, const char *text);
 /* Writes all of data, but does not sync. 0 or -errno. */

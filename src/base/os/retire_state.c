@@ -13,9 +13,9 @@
 #include "base/cleanup.h"
 
 /* The first one says that the others are complete. */
-static const char *const names[] = { "joined",           "dlock.db", "dlock.db-wal", "dlock.db-shm",
-                                     "dlock.db-journal", "members",  "hosts",        "origin",
-                                     "all-copies",       "rejoin",   "node.id",      "node.key" };
+static const char *const names[] = { "joined",  "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
+                                     "members", "hosts",    "origin",       "all-copies",   "rejoin",
+                                     "node.id", "node.key", "replaced",     "former-voters" };
 
 void retire_state_name(const char *directory, const char *separator, const char *why,
                        char kept[RETIRE_STATE_PATH_BYTES])

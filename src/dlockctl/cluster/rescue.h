@@ -40,4 +40,6 @@ int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *
 
 /* Fills the fields from node on. A refusal ends the command. */
 void rescue_make_plan(struct rescue *rescue);
+/* The command gives the node another address. */
+bool rescue_moves_node(const struct rescue *rescue);
 void rescue_show_plan(const struct rescue *rescue);

@@ -233,6 +233,27 @@ static const char *find_newer(const struct rescue *rescue)
         return NULL;
 }
 
+bool rescue_moves_node(const struct rescue *rescue)
+{
+        return rescue->address && strcmp(node_format_address(&rescue->peers), rescue->node.peers) != 0;
+}
+
+/* B5: the old nodes believe only a member that proves its key at the address that they know. */
+static void show_silent_hosts(const struct rescue *rescue)
+{
+        if (!*fields_get(rescue->facts, "silent"))
+                return;
+        tool_say("No answer came from %s.", fields_get(rescue->facts, "silent"));
+        if (rescue_fact(rescue->facts, "has_trusted_key") && !rescue_moves_node(rescue))
+                tool_say(
+                        "If such a host still runs or comes back, its node ends as soon as it reaches this host.\n"
+                        "Its services then stop until it joins the new cluster.");
+        else
+                tool_say(
+                        "If such hosts still run or come back, they can go on as a second cluster until they join.\n"
+                        "Both clusters list that as a problem.");
+}
+
 static void show_new_cluster(const struct rescue *rescue)
 {
         const char *newer = find_newer(rescue);
@@ -242,6 +263,7 @@ static void show_new_cluster(const struct rescue *rescue)
                 tool_say("%s has newer data. To lose less, run \"dlockctl recover\" there instead.", newer);
         else if (fields_find(rescue->facts, "runs"))
                 tool_say("%s still runs, without a majority.", fields_get(rescue->facts, "runs"));
+        show_silent_hosts(rescue);
         if (rescue->node.database)
                 tool_say("The present database of %s is kept under another name.",
                          units_of(rescue->node.number).service);
@@ -273,13 +295,13 @@ void rescue_show_plan(const struct rescue *rescue)
         const char *facts = rescue->facts;
 
         if (rescue->tool->json) {
-                tool_put_json(JSON_OBJECT(JSON_STRING("unit", units_of(rescue->node.number).service),
-                                          JSON_BOOL("repeated", rescue->is_made),
-                                          JSON_NUMBER("index", rescue_fact(facts, "entry")),
-                                          JSON_NUMBER("locks", rescue_fact(facts, "locks")),
-                                          JSON_BOOL("damaged", rescue_fact(facts, "damaged") != 0),
-                                          JSON_TEXT("newer", find_newer(rescue)),
-                                          JSON_NUMBER("grants_after_ms", rescue_fact(facts, "grants_after_ms"))));
+                tool_put_json(JSON_OBJECT(
+                        JSON_STRING("unit", units_of(rescue->node.number).service),
+                        JSON_BOOL("repeated", rescue->is_made), JSON_NUMBER("index", rescue_fact(facts, "entry")),
+                        JSON_NUMBER("locks", rescue_fact(facts, "locks")),
+                        JSON_BOOL("damaged", rescue_fact(facts, "damaged") != 0),
+                        JSON_TEXT("newer", find_newer(rescue)), JSON_TEXT("silent", fields_get(facts, "silent")),
+                        JSON_NUMBER("grants_after_ms", rescue_fact(facts, "grants_after_ms"))));
                 return;
         }
         if (rescue->is_made)

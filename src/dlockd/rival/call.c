@@ -1,0 +1,75 @@
+#include "dlockd/rival/call.h"
+
+#include <stdio.h>
+
+#include "base/os/random.h"
+
+/* The hub limits the time of a connection, but not that of looking up a host name. */
+#define CALL_MS 5000
+
+/* A call in the name of a member must not become a link. */
+static const char *judge_answer(void *context, _unused_ const struct peer_hello *hello,
+                                _unused_ const struct link_proof *proof)
+{
+        return ((struct call *)context)->is_of_member ? "this was only a call" : NULL;
+}
+
+static void on_down(void *context, _unused_ const char *reason)
+{
+        ((struct call *)context)->has_result = true;
+}
+
+static void on_up(void *context, const struct peer_hello *welcome, _unused_ const char *local_host,
+                  const struct link_proof *proof)
+{
+        struct call *call = context;
+
+        call->cluster = welcome->cluster;
+        call->key = proof->key;
+        call->has_result = true;
+}
+
+static void ignore_message(_unused_ void *context, _unused_ const void *data, _unused_ size_t size)
+{
+}
+
+void call_start(struct call *call, const struct caller *caller, const char *address, uint64_t now)
+{
+        const struct peer_handler handler = { .context = call,
+                                              .judge = judge_answer,
+                                              .join_up = on_up,
+                                              .join_message = ignore_message,
+                                              .join_down = on_down };
+        struct peer_hello self = { .cluster = caller->cluster,
+                                   .node = caller->node,
+                                   .incarnation = id128_random(),
+                                   .level = RAFT_FEATURE_LEVEL };
+
+        (void)snprintf(self.name, sizeof(self.name), "%s", caller->name);
+        *call = (struct call){ .hub = call->hub, .is_of_member = caller->node != 0, .started_at = now };
+        if (!call->hub &&
+            peer_hub_new(caller->loop, &handler, &self, caller->key, &(struct listen_sockets){ 0 }, &call->hub) < 0)
+                return;
+        call->is_open = true;
+        peer_hub_set_self(call->hub, &self);
+        peer_hub_tick(call->hub, now);
+        peer_hub_join(call->hub, address, &(struct peer_pin){ .always_encrypts = true });
+}
+
+bool call_tick(struct call *call, uint64_t now)
+{
+        if (!call->is_open)
+                return false;
+        peer_hub_tick(call->hub, now);
+        peer_hub_flush(call->hub);
+        if (!call->has_result && now < call->started_at + CALL_MS)
+                return false;
+        peer_hub_join(call->hub, NULL, NULL);
+        call->is_open = false;
+        return true;
+}
+
+void call_done(struct call *call)
+{
+        call->hub = peer_hub_free(call->hub);
+}

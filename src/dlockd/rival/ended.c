@@ -1,0 +1,100 @@
+#include "dlockd/rival/ended.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/message.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/text.h"
+#include "dlockd/daemon.h"
+#include "dlockd/failure.h"
+#include "store/backup.h"
+
+#define FILE_NAME "replaced"
+#define TEXT_BYTES 256
+#define TICK_MS 20
+/* After an undo, all nodes may start at the same moment. So one look has several calls. */
+#define LOOK_MS 2000
+#define CALL_AGAIN_MS 500
+
+/* Clients get this text too, in a refusal of limited size. */
+static const char *explain(const struct successor *successor, char text[TEXT_BYTES])
+{
+        *text = 0;
+        return text_add(text, TEXT_BYTES,
+                        "a recovery on %s has replaced this cluster: "
+                        "run \"dlockctl invite\" there, and the printed \"dlockctl join\" here",
+                        successor->host);
+}
+
+void ended_end_node(struct daemon *daemon, const struct successor *successor)
+{
+        char text[TEXT_BYTES];
+
+        /* Without the file, the next start ends as soon as it reaches the recovered node. */
+        (void)file_replace(daemon->config.directory, FILE_NAME, successor, sizeof(*successor), 0600);
+        daemon_fail(daemon, MESSAGE_REPLACED, explain(successor, text));
+}
+
+/* One look at the recovered node. It has a loop of its own, because the node has not started. */
+struct look {
+        struct caller caller;
+        struct call call;
+        const char *address;
+        struct loop_source *timer;
+        uint64_t end_ms;
+};
+
+static void on_timer(void *context, _unused_ uint32_t events)
+{
+        struct look *look = context;
+        uint64_t now = clock_monotonic_ms();
+
+        loop_timer_set(look->timer, now + TICK_MS);
+        if (call_tick(&look->call, now) && (!id128_is_null(look->call.cluster) || now >= look->end_ms))
+                loop_exit(look->caller.loop, 0);
+        else if (!look->call.is_open && now >= look->call.started_at + CALL_AGAIN_MS)
+                call_start(&look->call, &look->caller, look->address, now);
+}
+
+static bool is_undone(const struct daemon *daemon, const struct successor *successor)
+{
+        struct look look = { .caller = { .key = daemon->key, .name = daemon->config.name },
+                             .address = successor->address,
+                             .end_ms = clock_monotonic_ms() + LOOK_MS };
+
+        if (loop_new(&look.caller.loop) >= 0 && loop_add_timer(look.caller.loop, on_timer, &look, &look.timer) >= 0) {
+                on_timer(&look, 0);
+                (void)loop_run(look.caller.loop);
+        }
+        call_done(&look.call);
+        (void)loop_source_free(look.timer);
+        (void)loop_free(look.caller.loop);
+        return id128_equal(look.call.cluster, successor->old_cluster) && digest_equal(&look.call.key, &successor->key);
+}
+
+int ended_wait_for_undo(struct daemon *daemon)
+{
+        const char *directory = daemon->config.directory;
+        char path[CONFIG_PATH_BYTES] = "", text[TEXT_BYTES];
+        struct successor successor;
+        struct id128 cluster;
+        int r;
+
+        /* A rescue of this node has given it another cluster, which nobody has replaced. */
+        if (!file_read(text_add(path, sizeof(path), "%s/" FILE_NAME, directory), &successor, sizeof(successor)) ||
+            (store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster)))
+                return 0;
+        successor.address[LIMIT_ADDRESS_BYTES] = successor.host[LIMIT_HOST_BYTES] = 0;
+        r = daemon_take_key(daemon);
+        while (r >= 0 && access(path, F_OK) == 0 && !is_undone(daemon, &successor)) {
+                enum failure_next next = failure_try_again(MESSAGE_REPLACED, explain(&successor, text));
+
+                if (next != FAILURE_TRY_AGAIN)
+                        return next == FAILURE_STOPPED ? -EINTR : -EPERM;
+        }
+        if (r >= 0)
+                (void)unlink(path);
+        return r;
+}

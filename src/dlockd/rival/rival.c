@@ -1,0 +1,207 @@
+#include "dlockd/rival/rival.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/diag.h"
+#include "base/message.h"
+#include "base/os/file.h"
+#include "base/text.h"
+#include "dlockd/daemon.h"
+#include "format/lineage.h"
+#include "trouble/report.h"
+
+#define FILE_NAME "former-voters"
+#define TROUBLE_KEY "second-cluster"
+#define CALL_AGAIN_MS 1000
+/* A rival that runs is seen every few seconds. */
+#define GONE_MS 8000
+/* The other members link within this time, and tell a node that was away who has been removed meanwhile. */
+#define HEAR_MEMBERS_MS 3000
+
+static struct caller caller_of(const struct daemon *daemon)
+{
+        return (struct caller){ .loop = daemon->loop, .key = daemon->key, .name = daemon->config.name };
+}
+
+/* --- B6: both sides list a problem --- */
+
+static bool is_rival(const struct daemon *daemon, struct id128 cluster)
+{
+        struct id128 own = daemon->identity.cluster;
+
+        return !id128_is_null(cluster) && (lineage_replaces(own, cluster) || lineage_replaces(cluster, own));
+}
+
+/* A rival has several nodes. The problem keeps naming one of them, so that its text does not change all the time. */
+static void report_rival(struct daemon *daemon, struct id128 cluster, const char *where)
+{
+        const char *what = lineage_replaces(cluster, daemon->identity.cluster)
+                                   ? "a cluster that was restored or recovered from the same data"
+                                   : "a node of the cluster that this one replaces";
+        struct rival *rival = &daemon->rival;
+
+        if (rival->seen_at == 0)
+                diag_explained(DIAG_WARNING, MESSAGE_SECOND_CLUSTER, "%s runs at %s", what, where);
+        else if (strcmp(where, rival->seen_where) != 0 && daemon->now < rival->seen_at + GONE_MS / 2)
+                return;
+        rival->seen_at = daemon->now;
+        (void)snprintf(rival->seen_where, sizeof(rival->seen_where), "%s", where);
+        trouble_report((struct trouble_report){ .key = TROUBLE_KEY, .command = "man dlock-operations" },
+                       "%s has seen a second cluster: %s runs at %s, so a lock can have two holders. "
+                       "Let the hosts of one cluster join the other",
+                       daemon->config.name, what, where);
+}
+
+/* --- the new cluster calls the old one --- */
+
+int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster)
+{
+        const struct raft_configuration *members = raft_configuration(replica_raft(old));
+        struct former_voters former = { .new_cluster = new_cluster };
+        size_t count = 0;
+
+        for (size_t i = 0; i < members->count && count < LIMIT_VOTERS; i++) {
+                const struct raft_member *member = &members->members[i];
+                const char *address = replica_address(old, member->id);
+
+                if (member->standing == RAFT_VOTER && member->id != own && address)
+                        (void)snprintf(former.addresses[count++], sizeof(former.addresses[0]), "%s", address);
+        }
+        return count > 0 ? file_replace(directory, FILE_NAME, &former, sizeof(former), 0600) : 0;
+}
+
+void rival_start(struct daemon *daemon)
+{
+        struct former_voters *former = &daemon->rival.former;
+        char path[CONFIG_PATH_BYTES] = "";
+
+        /* The file stays behind if the rescue is interrupted or undone. */
+        (void)text_add(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory);
+        if (!file_read(path, former, sizeof(*former)) || !id128_equal(former->new_cluster, daemon->identity.cluster))
+                *former = (struct former_voters){};
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                former->addresses[i][LIMIT_ADDRESS_BYTES] = 0;
+}
+
+static bool is_address_of_member(const struct daemon *daemon, const char *address)
+{
+        const struct raft_configuration *members = replica_members(daemon->replica);
+
+        for (size_t i = 0; i < members->count; i++)
+                if (strcmp(replica_address(daemon->replica, members->members[i].id) ?: "", address) == 0)
+                        return true;
+        return false;
+}
+
+/* The first call finds out who is there. If that is a rival, a second call tells it of this cluster. A host that has
+ * joined gets no calls, because they would start a node that was stopped on purpose. */
+static void call_former_voter(struct daemon *daemon, struct call *call, const char *address)
+{
+        struct caller caller = caller_of(daemon);
+
+        if (call_tick(call, daemon->now) && is_rival(daemon, call->cluster)) {
+                report_rival(daemon, call->cluster, address);
+                caller.cluster = daemon->identity.cluster;
+                caller.node = daemon->identity.node;
+        } else if (call->is_open || daemon->now < call->started_at + CALL_AGAIN_MS ||
+                   is_address_of_member(daemon, address)) {
+                return;
+        }
+        call_start(call, &caller, address, daemon->now);
+}
+
+/* --- B5: the old cluster asks for the proof --- */
+
+/* NULL: the node is no member any more, or is a guest, whose word counts for nothing (K4). */
+static const struct raft_member *find_trusted(const struct daemon *daemon, uint64_t node)
+{
+        const struct raft_member *member = raft_configuration_find(replica_members(daemon->replica), node);
+
+        return member && !member->guest ? member : NULL;
+}
+
+/* A refusal is only a text for people. The call finds out whether the member is in another cluster now. */
+void rival_on_refused(void *context, uint64_t node)
+{
+        struct daemon *daemon = context;
+        struct rival *rival = &daemon->rival;
+        const struct raft_member *member = find_trusted(daemon, node);
+        const char *address = replica_address(daemon->replica, node), *host = replica_host_name(daemon->replica, node);
+        const struct caller caller = caller_of(daemon);
+
+        if (!member || !address || rival->member_call.is_open || rival->proved_at != 0)
+                return;
+        rival->member = node;
+        rival->successor = (struct successor){ .old_cluster = daemon->identity.cluster, .key = member->key };
+        (void)snprintf(rival->successor.address, sizeof(rival->successor.address), "%s", address);
+        (void)snprintf(rival->successor.host, sizeof(rival->successor.host), "%s", *host ? host : member->name);
+        call_start(&rival->member_call, &caller, address, daemon->now);
+}
+
+void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof)
+{
+        struct daemon *daemon = context;
+        const struct raft_member *member =
+                digest_is_null(&proof->key)
+                        ? NULL
+                        : raft_configuration_find_key(replica_members(daemon->replica), &proof->key);
+
+        if (!is_rival(daemon, cluster) || !daemon_heeds_caller(daemon, proof) || (member && member->guest))
+                return;
+        report_rival(daemon, cluster, host);
+        if (member)
+                rival_on_refused(daemon, member->id);
+}
+
+static void judge_answer(struct daemon *daemon)
+{
+        struct rival *rival = &daemon->rival;
+        const struct call *call = &rival->member_call;
+
+        if (!is_rival(daemon, call->cluster))
+                return;
+        report_rival(daemon, call->cluster, rival->successor.address);
+        if (lineage_replaces(call->cluster, daemon->identity.cluster) &&
+            digest_equal(&call->key, &rival->successor.key))
+                rival->proved_at = daemon->now;
+}
+
+/* A removed member still has its key, and this node may not have heard of the removal yet. So it first gives the others
+ * time to tell it. A leader has the newest list of members, and ends at once, because only a leader grants locks. */
+static void end_if_replaced(struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        struct rival *rival = &daemon->rival;
+
+        if (!find_trusted(daemon, rival->member) || peer_hub_is_linked(daemon->hub, rival->member))
+                rival->proved_at = 0;
+        else if ((raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft)) ||
+                 daemon->now >= rival->proved_at + HEAR_MEMBERS_MS)
+                ended_end_node(daemon, &rival->successor);
+}
+
+/* --- from time to time --- */
+
+void rival_tick(struct daemon *daemon)
+{
+        struct rival *rival = &daemon->rival;
+
+        for (size_t i = 0; i < LIMIT_VOTERS && *rival->former.addresses[i]; i++)
+                call_former_voter(daemon, &rival->former_calls[i], rival->former.addresses[i]);
+        if (call_tick(&rival->member_call, daemon->now))
+                judge_answer(daemon);
+        if (rival->proved_at != 0)
+                end_if_replaced(daemon);
+        if (rival->seen_at != 0 && daemon->now >= rival->seen_at + GONE_MS) {
+                rival->seen_at = 0;
+                trouble_end(TROUBLE_KEY);
+        }
+}
+
+void rival_done(struct rival *rival)
+{
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                call_done(&rival->former_calls[i]);
+        call_done(&rival->member_call);
+}
