@@ -104,15 +104,43 @@ def test_clients_ids_and_results_of_requests_come_back_with_a_backup():
             assert connection.preempt("kept").token > RAISE
 
 
-def test_the_same_backup_restored_again_goes_on_above_the_tokens_of_the_first_time():
-    with only_a_backup("a") as (leader, file):
-        highest = 0
-        for more in ([], [f"--tokens-above={RAISE * 3}"]):
+def test_a_later_rescue_begins_above_an_earlier_one():
+    """The node loses its directory each time, so only the clock can tell it of the earlier ones."""
+    with Cluster(followers=0) as cluster:
+        leader = cluster.leader
+        tokens = [take_locks(leader, "a")["a"]]
+        first = backup(cluster, "first")
+
+        def restore_and_lock(file, *more):
             begin_anew(leader, file, *more)
-            token = take_locks(leader, "b")["b"]
-            assert token > highest + RAISE // 2
-            highest = token
-        assert highest > 4 * RAISE
+            tokens.append(max(take_locks(leader, *(f"{len(tokens)}/{number}" for number in range(20))).values()))
+            assert leader.sql("SELECT min(token) FROM log WHERE kind = 'preempt'")[0][0] > tokens[-2], tokens
+
+        restore_and_lock(first)
+        restore_and_lock(first)
+        restore_and_lock(first, f"--tokens-above={tokens[-1]}")
+        tool(cluster, "forget-cluster")
+        second = backup(cluster, "second")
+        for file in (second, second, first):
+            restore_and_lock(file)
+        tokens.append(tokens[-1] + 1000 * RAISE)
+        restore_and_lock(first, f"--tokens-above={tokens[-1]}")
+        tool(cluster, "forget-cluster")
+        third = backup(cluster, "third")
+        restore_and_lock(third)
+        restore_and_lock(third)
+
+
+def test_a_wrong_clock_gives_tokens_above_the_backup_and_below_two_to_the_53rd():
+    with only_a_backup("a") as (leader, file):
+        for year in (1971, 2025, 2099, 2200, 9999):
+            ahead = round((year - 1970 + 0.5) * 365.25 * 86400 - time.time())
+            clock = {"LD_PRELOAD": str(BUILD / "tests/wall_clock.so"), "WALL_CLOCK": str(ahead), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+            empty(leader)
+            assert restore(leader, file, "--accept-loss", env={**os.environ, **clock})[0] == 0
+            token = take_locks(leader.bring_up(), "b")["b"]
+            assert RAISE < token < (1 << 52 if year == 2099 else 2 * RAISE), (year, token)
+            leader.kill()
 
 
 def test_restore_wants_a_flag_a_backup_and_an_empty_directory_of_a_stopped_node_and_changes_nothing_otherwise():

@@ -217,10 +217,10 @@ static void show_source(const struct rescue *rescue)
                 tool_say("The data is damaged, so a lock may be missing or wrong. Prefer another node or backup.");
         if (rescue_fact(facts, "unchecked"))
                 tool_say("The backup has no checksum that can be compared, so damage may go unnoticed.");
-        if (rescue->backup && rescue->tokens_above == 0)
+        if (rescue->backup && rescue->tokens_above == 0 && now_ms < wall_ms)
                 tool_say(
-                        "If a cluster was restored or recovered since this backup, "
-                        "add --tokens-above with its highest token.");
+                        "This host's clock is behind the backup, so the tokens of an earlier restore may repeat. "
+                        "Set the clock, or add --tokens-above.");
 }
 
 /* NULL: no node is known to have more than the source. */
