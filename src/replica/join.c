@@ -28,6 +28,7 @@ struct candidate {
         const struct raft_invite *invite;   /* NULL: it has none */
         struct raft_member member;          /* what it will be */
         const struct raft_member *replaced; /* the member whose place it takes; or NULL */
+        bool has_given_name;                /* its invite or its past says which name it gets */
 };
 
 static void answer_join(struct replica *replica, const struct replica_origin *origin, enum node_message_kind kind,
@@ -145,21 +146,63 @@ static const struct raft_member *find_former(const struct replica *replica, cons
         return member && !is_connected(replica, member) ? member : NULL;
 }
 
+/* The newest former member of the newcomer's host, if that is known. The first host of a cluster never joined, so only
+ * its machine id tells it. Clones share that id, so the name that a host asks for counts more. A guest could
+ * claim any id. */
+static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
+                                                      const struct candidate *candidate)
+{
+        uint32_t machine = candidate->invite->guest || candidate->message->wants_name ? 0 : candidate->message->machine;
+        const struct raft_revoked *same_machine = NULL;
+        bool has_clones = false;
+
+        for (size_t i = configuration->revoked_count; i-- > 0;) {
+                const struct raft_revoked *former = &configuration->revoked[i];
+
+                if (former->entrance.host != 0 && former->entrance.host == candidate->member.entrance.host)
+                        return former;
+                if (machine == 0 || former->users.machine != machine)
+                        continue;
+                has_clones = has_clones || (same_machine && strcmp(same_machine->name, former->name) != 0);
+                same_machine = same_machine ?: former;
+        }
+        return has_clones ? NULL : same_machine;
+}
+
+/* K7: rules name hosts by their nodes. So after a rescue, a host gets the name that it had in the replaced cluster. */
+static const char *find_earlier_name(const struct raft_configuration *configuration, const struct candidate *candidate)
+{
+        const struct raft_revoked *former = find_earlier_member(configuration, candidate);
+
+        if (!former || !digest_is_null(&former->key) || raft_configuration_find_name(configuration, former->name))
+                return NULL;
+        return former->name;
+}
+
 /* A node of its host that has lost its database may have signed for it. A guest cannot choose its name, because that
  * is shown as the host of its users. */
 static enum join_outcome name_invited(const struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *former = find_former(replica, &candidate->proof->signer);
-        const char *given = former ? former->name : NULL;
+        const char *given = former ? former->name : find_earlier_name(configuration, candidate);
         char *name = candidate->member.name;
 
         if (candidate->invite->name[0])
                 given = candidate->invite->name;
+        candidate->has_given_name = given != NULL;
         if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
         return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
+}
+
+static bool has_preferred(const struct raft_configuration *configuration)
+{
+        for (size_t i = 0; i < configuration->count; i++)
+                if (configuration->members[i].preferred)
+                        return true;
+        return false;
 }
 
 static enum join_outcome make_invited(struct replica *replica, struct candidate *candidate)
@@ -172,9 +215,11 @@ static enum join_outcome make_invited(struct replica *replica, struct candidate 
         member->guest = invite->guest;
         if (outcome == JOIN_WELCOME)
                 outcome = take_place(replica, candidate);
-        member->preferred =
-                !member->guest && !member->witness &&
-                (candidate->replaced ? candidate->replaced->preferred : strcmp(invite->name, "leader") == 0);
+        if (candidate->replaced)
+                member->preferred = candidate->replaced->preferred;
+        else if (strcmp(member->name, "leader") == 0)
+                member->preferred = invite->name[0] || !has_preferred(raft_configuration(replica->raft));
+        member->preferred = member->preferred && !member->guest && !member->witness;
         return outcome;
 }
 
@@ -305,7 +350,7 @@ static void add_member_address(const struct replica *replica, const struct raft_
 
 static bool may_choose_name(const struct candidate *candidate)
 {
-        return candidate->invite && !candidate->invite->name[0] && !candidate->invite->guest && !candidate->replaced &&
+        return candidate->invite && !candidate->has_given_name && !candidate->invite->guest &&
                !*candidate->invite->stem;
 }
 

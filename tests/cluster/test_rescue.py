@@ -394,7 +394,7 @@ def test_root_leaves_every_file_to_the_nodes_user():
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert recover(follower, "--accept-loss")[0] == 0
         found = {entry for entry in owners(leader.data) | owners(follower.data) if entry[0] != "origin"}
-        assert {entry[1:3] for entry in found} == {(1001, 1002)} and len(found) == 5 + 3, found
+        assert {entry[1:3] for entry in found} == {(1001, 1002)} and len(found) == 5 + 2, found
         assert {entry[3] for entry in owners(leader.data)} == {"0o600"}, found
 
 

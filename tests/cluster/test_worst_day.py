@@ -77,11 +77,57 @@ def test_a_survivor_recovers_and_the_old_majority_joins_it():
             host.systemctl("boot")
         for host in (third, first):
             wait_until(lambda host=host: "a recovery on host2 has replaced this cluster" in host.logs(), host.logs)
-            assert "kept its state directory" in host.tool(*join_line(said)).stderr
+            assert "kept the earlier state directory" in host.tool(*join_line(said)).stderr
             assert cluster_of(host) == new and len(host.running()) == len(host.enabled()) == 1
-        second.wait_for_voters("follower-1", "follower-2", "follower-3")
+        second.wait_for_voters("leader", "follower-1", "follower-2")
         titles, *rows = second.tool("members").stdout.splitlines()
         assert {row.index("  connected") for row in rows} == {titles.index("  STATE")}, rows
+
+
+def node_of(host):
+    return json.loads(host.tool("--json", "status").stdout)["node"]
+
+
+def recover_on_the_second(hosts, *names):
+    """Returns the printed join."""
+    hosts[0].tool("allow", "ruled/", *(f"nobody@{name}" for name in names))
+    token = acquire(hosts[0], "held")
+    assert token_of(hosts[1], "held") == token
+    for host in hosts:
+        host.cut_power()
+    return join_line(hosts[1].tool("recover", "--yes").stdout)
+
+
+@needs_root
+def test_each_host_gets_its_name_back_after_a_recovery():
+    """The last host has lost its state directory. All have one machine id, like clones."""
+    with Machines(4) as hosts:
+        make_cluster(*hosts)
+        names = [node_of(host) for host in hosts]
+        join = recover_on_the_second(hosts, *names)
+        shutil.rmtree(hosts[3].state / names[3])
+        for host in (hosts[3], hosts[2], hosts[0]):
+            host.tool(*join)
+        assert [node_of(host) for host in hosts] == names
+        assert hosts[0].enabled() == ["dlock-leader"] and hosts[1].members()["leader"]["preferred"]
+        assert hosts[2].directories() == ["follower-2", "follower-2.before"]
+
+
+@takes_long
+def test_a_host_that_had_joined_without_a_code_gets_its_name_back_and_an_invite_can_name_one():
+    with Machines(4) as hosts:
+        hosts[0].lead(more="[listen]\nallow_insecure = yes\n")
+        for host, number, name in zip(hosts[1:], (1, 2, 7), ("follower-1", "follower-2", "database")):
+            (host.config / f"follower-{number}.ini").write_text(
+                f"[node]\nname = {name}\n[listen]\npeers = {address(host.number)}\nallow_insecure = yes\n"
+                f"[cluster]\njoin = {address(1)}\n")
+            host.systemctl("enable", "--now", f"dlock-follower@{number}")
+        hosts[0].wait_for_voters("leader", "follower-1", "follower-2", "database")
+        join = recover_on_the_second(hosts, "follower-2", "database")
+        hosts[3].tool(*join)
+        hosts[2].tool(*hosts[1].invite("follower-2"))
+        found = node_of(hosts[2]), node_of(hosts[3]), hosts[3].enabled()
+        assert found == ("follower-2", "database", ["dlock-follower@7"])
 
 
 @takes_long
@@ -191,7 +237,7 @@ def test_a_new_host_restores_a_backup_once_and_never_repeats_tokens():
         assert acquire(new, "later") > later
 
         # The operator remembers the tokens of a cluster on another host.
-        high = 9 << 40
+        high = 1 << 50
         assert "still works" in refusal(new, *restore, "--tokens-above", str(high))
         new.cut_power()
         said = new.tool(*restore, "--tokens-above", str(high)).stdout

@@ -181,7 +181,7 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
 
         if (state_dir_find(join, number_of(join, &offer->reply), &place) != EXIT_SUCCESS)
                 return false;
-        if (offer->reply.name_is_free && strcmp(place.config.name, offer->reply.name) != 0)
+        if (!name[0] && offer->reply.name_is_free && strcmp(place.config.name, offer->reply.name) != 0)
                 memcpy(name, place.config.name, sizeof(place.config.name));
         return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "dlockd/daemon.h"
+#include "format/lineage.h"
 #include "net/listen.h"
 
 char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES])
@@ -67,12 +68,31 @@ static enum neighbour_kind look_at(const struct join *join, unsigned number, str
         return neighbour_look(ret_config, ret_found);
 }
 
+bool neighbour_gives_way(const struct neighbour *member, struct id128 cluster)
+{
+        return id128_equal(member->identity.cluster, cluster) || lineage_replaces(cluster, member->identity.cluster);
+}
+
+bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char ret_name[LIMIT_NODE_NAME_BYTES + 1])
+{
+        struct neighbour found;
+        struct config config;
+
+        for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++)
+                if (look_at(join, number, &config, &found) == NEIGHBOUR_MEMBER &&
+                    lineage_replaces(cluster, found.identity.cluster)) {
+                        memcpy(ret_name, config.name, sizeof(config.name));
+                        return true;
+                }
+        return false;
+}
+
 static bool is_used(const struct join *join, struct id128 cluster, unsigned number, struct config *ret_config)
 {
         struct neighbour found;
         enum neighbour_kind kind = look_at(join, number, ret_config, &found);
 
-        return kind == NEIGHBOUR_MEMBER ? !id128_equal(found.identity.cluster, cluster)
+        return kind == NEIGHBOUR_MEMBER ? !neighbour_gives_way(&found, cluster)
                                         : kind == NEIGHBOUR_RUNS || kind == NEIGHBOUR_UNREADABLE;
 }
 

@@ -28,7 +28,11 @@ char *neighbour_usual_directory(const struct join *join, unsigned number, char p
 int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512]);
 /* Inspects the database in the node's state directory. */
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
-/* Sets a bit for each follower number in use. A stopped member of this cluster can be replaced, and gets none. */
+/* A new node of the cluster may take the place of a stopped member of that cluster, or of one that it has replaced. */
+bool neighbour_gives_way(const struct neighbour *member, struct id128 cluster);
+/* The name of this host's node in a cluster that this one has replaced. False: the host has no such node. */
+bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char ret_name[LIMIT_NODE_NAME_BYTES + 1]);
+/* Sets a bit for each follower number in use. A member that gives way gets none. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
 /* The key that the code names, or else that of a node that has lost its database. NULL: none. The caller frees it. */
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code);

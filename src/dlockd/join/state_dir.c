@@ -76,7 +76,7 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
         case NEIGHBOUR_UNREADABLE:
                 return fail("%s", found.error);
         case NEIGHBOUR_MEMBER:
-                if (id128_equal(found.identity.cluster, cluster))
+                if (neighbour_gives_way(&found, cluster))
                         return EXIT_SUCCESS;
                 return fail(
                         "%s belongs to another cluster: if you do not need it, run \"%s\", "

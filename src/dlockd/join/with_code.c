@@ -186,6 +186,9 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                 request->host = hash_host(local_host);
                 request->machine = host_machine();
                 request->wants_offer = options->accepts != NULL;
+                /* K7: the cluster cannot recognize a host that had joined without a code. */
+                request->wants_name =
+                        options->accepts && neighbour_earlier_name(options->join, welcome->cluster, request->name);
                 if (options->former)
                         tls_vouch(options->former, welcome->cluster, 0, &request->key, &request->voucher);
         }
@@ -225,6 +228,8 @@ static void take_offer(struct attempt *attempt)
 {
         struct node_message *request = &attempt->request;
 
+        if (strcmp(request->name, attempt->answer->reply.name) != 0)
+                request->name[0] = 0;
         if (!request->wants_offer) {
                 joining_fail(&attempt->joining, "it has made an offer that was not asked for", false);
         } else if (!attempt->options->accepts(attempt->options->join, attempt->answer, request->name)) {
@@ -251,6 +256,11 @@ static void on_join_message(void *context, const void *data, size_t size)
         } else if (reply.join == JOIN_OFFER) {
                 take_answer(attempt, &reply);
                 take_offer(attempt);
+        } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0] && attempt->request.wants_offer) {
+                /* Another host has the earlier name of this one by now, so any name will do. */
+                attempt->request.wants_name = false;
+                attempt->request.name[0] = 0;
+                joining_ask(attempt->hub, &attempt->request);
         } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
                 fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {

@@ -23,8 +23,9 @@ struct with_code {
         const struct id128 *incarnation; /* only_asks: of the node that has the key; NULL: not known */
         const struct join *join;         /* the directories of this host */
         const struct tls_key *former;    /* of a node of this host whose place the new one takes; or NULL */
-        /* Gets what the cluster would answer, before the code is used. May set a name for the node. False: the attempt
-         * ends, and it has said why. Leaders of earlier versions make no such offer. */
+        /* Gets what the cluster would answer, before the code is used. name is the one that the host has asked for, or
+         * ""; then it may set one. False: the attempt ends, and it has said why. Leaders of earlier versions make no
+         * such offer. */
         bool (*accepts)(const struct join *join, const struct with_code_answer *offer,
                         char name[LIMIT_NODE_NAME_BYTES + 1]);
 };
