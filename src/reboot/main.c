@@ -8,6 +8,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "base/phrase.h"
 #include "trouble/report.h"
 #include "turns.h"
@@ -40,7 +41,7 @@ static int ask_for_reboot(const struct settings *settings)
 
         if (geteuid() != 0)
                 return print_failure("only root can reboot this host");
-        (void)mkdir(TURNS_DIRECTORY, 0755);
+        (void)file_make_directory(TURNS_DIRECTORY, 0755);
         fd = open(TURNS_NOW, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
         if (fd < 0)
                 return print_failure(phrase("cannot write " TURNS_NOW ": %s", strerror(errno)));

@@ -41,7 +41,9 @@ static int make_one_directory(const char *path, mode_t mode)
 
         if (stat(path, &status) == 0)
                 return S_ISDIR(status.st_mode) ? 0 : -ENOTDIR;
-        if (mkdir(path, mode) < 0 && errno != EEXIST)
+        if (mkdir(path, mode) == 0)
+                (void)chmod(path, mode);
+        else if (errno != EEXIST)
                 return -errno;
         (void)file_sync_directory_of(path);
         return 0;

@@ -17,5 +17,5 @@ bool file_has_text(const char *path, const char *text);
 int file_write(int fd, const void *data, size_t size);
 /* Syncs the directory that contains path, so that a new name survives a crash. 0, or -errno with errno set. */
 int file_sync_directory_of(const char *path);
-/* As mkdir -p, and new names are synced. New parents get the mode 0755. 0 or -errno. */
+/* As mkdir -p, and new names are synced. New parents get the mode 0755. The umask does not count. 0 or -errno. */
 int file_make_directory(const char *path, mode_t mode);
