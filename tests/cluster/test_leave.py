@@ -116,6 +116,21 @@ def test_a_guest_and_the_last_host_cannot_remove_themselves():
 
 
 @takes_long
+def test_each_host_that_has_left_can_create_a_cluster():
+    """The first host, a follower, and a dlock-leader that had joined with a code."""
+    with Machines(4) as hosts:
+        first, second, third, last = hosts
+        make_cluster(first, second, last)
+        first.tool("leave", "--yes")
+        third.tool(*last.invite("leader"))
+        second.tool("leave", "--yes")
+        third.tool("leave", "--yes")
+        for host in (first, second, third):
+            assert "Created a cluster" in host.tool("create", address(host.number)).stdout
+        assert len({json.loads(host.tool("--json", "status").stdout)["cluster"] for host in hosts}) == 4
+
+
+@takes_long
 def test_create_says_at_once_what_it_finds():
     with Machines(3) as (first, second, third):
         assert 'advertise = 192.0.2.1"' in first.tool("create", "192.0.2.1", check=False).stderr

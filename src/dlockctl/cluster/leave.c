@@ -157,6 +157,18 @@ static void remove_members(struct tool *tool, const struct leave *leave)
         }
 }
 
+/* A dlock-leader that knows other members never creates a cluster, because it may only have lost its disk. This host
+ * has left on purpose, so "dlockctl create" must work again. */
+static void forget_members(void)
+{
+        const struct node_settings leader = node_read_settings(0);
+        const char *options[] = { phrase("--peers=%s", leader.peers), "--join=none", NULL };
+
+        if (strcmp(leader.join, "none") != 0)
+                node_require_success(node_run_dlockd(options, 0, NULL));
+        (void)unlink(phrase("%s/cluster/members", host_config_directory()));
+}
+
 /* False: this host had none. */
 static bool end_nodes(void)
 {
@@ -166,6 +178,7 @@ static bool end_nodes(void)
                 had_any = had_any || node.database;
                 node_end(node.number, NULL, "before-leave");
         }
+        forget_members();
         return had_any;
 }
 

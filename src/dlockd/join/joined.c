@@ -98,13 +98,18 @@ bool joined_beside(const char *directory, char ret_found[512])
         const char *end = strrchr(directory, '/');
         char pattern[CONFIG_PATH_BYTES];
         glob_t found = { 0 };
-        bool is_there;
+        bool is_there = false;
 
         (void)snprintf(pattern, sizeof(pattern), "%.*s/*/joined", end ? (int)(end - directory) : 0, directory);
-        is_there = end && glob(pattern, 0, NULL, &found) == 0;
-        if (is_there)
-                (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(found.gl_pathv[0]) - strlen("/joined")),
-                               found.gl_pathv[0]);
+        if (end)
+                (void)glob(pattern, 0, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc && !is_there; i++) {
+                const char *path = found.gl_pathv[i];
+
+                (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(path) - strlen("/joined")), path);
+                /* "leave" and other commands keep the directory of an ended node under such a name. */
+                is_there = !strstr(path + (end - directory), ".before-");
+        }
         globfree(&found);
         return is_there;
 }
