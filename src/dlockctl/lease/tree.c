@@ -38,7 +38,7 @@ static void list_done(struct tree_list *list)
 static bool list_has(const struct tree_list *list, const struct tree_process *process)
 {
         for (size_t i = 0; i < list->count; i++)
-                if (list->items[i].pid == process->pid && list->items[i].started == process->started)
+                if (list->items[i].pid == process->pid && (list->items[i].started == process->started || process->hidden))
                         return true;
         return false;
 }
@@ -78,6 +78,7 @@ static bool look(pid_t pid, struct tree_process *ret)
                             &threads, &ret->started) != 4)
                 return false;
         ret->pid = pid;
+        ret->hidden = false;
         /* The first thread may have ended before the others. */
         ret->threads = threads > 1;
         ret->alive = (state != 'Z' && state != 'X') || threads > 1;
@@ -174,6 +175,36 @@ static void list_children_among(const struct tree_list *everybody, pid_t parent,
                         (void)list_add(list, &everybody->items[i]);
 }
 
+/* Looks at a process that its parent has listed. With hidepid, /proc does not show a set-user-ID program such as sudo, or one that forbids
+ * core dumps such as ssh-agent, although it runs and may take signals. If the parent still lists it, it is hidden and not gone. */
+static bool look_again(const struct tree_process *listed, struct tree_process *ret)
+{
+        struct tree_list children = { 0 };
+        struct tree_process parent;
+        bool is_listed;
+
+        if (look(listed->pid, ret))
+                return true;
+        *ret = (struct tree_process){ .pid = listed->pid, .parent = listed->parent, .alive = true, .hidden = true };
+        if (look(listed->parent, &parent))
+                list_children(&parent, &children);
+        is_listed = list_has(&children, ret);
+        list_done(&children);
+        return is_listed;
+}
+
+static void list_hidden_children(const struct tree_process *parent, struct tree_list *list)
+{
+        struct tree_list children = { 0 };
+        struct tree_process child;
+
+        list_children(parent, &children);
+        for (size_t i = 0; i < children.count; i++)
+                if (look_again(&children.items[i], &child) && child.hidden)
+                        (void)list_add(list, &child);
+        list_done(&children);
+}
+
 /* --- signals --- */
 
 static bool ends_forks(int number)
@@ -202,12 +233,10 @@ static int open_process(const struct tree_process *process)
         return is_child(process) ? -1 : pidfd_open(process->pid, 0);
 }
 
-static void send(int fd, const struct tree_process *process, int number)
+/* False: this user may not signal the process. */
+static bool send(int fd, const struct tree_process *process, int number)
 {
-        if (fd >= 0)
-                (void)pidfd_send_signal(fd, number, NULL, 0);
-        else
-                (void)kill(process->pid, number);
+        return (fd >= 0 ? pidfd_send_signal(fd, number, NULL, 0) : kill(process->pid, number)) == 0 || errno != EPERM;
 }
 
 /* False: the process already got this signal. */
@@ -221,9 +250,10 @@ static bool tell(struct tree *tree, int fd, const struct tree_process *process, 
                 (void)list_add(&tree->told, process);
         if (tree->notes)
                 return true;
-        send(fd, process, number);
+        if (!send(fd, process, number) && number == SIGKILL)
+                tree->was_refused = true;
         if (!ends_forks(number))
-                send(fd, process, SIGCONT);
+                (void)send(fd, process, SIGCONT);
         return true;
 }
 
@@ -243,8 +273,8 @@ static size_t find(struct tree *tree, struct tree_process *process, int number, 
 
         /* Before the look, because a child may fork and end at once. */
         if (is_child(process) && ends_forks(number) && tree->spared.count == 0)
-                send(-1, process, number);
-        *ret_below = look(process->pid, &now) && is_below(tree, process, &now);
+                (void)send(-1, process, number);
+        *ret_below = look_again(process, &now) && is_below(tree, process, &now);
         if (*ret_below && now.alive && ends_forks(number))
                 count = tell(tree, fd, &now, number);
         if (*ret_below)
@@ -263,10 +293,22 @@ static size_t tell_later(struct tree *tree, const struct tree_process *process, 
         int fd = open_process(process);
         size_t count = 0;
 
-        if (look(process->pid, &now) && now.started == process->started)
+        if (look_again(process, &now) && (now.started == process->started || now.hidden))
                 count = tell(tree, fd, process, number);
         if (fd >= 0)
                 (void)close(fd);
+        return count;
+}
+
+/* Hidden processes come first, because only a parent that still lives can confirm them. */
+static size_t tell_all_later(struct tree *tree, const struct tree_list *list, int number)
+{
+        size_t count = 0;
+
+        for (int pass = 0; pass < 2; pass++)
+                for (size_t i = 0; i < list->count; i++)
+                        if (list->items[i].alive && list->items[i].hidden == (pass == 0) && list->items[i].pid != getpid())
+                                count += tell_later(tree, &list->items[i], number);
         return count;
 }
 
@@ -291,14 +333,16 @@ size_t tree_signal(struct tree *tree, int number)
                 else if (i > 0)
                         count += find(tree, &process, number, &is_one);
                 below.items[i] = process;
-                if (is_one && tree->scan)
+                /* A hidden process does not list its children, but those that are not hidden name it as their parent. */
+                if (is_one && process.hidden && everybody.count == 0)
+                        list_everybody(&everybody);
+                if (is_one && (tree->scan || process.hidden))
                         list_children_among(&everybody, process.pid, &below);
                 else if (is_one)
                         list_children(&process, &below);
         }
-        for (size_t i = 1; i < below.count && !ends_forks(number); i++)
-                if (below.items[i].alive)
-                        count += tell_later(tree, &below.items[i], number);
+        if (!ends_forks(number))
+                count += tell_all_later(tree, &below, number);
         list_done(&below);
         list_done(&everybody);
         return count;
@@ -309,16 +353,17 @@ bool tree_signal_other(pid_t pid, int number)
         struct tree_list everybody = { 0 }, found = { 0 };
         struct tree_process process;
         struct tree tree = { 0 };
-        size_t count = 0;
+        size_t count;
 
         list_everybody(&everybody);
         if (look(pid, &process))
                 (void)list_add(&found, &process);
-        for (size_t i = 0; i < found.count; i++)
-                list_children_among(&everybody, found.items[i].pid, &found);
-        for (size_t i = 0; i < found.count; i++)
-                if (found.items[i].pid != getpid())
-                        count += tell_later(&tree, &found.items[i], number);
+        for (size_t i = 0; i < found.count; i++) {
+                process = found.items[i];
+                list_children_among(&everybody, process.pid, &found);
+                list_hidden_children(&process, &found);
+        }
+        count = tell_all_later(&tree, &found, number);
         list_done(&everybody);
         list_done(&found);
         tree_end(&tree);
@@ -343,6 +388,8 @@ void tree_list_names(struct tree *tree, char *text, size_t size)
                 if (name)
                         text_add(text, size, "%s%.*s (PID %d)", *text ? ", " : "", (int)(strrchr(stat, ')') - name - 1),
                                  name + 1, tree->told.items[i].pid);
+                else if (tree->told.items[i].hidden)
+                        text_add(text, size, "%sa hidden process (PID %d)", *text ? ", " : "", tree->told.items[i].pid);
         }
 }
 
@@ -386,7 +433,7 @@ static void spare_children(struct tree *tree)
         else
                 list_children(&(struct tree_process){ .pid = getpid() }, &children);
         for (size_t i = 0; i < children.count; i++)
-                if (look(children.items[i].pid, &process) && is_child(&process) && !is_tunnel(&process))
+                if (look_again(&children.items[i], &process) && is_child(&process) && !is_tunnel(&process))
                         (void)list_add(&tree->spared, &process);
         list_done(&children);
         list_done(&everybody);

@@ -16,6 +16,7 @@ struct tree_process {
         uint64_t started; /* in ticks since boot */
         bool threads;     /* more than one */
         bool alive;       /* no zombie */
+        bool hidden;      /* /proc does not show it to this user, so started and threads are not known */
 };
 
 struct tree_list {
@@ -30,6 +31,7 @@ struct tree {
         bool notes;        /* tree_note_signal: nothing is sent */
         pid_t noted_group; /* 0: any */
         bool scan;         /* reads all of /proc, because the kernel does not list children */
+        bool was_refused;  /* this user was not permitted to kill a process, such as the command of sudo */
 };
 
 /* It runs, is ready to run, or waits for a disk. False also if there is no such process. */
