@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "format/principal.h"
 #include "report/job_words.h"
 
 /* The holds of a guest have the name of its node. */
@@ -17,7 +18,8 @@ struct lost_host lost_host_find(const struct members *members, const struct dloc
         bool knows_all = members->count > 0;
         int64_t absent_ms = INT64_MAX;
 
-        if (hold->session != 0 || !*hold->host)
+        /* Y9: a node verifies the host of each local user, except behind a relay. That holder is on another machine. */
+        if (hold->session != 0 || !*hold->host || (!hold->host_verified && principal_is_local(hold->user)))
                 return (struct lost_host){ .presence = PRESENCE_HERE };
         if (hold->host_verified == DLOCK_HOST_REMOVED)
                 return (struct lost_host){ .presence = PRESENCE_REMOVED };

@@ -2,13 +2,15 @@
 import json
 import re
 import shlex
+import subprocess
 
 from alarm_hosts import SEND, Alarms
 from commands import tool
 from days import own_clock
 from kinds import needs_root, takes_long
-from nodes import STEADY, Cluster, wait_until
-from runs import Run
+from logins import Logins
+from nodes import DLOCKCTL, STEADY, Cluster, wait_until
+from runs import Run, environment_of
 
 
 def listed(cluster, kind):
@@ -73,6 +75,22 @@ def test_a_lock_without_a_lease_whose_host_is_gone_is_pointed_out_and_stays_held
             assert tool(cluster, *shlex.split(problem["command"])[1:])[0] == 0
             assert waiter.process.wait() == 0
         assert alarms.subjects() == ["Over: the lock shipment is no longer held by a host that is gone"]
+
+
+@takes_long
+def test_a_holder_behind_ssh_is_not_lost_with_its_member():
+    """Y9: not even if its machine has the member's name."""
+    cluster = Cluster()
+    skipped = name_hosts(cluster)
+    with cluster, Logins(cluster) as logins:
+        for host in ("runner", "host2"):
+            environment = environment_of(cluster) | logins.variables | {"DLOCK_SERVER": logins.addresses[2]}
+            subprocess.run(["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, DLOCKCTL, "lock", "-q", host],
+                           env=environment, check=True, stdout=subprocess.DEVNULL)
+        lose_holder(cluster, skipped, 150)
+        for host in ("runner", "host2"):
+            for words in (["show"], ["check"], ["lock"]):
+                assert "break" not in "".join(tool(cluster, *words, host, server=cluster.leader.address)[1:])
 
 
 @takes_long

@@ -15,6 +15,7 @@ from logins import Logins, below, named, send
 from nodes import BUILD, DLOCKCTL, PATIENCE, STEADY, Cluster, wait_until
 from programs import FOR_PYTHON
 from runs import environment_of
+from serving import Web
 
 
 @contextlib.contextmanager
@@ -67,6 +68,22 @@ def assert_refused(logins, words, *command, **more):
     status, out, error = remote(logins, *command or ("lock", "--wait", "db"), **more)
     assert status != 0 and out == "" and words in error and error.count("\n") == 1, (status, out, error)
     assert len(logins.starts()) <= 1, logins.starts()
+
+
+@needs_root
+def test_a_holder_behind_ssh_is_on_its_own_machine():
+    """Y9. Root's relay has no tag of its own."""
+    with members() as (cluster, logins), Web(cluster) as web:
+        for user, host in (("daemon", "runner"), ("root", "runner"), ("daemon", socket.gethostname())):
+            lock = f"{user}-{host}"
+            logins.variables["DLOCK_SERVER"] = logins.addresses[0].replace("daemon", user)
+            with started(logins, "unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, DLOCKCTL, "--client", lock, "lock", lock) as process:
+                assert process.wait(PATIENCE) == 0, process.stderr.read()
+            shown = json.loads(tool(cluster, "--json", "show", lock)[1])
+            assert (shown["host"], shown["host_verified"]) == (host, False), shown
+            assert f"{host}?" in tool(cluster, "show", lock)[1] and "break" not in tool(cluster, "show", lock)[1]
+            assert web.ask("GET", f"/here/{lock}").status == 503
+        assert tool(cluster, "lock", "own")[0] == 0 and web.ask("GET", "/here/own").status == 200
 
 
 @needs_root

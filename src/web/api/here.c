@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/parse.h"
+#include "format/principal.h"
 #include "report/json.h"
 #include "report/members.h"
 #include "report/services.h"
@@ -19,6 +20,7 @@ struct question {
         struct server_request *request;
         struct cluster_call *call;
         char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
+        bool has_node; /* then a holder behind a relay is on another machine, whatever it calls that (Y9) */
 };
 
 /* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */
@@ -44,8 +46,10 @@ static const char *why_not_running(const struct dlock_answer *answer, size_t row
         return state.phase == SERVICE_UNKNOWN ? UNKNOWN : text;
 }
 
-static const char *why_not_here(const struct dlock_answer *answer, const char *host)
+static const char *why_not_here(const struct dlock_answer *answer, const struct question *question)
 {
+        const char *host = question->host;
+
         if (answer->outcome == DLOCK_NO)
                 return services_is_stale(answer) ? UNKNOWN : "nobody holds the lock";
         if (answer->outcome != DLOCK_YES)
@@ -53,7 +57,8 @@ static const char *why_not_here(const struct dlock_answer *answer, const char *h
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
 
-                if (!*host || strcmp(row->host, host) != 0 || row->broken)
+                if (!*host || strcmp(row->host, host) != 0 || row->broken ||
+                    (question->has_node && principal_is_relayed(row->user)))
                         continue;
                 /* A node that is cut off would report its old state for ever. */
                 if (answer->leader_age_ms < 0 || answer->leader_age_ms >= (row->ttl_ms ? row->ttl_ms : WEB_TTL_MS))
@@ -82,7 +87,7 @@ static void on_holders(const struct dlock_answer *answer, void *context)
         if (answer->outcome == DLOCK_NO && strcmp(answer->lock, question->request->name) != 0)
                 query_lock(question, question->request->name, on_holders);
         else
-                send_answer(question, why_not_here(answer, question->host));
+                send_answer(question, why_not_here(answer, question));
 }
 
 static void on_gone(_unused_ struct server_request *request, void *context)
@@ -111,7 +116,8 @@ static void on_view(const struct cluster_view *view, void *context)
                 send_answer(question, view->status->reason);
                 return;
         }
-        if (node && node->link.guest && address_parse(view->status->server, 0, &server) && address_is_local(&server))
+        question->has_node = address_parse(view->status->server, 0, &server) && address_is_local(&server);
+        if (node && node->link.guest && question->has_node)
                 (void)snprintf(question->host, sizeof(question->host), "%s", status->node);
         else
                 (void)gethostname(question->host, sizeof(question->host) - 1);
