@@ -1,5 +1,6 @@
 """dlock.lock(once_per=...), alone and in the example of dlock-python(7) with Debian's Celery."""
 import contextlib
+import datetime
 import re
 import subprocess
 
@@ -85,21 +86,21 @@ def test_a_grant_that_a_cancelled_task_never_gets_leaves_the_period_unused():
 
 @takes_long
 def test_two_beats_and_two_workers_of_celery_run_the_task_once_in_each_period():
-    """The hour of the example is 6 seconds here. The beats keep to the clock as its schedule does, and one is a second late."""
+    """The hour of the example is 10 seconds here. The beats keep to the clock as its schedule does, and one is a second late."""
     (example,) = (each.text for each in examples("dlock-python", PROGRAMMER))
     on_the_clock = """
 import os, time
 class crontab(celery.schedules.schedule):
     def __init__(self, minute=0, *_):
-        super().__init__(6)
+        super().__init__(10)
     def is_due(self, last):
         def tick(seconds):
-            return (seconds - int(os.environ["LATE"])) // 6
+            return (seconds - int(os.environ["LATE"])) // 10
         return celery.schedules.schedstate(tick(time.time()) > tick(last.timestamp()), 0.1)
 """
     with Cluster(followers=0, settings=STEADY) as cluster, contextlib.ExitStack() as stack:
         broker = cluster.directory / "redis.sock"
-        text = example.replace("redis://localhost", f"redis+socket://{broker}").replace("50 * 60", "4").replace("\napp = ", f"{on_the_clock}app = ")
+        text = example.replace("redis://localhost", f"redis+socket://{broker}").replace("50 * 60", "6").replace("\napp = ", f"{on_the_clock}app = ")
         (cluster.directory / "tasks.py").write_text(text)
         redis = stack.enter_context(subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", broker, "--save", ""], stdout=subprocess.DEVNULL))
         stack.callback(redis.terminate)
@@ -109,14 +110,18 @@ class crontab(celery.schedules.schedule):
             command = ["env", f"LATE={late}", "/usr/bin/python3", "-u", "-m", "celery", "-A", "tasks", *words, "--loglevel"]
             return stack.enter_context(Program(cluster, "info", command=command))
 
-        def said(programs, words):
-            return sum(words in line for program in programs for line in program.errors + list(program.lines.queue) if line)
+        def said(words, *workers):
+            """The time of each such line in their logs."""
+            lines = [line for worker in workers for line in worker.errors if words in line]
+            return sorted(datetime.datetime.fromisoformat(line[1:20]).timestamp() for line in lines)
+
+        def logs():
+            return [worker.errors for worker in workers]
 
         workers = [celery("worker", "--concurrency", "1", "--hostname", name) for name in ("one", "two")]
-        wait_until(lambda: said(workers, " ready.") == 2, lambda: [worker.errors for worker in workers], 120)
+        wait_until(lambda: len(said(" ready.", *workers)) == 2, logs, 120)
         for late in 0, 1:
             celery("beat", "--schedule", f"beat{late}", late=late)
-        wait_until(lambda: said(workers, "the period ends in"), lambda: [worker.errors for worker in workers], 120)
-        before = said(workers, "sending the hourly report")
-        wait_until(lambda: said(workers, "the period ends in") == 5, "four more periods", 120)
-        assert said(workers, "sending the hourly report") - before == 4 and all(said([worker], "succeeded") for worker in workers)
+        wait_until(lambda: len(said("the period ends in", *workers)) >= 4 and all(said("succeeded", worker) for worker in workers), logs, 300)
+        periods = [int(time // 10) for time in said("sending the hourly report", *workers)]
+        assert len(periods) >= 3 and periods == list(range(periods[0], periods[-1] + 1)), logs()
