@@ -10,6 +10,9 @@ from test_guides import create, invite, section, type_in
 
 ON_MEMBER, ON_CLIENT = section("dlock-remote", "SSH")
 NGINX, SET_UP, HTTP_CLIENT = section("dlock-remote", "HTTPS")
+FIRST_JOB, LAST_JOB = section("dlock-remote", "Lock in one job, and unlock in another")[0].splitlines()
+# An HTTPS site that is there before dlock. It has no name, like Debian's example.
+SITE = """server { listen 443 ssl; ssl_certificate /etc/nginx/dlock.crt; ssl_certificate_key /etc/nginx/dlock.key; return 200 shop; }"""
 SERVERS = re.search(r"^export .*\n", ON_CLIENT, re.M)[0]
 IN_PYTHON = """
 import dlock, sys
@@ -50,11 +53,12 @@ def shown(host, lock):
 
 def use_ssh(web1, web2, runner):
     runner.run("ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519", user="alice")
-    web2.run("useradd carol")  # so ci gets another number there
+    web2.run("useradd --system carol")  # so ci gets another number there
     for host in web1, web2:
-        host.run("systemctl start ssh")
-        type_in(host, f"KEY='{runner.read('/home/alice/.ssh/id_ed25519.pub').strip()}'\n{ON_MEMBER}")
+        host.run("systemctl start ssh && sed -i 's/^PASS_MAX_DAYS.*/PASS_MAX_DAYS 60/' /etc/login.defs")
+        type_in(host, f"umask 077\nKEY='{runner.read('/home/alice/.ssh/id_ed25519.pub').strip()}'\n{ON_MEMBER}")
     assert web1.out("id -u ci") != web2.out("id -u ci")
+    assert re.search(r"^Password expires\s*: never$", web1.out("chage -l ci"), re.M)
     status, said = says(runner, f"{SERVERS}dlockctl lock --wait ci/a")
     assert status == 4 and said.count("Host key verification failed") == 2 and said.count("\n") == 1, said
     assert type_in(runner, ON_CLIENT, user="alice") == "deploying\n"
@@ -71,21 +75,55 @@ def use_ssh(web1, web2, runner):
         host.run("systemctl restart ssh")
 
 
+def check_rights_of_key(web1, runner):
+    web1.run("dlockctl job add backup @daily -- true && dlockctl job run backup && dlockctl lock ci/of-root")
+    assert says(runner, f"{SERVERS}dlockctl reset-period backup")[0] == 2
+    web1.run("dlockctl reset-period backup")
+    for words in ("lock other", "run --at @daily backup true", "job pause backup", "job forget backup web1",
+                  "unlock ci/of-root", "break --reason test ci/of-root", "allow other ci", "invite", "backup copy", "drain"):
+        status, said = says(runner, f"{SERVERS}dlockctl {words}")
+        assert status not in (0, 3, 4, 121, 122), (words, said)
+    assert shown(web1, "ci/of-root")["token"] and web1.ok("dlockctl job run backup")
+    for words, seen in (("list", "ci/of-root"), ("jobs", "backup"), ("members", "web2"), ("allow", "terraform/"), ("history backup", "backup"),
+                        ("run --at @daily ci/nightly echo ran", "ran")):
+        assert seen in runner.out(f"{SERVERS}dlockctl {words}", user="alice"), words
+
+
+def run_pipeline(web1, runner):
+    """Each job begins without the files of the one before. The last ones log in to the other member."""
+    def job(line, number, servers=SERVERS):
+        return says(runner, f"{servers}export PIPELINE={number} XDG_STATE_HOME=$(mktemp -d)\n{line}")[0]
+    other = SERVERS.replace("ssh://ci@web1,", "")
+    assert job(FIRST_JOB, 41) == 0
+    assert job(LAST_JOB, 42, other) == 1 and web1.ok("dlockctl check --consistent ci/staging")
+    assert job(LAST_JOB, 41, other) == 0 and not web1.ok("dlockctl check --consistent ci/staging")
+
+
 def use_https(web1, runner):
     web1.run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=web1 -addext subjectAltName=DNS:web1 "
              "-keyout /etc/nginx/dlock.key -out /etc/nginx/dlock.crt")
     runner.write("/usr/local/share/ca-certificates/web1.crt", web1.read("/etc/nginx/dlock.crt"))
     runner.run("update-ca-certificates")
+    web1.write("/etc/nginx/sites-enabled/shop", SITE)
+    web1.run("systemctl start nginx")
     web1.write("/etc/nginx/conf.d/dlock.conf", NGINX)
-    token = type_in(web1, SET_UP).splitlines()[-1]
+    token = type_in(web1, f"umask 077\n{SET_UP}").splitlines()[-1]
+    wait_until(lambda: runner.ok("curl -s https://web1:7443/"), "nginx has reloaded")
+    assert runner.out("curl -s https://web1/") == "shop" and not web1.ok("cat /etc/nginx/dlock.tokens", user="alice")
     assert json.loads(type_in(runner, f"TOKEN={token}\n{HTTP_CLIENT}", user="alice"))["lock"] == "ci/build"
 
     def curl(words):
         return f"curl -s -o /dev/null -w '%{{http_code}}' {words}"
-    put = f"-u ci:{token} -X PUT https://web1/v1/locks/"
-    for words, status in ((put.replace(token, "wrong") + "ci/a", "401"), ("https://web1/v1/locks", "401"), (put + "backup", "403"),
-                          (put + "ci/a?also=backup", "403"), (put + "ci/a?also=ci/b", "201")):
+    put = f"-u ci:{token} -X PUT https://web1:7443/v1/locks/"
+    get = f"-u ci:{token} https://web1:7443"
+    for words, status in ((put.replace(token, "wrong") + "ci/a", "401"), ("https://web1:7443/v1/locks/ci/a", "401"),
+                          (put + "ci/a?also=backup", "403"), (put + "ci/a?also=ci/b", "201"), (get + "/v1/locks/ci/a", "200"),
+                          *((get + path, "404") for path in ("/v1/locks", "/v1/locks/backup", "/v1/jobs", "/v1/events", "/metrics"))):
         assert runner.out(curl(words)) == status, words
+    # A token releases the locks of www-data, but not those of another user of dlock-web.
+    for user, status in ("www-data", "204"), ("alice", "403"):
+        held = json.loads(web1.out(f"curl -s -X PUT http://127.0.0.1:7480/v1/locks/ci/{user}", user=user))["token"]
+        assert runner.out(curl(f"-X DELETE {get}/v1/locks/ci/{user}?token={held}")) == status, user
     terraform = f"TOKEN={token}\n" + HTTP_CLIENT.partition("\n")[2]
     for method, address, name, status in ("LOCK", "LOCK", "a", "200"), ("LOCK", "LOCK", "b", "423"), ("UNLOCK", "UNLOCK", "a", "200"):
         assert runner.out(terraform + curl(f"""-X {method} --json '{{"ID": "{name}"}}' $TF_HTTP_{address}_ADDRESS""")) == status
@@ -101,6 +139,8 @@ def test_a_machine_with_only_the_client_follows_the_guide(labs):
     use_ssh(web1, web2, runner)
     _, said = says(runner, f"{SERVERS}dlockctl lock terraform/a")
     assert "ci on leader may not take it" in said, said
+    check_rights_of_key(web1, runner)
+    run_pipeline(web1, runner)
     assert long_wait.communicate()[0] == "201" and time.monotonic() - begin > 60
 
     runner.run(f"{SERVERS}dlockctl lock ci/kept", user="alice")
@@ -108,7 +148,8 @@ def test_a_machine_with_only_the_client_follows_the_guide(labs):
     for holder in holders.values():
         assert holder.stdout.readline().startswith(("begun", "granted")), holder.stderr.read()
     tokens = {lock: shown(web3, lock)["token"] for lock in holders}
-    assert "ci@web1" in web3.run("dlockctl run --try ci/run true", check=False).stderr
+    said = web3.run("dlockctl run --try ci/run true", check=False).stderr
+    assert "@runner?" in said, said
     web1.power_cut()
     # Only a renewal through web2 lets a lease outlast this one, which is longer and begins later.
     wait_until(lambda: web3.ok("dlockctl lock --ttl 35s clock"), "a new leader")

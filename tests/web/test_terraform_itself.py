@@ -1,4 +1,5 @@
 """OpenTofu and Terraform, with a backend as dlock-web(8) describes it."""
+import base64
 import contextlib
 import http.server
 import json
@@ -16,7 +17,7 @@ from nodes import BUILD, PATIENCE, ROOT, Cluster, Port, wait_until
 from serving import Web
 
 sys.path.append(str(ROOT / "tests"))
-from guides import section
+from guides import section, text_of
 
 PROGRAMS = BUILD / "terraform/bin"
 BACKEND = re.search(r"^```hcl\n(.*?)^```$", MANUAL, re.M | re.S)[1]
@@ -33,11 +34,11 @@ resource "terraform_data" "job" {
 
 
 class States(http.server.ThreadingHTTPServer):
-    """Stores one state, and knows nothing of locks."""
+    """Stores one state, and knows nothing of locks. login: the "user:password" that it demands."""
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), StateHandler)
-        self.state = None
+        self.state = self.login = None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *_):
@@ -50,6 +51,8 @@ class StateHandler(http.server.BaseHTTPRequestHandler):
         pass
 
     def reply(self, status, body=b""):
+        if self.server.login and self.headers["Authorization"] != f"Basic {base64.b64encode(self.server.login.encode()).decode()}":
+            status, body = 401, b""
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -147,7 +150,7 @@ def test_opentofu_and_terraform_lock_their_states():
 def nginx_with_token(web, port):
     """With the settings of dlock-remote(7), and the token "right"."""
     home, (server, *_) = web.directory, section("dlock-remote", "HTTPS")
-    server = server.replace("443", f"127.0.0.1:{port}").replace("/etc/nginx", str(home)).replace("/run/dlock-web/http.sock", str(web.socket))
+    server = server.replace("7443", f"127.0.0.1:{port}").replace("/etc/nginx", str(home)).replace("/run/dlock-web/http.sock", str(web.socket))
     paths = "".join(f"{kind}_temp_path {home}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (home / "nginx.conf").write_text(f"daemon off; master_process off; pid {home}/pid; error_log stderr crit; events {{}} "
                                      f"http {{ access_log off; {paths} {server} }}")
@@ -168,7 +171,7 @@ def nginx_with_token(web, port):
 @needs_terraform
 def test_they_lock_through_nginx_with_tls_and_a_token():
     port = Port()
-    exports = section("dlock-remote", "HTTPS")[-1].partition("\n")[2].replace("web1", f"127.0.0.1:{port.number}")
+    exports = section("dlock-remote", "HTTPS")[-1].partition("\n")[2].replace("web1:7443", f"127.0.0.1:{port.number}")
 
     def follow_guide(project, token):
         names = subprocess.run(["sh", "-c", f"{exports}env"], env={"TOKEN": token}, capture_output=True, text=True, check=True)
@@ -178,7 +181,10 @@ def test_they_lock_through_nginx_with_tls_and_a_token():
         with Cluster(followers=0) as cluster, Web(cluster) as web, States() as states, nginx_with_token(web, port.number):
             project = Project(program, cluster.directory, web, states)
             main = project.directory / "main.tf"
-            main.write_text(re.sub(r".*lock_address.*\n", "", main.read_text()))
+            main.write_text(re.sub(r".*address.*\n", "", main.read_text()))
+            states.login = "ann:secret"
+            name, address = re.search(r"`(TF_HTTP_ADDRESS)=(.*?)`", text_of("dlock-remote")).groups()
+            project.environment[name] = address.replace("https://USER:PASSWORD@HOST/PATH", f"http://ann:secret@127.0.0.1:{states.server_port}/")
             project.environment["SSL_CERT_FILE"] = str(cluster.directory / "dlock.crt")
             follow_guide(project, "right")
             assert project.run("init")[0] == 0
@@ -186,6 +192,11 @@ def test_they_lock_through_nginx_with_tls_and_a_token():
                 status, output = project.run("plan")
                 assert status == 1 and project.holder()["ID"] in output, output
             assert finish(apply)[0] == 0 and not project.holder()
+            # The guide warns of this.
+            project.environment |= {"TF_HTTP_USERNAME": "ann", "TF_HTTP_PASSWORD": "secret"}
+            status, output = project.run("plan")
+            assert status == 1 and "Error acquiring the state lock" in output and "requires auth" in output, output
+            project.environment |= {"TF_HTTP_USERNAME": "", "TF_HTTP_PASSWORD": ""}
             follow_guide(project, "wrong")
             status, output = project.run("plan")
             assert status == 1 and "requires auth" in output, output
