@@ -54,9 +54,10 @@ struct connection {
         bool backlog;                        /* it may have sent requests that were not taken yet */
         bool backup;                         /* the client has asked for a backup */
         bool uses_reserve;                   /* it is closed unless its client is a holder or a waiter */
+        bool is_relayed;                     /* the client is behind "dlockctl relay", on another machine */
         bool lacks_name;                     /* behind a relay: the hello waits for the name of the user */
         bool wants_client;                   /* the hello asks for a client id */
-        char relay_tag[PRINCIPAL_TAG_BYTES]; /* "": the client is behind no relay */
+        char relay_tag[PRINCIPAL_TAG_BYTES]; /* "": the client is root, or behind no relay */
         uint64_t hello_by;
         uint16_t version; /* of the protocol */
         struct client_id client;
