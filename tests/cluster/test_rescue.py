@@ -13,6 +13,7 @@ import time
 
 import wire
 from commands import tool, variables_of
+from days import own_clock
 from full_disk import small_disk, write_entries
 from kinds import needs_root, takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, edit, empty, open_files, picture, wait_until
@@ -141,6 +142,17 @@ def test_a_wrong_clock_gives_tokens_above_the_backup_and_below_two_to_the_53rd()
             token = take_locks(leader.bring_up(), "b")["b"]
             assert RAISE < token < (1 << 52 if year == 2099 else 2 * RAISE), (year, token)
             leader.kill()
+
+
+def test_data_from_a_clock_that_was_ahead_gives_tokens_above_an_earlier_restore():
+    cluster = Cluster(followers=0)
+    cluster.leader.environment |= own_clock(300)
+    with cluster:
+        take_locks(cluster.leader, "a")
+        file = backup(cluster, "backup")
+        begin_anew(cluster.leader, file)
+        token_of_the_clock = RAISE + (time.time() - 60 - 1767225600) * 1_000_000
+        assert take_locks(cluster.leader, "b")["b"] > token_of_the_clock
 
 
 def test_restore_wants_a_flag_a_backup_and_an_empty_directory_of_a_stopped_node_and_changes_nothing_otherwise():

@@ -9,7 +9,7 @@ import threading
 from commands import tool
 from hosts import Hosts
 from kinds import takes_long
-from nodes import Cluster, Node, Port, empty, wait_until
+from nodes import Cluster, Node, Port, wait_until
 from rescues import backup, recover, restore, take_locks
 
 ENDED = 'has replaced this cluster: run "dlockctl invite" there, and the printed "dlockctl join" here'
@@ -96,6 +96,24 @@ def test_a_recovered_node_that_was_stopped_cleanly_calls_the_old_voters():
 
 
 @takes_long
+def test_a_second_recovery_still_calls_the_voters_of_the_first_cluster():
+    with Cluster() as cluster:
+        *lost, survivor = cluster.nodes
+        survivor.stop()
+        cluster.kill()
+        recover_and_start(survivor)
+        newcomer = cluster.add(9)
+        newcomer.configure([survivor.peer])
+        newcomer.start()
+        wait_until(lambda: survivor.status()["voters"] == 2, "the vote of the new node")
+        cluster.kill()
+        recover_and_start(survivor)
+        for node in lost:
+            node.launch()
+        expect_end(*lost)
+
+
+@takes_long
 def test_an_ended_node_goes_on_when_its_file_is_removed_or_it_is_recovered():
     """For the day on which the recovered host is lost too."""
     with Cluster() as cluster:
@@ -118,7 +136,9 @@ def test_after_a_restore_both_sides_list_a_problem_and_nobody_ends():
             cluster.kill()
             if is_on_new_host:
                 restored = cluster.add(9)
-            empty(restored)
+            # The key of the lost database stays.
+            for lost in restored.data.glob("dlock.db*"):
+                lost.unlink()
             assert restore(restored, file, "--accept-loss", "--grants-after=0")[0] == 0
             restored.bring_up()
             assert not second_clusters(cluster, restored)

@@ -246,11 +246,11 @@ static void show_silent_hosts(const struct rescue *rescue)
         tool_say("No answer came from %s.", fields_get(rescue->facts, "silent"));
         if (rescue_fact(rescue->facts, "has_trusted_key") && !rescue_moves_node(rescue))
                 tool_say(
-                        "If such a host still runs or comes back, its node ends as soon as it reaches this host.\n"
+                        "If such a host still runs or comes back, its node ends as soon as it reaches this host. "
                         "Its services then stop until it joins the new cluster.");
         else
                 tool_say(
-                        "If such hosts still run or come back, they can go on as a second cluster until they join.\n"
+                        "If such hosts still run or come back, they can go on as a second cluster until they join. "
                         "Both clusters list that as a problem.");
 }
 

@@ -55,33 +55,45 @@ static void report_rival(struct daemon *daemon, struct id128 cluster, const char
 
 /* --- the new cluster calls the old one --- */
 
+/* The file stays behind if a rescue is interrupted or undone, so it counts only for the cluster that it names. */
+static void load_voters(const char *directory, struct id128 cluster, struct former_voters *ret_former)
+{
+        char path[CONFIG_PATH_BYTES] = "";
+
+        (void)text_add(path, sizeof(path), "%s/" FILE_NAME, directory);
+        if (!file_read(path, ret_former, sizeof(*ret_former)) || !id128_equal(ret_former->new_cluster, cluster))
+                *ret_former = (struct former_voters){};
+        for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
+                ret_former->addresses[i][LIMIT_ADDRESS_BYTES] = 0;
+}
+
+static void add_voter(struct former_voters *former, const char *address)
+{
+        for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
+                if (!*former->addresses[i] || strcmp(former->addresses[i], address) == 0) {
+                        (void)snprintf(former->addresses[i], sizeof(former->addresses[i]), "%s", address);
+                        return;
+                }
+}
+
+/* The old cluster may itself be a rescued one, whose lost voters can still come back. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(old));
-        struct former_voters former = { .new_cluster = new_cluster };
-        size_t count = 0;
+        struct former_voters former = { .new_cluster = new_cluster }, earlier;
 
-        for (size_t i = 0; i < members->count && count < LIMIT_VOTERS; i++) {
-                const struct raft_member *member = &members->members[i];
-                const char *address = replica_address(old, member->id);
-
-                if (member->standing == RAFT_VOTER && member->id != own && address)
-                        (void)snprintf(former.addresses[count++], sizeof(former.addresses[0]), "%s", address);
-        }
-        return count > 0 ? file_replace(directory, FILE_NAME, &former, sizeof(former), 0600) : 0;
+        for (const struct raft_member *member = members->members; member < members->members + members->count; member++)
+                if (member->standing == RAFT_VOTER && member->id != own)
+                        add_voter(&former, replica_address(old, member->id) ?: "");
+        load_voters(directory, replica_cluster(old), &earlier);
+        for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
+                add_voter(&former, earlier.addresses[i]);
+        return *former.addresses[0] ? file_replace(directory, FILE_NAME, &former, sizeof(former), 0600) : 0;
 }
 
 void rival_start(struct daemon *daemon)
 {
-        struct former_voters *former = &daemon->rival.former;
-        char path[CONFIG_PATH_BYTES] = "";
-
-        /* The file stays behind if the rescue is interrupted or undone. */
-        (void)text_add(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory);
-        if (!file_read(path, former, sizeof(*former)) || !id128_equal(former->new_cluster, daemon->identity.cluster))
-                *former = (struct former_voters){};
-        for (size_t i = 0; i < LIMIT_VOTERS; i++)
-                former->addresses[i][LIMIT_ADDRESS_BYTES] = 0;
+        load_voters(daemon->config.directory, daemon->identity.cluster, &daemon->rival.former);
 }
 
 static bool is_address_of_member(const struct daemon *daemon, const char *address)
@@ -187,7 +199,7 @@ void rival_tick(struct daemon *daemon)
 {
         struct rival *rival = &daemon->rival;
 
-        for (size_t i = 0; i < LIMIT_VOTERS && *rival->former.addresses[i]; i++)
+        for (size_t i = 0; i < FORMER_VOTERS_MAX && *rival->former.addresses[i]; i++)
                 call_former_voter(daemon, &rival->former_calls[i], rival->former.addresses[i]);
         if (call_tick(&rival->member_call, daemon->now))
                 judge_answer(daemon);
@@ -201,7 +213,7 @@ void rival_tick(struct daemon *daemon)
 
 void rival_done(struct rival *rival)
 {
-        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+        for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
                 call_done(&rival->former_calls[i]);
         call_done(&rival->member_call);
 }

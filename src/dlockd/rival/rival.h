@@ -16,15 +16,18 @@
 #include "dlockd/rival/ended.h"
 #include "replica/replica.h"
 
+/* Enough for two rescues in a row. */
+#define FORMER_VOTERS_MAX ((size_t)2 * LIMIT_VOTERS)
+
 /* The voters of the cluster that a rescue has replaced, as the file has them. */
 struct former_voters {
         struct id128 new_cluster;
-        char addresses[LIMIT_VOTERS][LIMIT_ADDRESS_BYTES + 1]; /* "": no voter */
+        char addresses[FORMER_VOTERS_MAX][LIMIT_ADDRESS_BYTES + 1]; /* "": no voter */
 };
 
 struct rival {
         struct former_voters former;
-        struct call former_calls[LIMIT_VOTERS];
+        struct call former_calls[FORMER_VOTERS_MAX];
 
         struct call member_call;
         uint64_t member;            /* whom that call asks */
