@@ -74,6 +74,15 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
         return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
 }
 
+/* K7: the host that had this name in the replaced cluster may still come back for it. */
+static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
+{
+        for (size_t i = 0; i < configuration->revoked_count; i++)
+                if (digest_is_null(&configuration->revoked[i].key) && strcmp(configuration->revoked[i].name, name) == 0)
+                        return true;
+        return false;
+}
+
 /* The lowest number that neither a member nor another node of the newcomer's host has. G6: the newcomer would inherit
  * the rights of a name in a rule, so such names are skipped, too. False: there is none. */
 static bool choose_name(const struct replica *replica, const struct candidate *candidate,
@@ -86,6 +95,7 @@ static bool choose_name(const struct replica *replica, const struct candidate *c
                         continue;
                 (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
                 if (!raft_configuration_find_name(raft_configuration(replica->raft), name) &&
+                    !is_kept_name(raft_configuration(replica->raft), name) &&
                     !lock_rules_single_out(lock_table_rules(replica->table), name))
                         return true;
         }

@@ -100,11 +100,12 @@ def recover_on_the_second(hosts, *names):
 
 @needs_root
 def test_each_host_gets_its_name_back_after_a_recovery():
-    """The last host has lost its state directory. All have one machine id, like clones."""
-    with Machines(4) as hosts:
+    """A new host joins first, and the last old one has lost its state directory. All have one machine id, like clones."""
+    with Machines(5) as (*hosts, new):
         make_cluster(*hosts)
         names = [node_of(host) for host in hosts]
-        join = recover_on_the_second(hosts, *names)
+        join = recover_on_the_second(hosts, names[0])
+        new.tool(*hosts[1].invite())
         shutil.rmtree(hosts[3].state / names[3])
         for host in (hosts[3], hosts[2], hosts[0]):
             host.tool(*join)
