@@ -38,7 +38,7 @@ static void list_done(struct tree_list *list)
 static bool list_has(const struct tree_list *list, const struct tree_process *process)
 {
         for (size_t i = 0; i < list->count; i++)
-                if (list->items[i].pid == process->pid && (list->items[i].started == process->started || process->hidden))
+                if (list->items[i].pid == process->pid && (list->items[i].started == process->started || list->items[i].hidden || process->hidden))
                         return true;
         return false;
 }
