@@ -1,5 +1,7 @@
 #include "dlockd/health.h"
 
+#include <string.h>
+
 #include "base/text.h"
 #include "dlockd/clients/clients.h"
 #include "format/principal.h"
@@ -52,10 +54,14 @@ static void check_log(const struct daemon *daemon)
         bool is_behind = replica_applied(daemon->replica) < goal && !daemon_is_removed(daemon) &&
                          replica_damage(daemon->replica) == DAMAGE_NONE &&
                          !progress_is_disk_hung(daemon, raft_id(replica_raft(daemon->replica)));
+        const char *leader = peer_hub_host(daemon->hub, daemon->likely_leader);
+        char command[TROUBLE_COMMAND_BYTES] = "";
 
+        /* These are packets of 1500 bytes. */
+        (void)text_add(command, sizeof(command), "ping -c 3 -M do -s %d %s", strchr(leader, ':') ? 1452 : 1472, leader);
         if (!is_behind)
                 goal = replica_heard_commit(daemon->replica);
-        report(daemon, "log", LASTING_MS, "man dlock-troubleshooting",
+        report(daemon, "log", LASTING_MS, *leader ? command : "dlockctl members",
                is_behind ? "does not catch up with its leader, so its clients get no lock: check the MTU of its network"
                          : "");
 }
@@ -72,10 +78,9 @@ static void check_links(const struct daemon *daemon)
              learns && !*text && member < members->members + members->count; member++)
                 if (member->standing == RAFT_VOTER && !raft_is_linked(raft, member->id) &&
                     reach_absent_ms(daemon->replica, member->id) == 0)
-                        (void)text_add(
-                                text, sizeof(text),
-                                "does not reach the voter %s, and would get no lock under that leader: check the firewalls",
-                                member->name);
+                        (void)text_add(text, sizeof(text),
+                                       "does not reach the voter %s, which may lead next: check the firewalls",
+                                       member->name);
         report(daemon, "links", LASTING_MS, "dlockctl members", text);
 }
 

@@ -145,7 +145,8 @@ static void time_log(struct daemon *daemon, uint64_t step_ms)
         if (has_stalled(daemon, log) && !had_stalled)
                 diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
                                "there is a leader, but no change has been completed here for %" PRIu64
-                               " seconds: run \"dlockctl status --problems\", and check the disks of the voters",
+                               " seconds: run \"dlockctl status --problems\", and check the disks of the voters "
+                               "and the MTU of the network",
                                stall_limit_ms(daemon) / 1000);
         if (had_stalled && !has_stalled(daemon, log))
                 diag_notice("changes are completed again");

@@ -139,7 +139,12 @@ bool listen_lacks_address(const struct address *address)
         if (address->kind != ADDRESS_TCP || resolve_numeric(&any_port, &storage, &size) < 0)
                 return false;
         fd = socket(storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-        return fd >= 0 && bind(fd, (const struct sockaddr *)&storage, size) < 0 && errno == EADDRNOTAVAIL;
+        if (fd < 0)
+                return false;
+        if (bind(fd, (const struct sockaddr *)&storage, size) < 0)
+                return errno == EADDRNOTAVAIL;
+        /* With ip_nonlocal_bind, each bind succeeds. But no route begins at a foreign address of IPv4. Nothing is sent. */
+        return connect(fd, (const struct sockaddr *)&storage, size) < 0 && errno == ENETUNREACH;
 }
 
 static bool is_bound_to(int fd, const struct address *address)
