@@ -53,17 +53,17 @@ def test_a_dead_learner_is_told_once_and_so_is_its_return():
     cluster, skipped = with_a_learner()
     with cluster:
         voters, learner = split(cluster)
-        alarms = Alarms(cluster, SEND)
+        alarms, voter = Alarms(cluster, SEND), {"DLOCK_SERVER": voters[1].address}
         learner.kill()
         (problem,) = wait_for_lists(cluster, voters, "has been away for 5 min", step=lambda: skip(skipped, 3))
         assert (problem["kind"], problem["subject"]) == ("member-away", learner.name)
-        (subject,) = alarms.subjects()
-        assert subject.startswith(f"The node {learner.name}") and alarms.look() == [], subject
+        (subject,) = alarms.subjects(**voter)
+        assert subject.startswith(f"The node {learner.name}") and alarms.look(**voter) == [], subject
         # The alarm of 1.4.0 would end whatever it finds in the folder of the voters.
-        assert f"dlock/alarm/mail/member/{learner.name}" in tool(cluster, "list")[1]
+        assert f"dlock/alarm/mail/member/{learner.name}" in tool(cluster, "list", "dlock/", server=voters[1].address)[1]
         learner.start()
         wait_for_lists(cluster, cluster.nodes)
-        (subject,) = alarms.subjects()
+        (subject,) = alarms.subjects(**voter)
         assert subject.startswith(f"Over: {learner.name}") and subject.endswith("is connected again"), subject
 
 
