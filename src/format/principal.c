@@ -148,7 +148,7 @@ char *principal_relay_tag(const char *user_name, char tag[PRINCIPAL_TAG_BYTES])
         return tag;
 }
 
-bool principal_is_relayed(const char *principal)
+static bool is_relayed(const char *principal)
 {
         const char *tag = host_tag(principal);
 
@@ -198,9 +198,9 @@ bool principal_is_same_user(const char *a, const char *b)
         bool is_anywhere = (!host_tag(a) || !host_tag(b)) && !principal_is_guest(a) && !principal_is_guest(b);
 
         /* Y5. Without its relay, such a user is known only by the number and the name of the host. */
-        if (principal_is_relayed(a) && principal_is_relayed(b))
+        if (is_relayed(a) && is_relayed(b))
                 return strcmp(host_tag(a), host_tag(b)) == 0;
-        if ((principal_is_relayed(a) || principal_is_relayed(b)) && !is_anywhere)
+        if ((is_relayed(a) || is_relayed(b)) && !is_anywhere)
                 return !principal_is_guest(a) && !principal_is_guest(b) &&
                        strncmp(a, b, principal_said_size(a) + 1) == 0 && strlen(a) == strlen(b);
         return principal_has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));

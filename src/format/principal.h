@@ -42,7 +42,6 @@ bool principal_is_root(const char *principal);
 bool principal_is_remote(const char *principal);
 bool principal_is_from(const char *principal, const char *address);
 bool principal_is_of_machine(const char *principal, uint32_t machine);
-bool principal_is_relayed(const char *principal);
 bool principal_is_guest(const char *principal);
 bool principal_is_of_guest(const char *principal, uint64_t node);
 

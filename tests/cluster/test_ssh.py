@@ -74,8 +74,8 @@ def assert_refused(logins, words, *command, **more):
 def test_a_holder_behind_ssh_is_on_its_own_machine():
     """Y9. Root's relay has no tag of its own."""
     with members() as (cluster, logins), Web(cluster) as web:
-        for user, host in (("daemon", "runner"), ("root", "runner"), ("daemon", socket.gethostname())):
-            lock = f"{user}-{host}"
+        for user in ("daemon", "root"):
+            lock, host = f"of-{user}", "runner"
             logins.variables["DLOCK_SERVER"] = logins.addresses[0].replace("daemon", user)
             with started(logins, "unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, DLOCKCTL, "--client", lock, "lock", lock) as process:
                 assert process.wait(PATIENCE) == 0, process.stderr.read()
@@ -84,6 +84,8 @@ def test_a_holder_behind_ssh_is_on_its_own_machine():
             assert f"{host}?" in tool(cluster, "show", lock)[1] and "break" not in tool(cluster, "show", lock)[1]
             assert web.ask("GET", f"/here/{lock}").status == 503
         assert tool(cluster, "lock", "own")[0] == 0 and web.ask("GET", "/here/own").status == 200
+        assert remote(logins, "lock", "dlock/alarm/record")[0] == 0
+        assert json.loads(tool(cluster, "--json", "show", "dlock/alarm/record")[1])["host_verified"]
 
 
 @needs_root

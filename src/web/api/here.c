@@ -4,7 +4,6 @@
 
 #include "base/alloc.h"
 #include "base/parse.h"
-#include "format/principal.h"
 #include "report/json.h"
 #include "report/members.h"
 #include "report/services.h"
@@ -20,7 +19,6 @@ struct question {
         struct server_request *request;
         struct cluster_call *call;
         char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
-        bool has_node; /* then a holder behind a relay is on another machine, whatever it calls that (Y9) */
 };
 
 /* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */
@@ -46,10 +44,8 @@ static const char *why_not_running(const struct dlock_answer *answer, size_t row
         return state.phase == SERVICE_UNKNOWN ? UNKNOWN : text;
 }
 
-static const char *why_not_here(const struct dlock_answer *answer, const struct question *question)
+static const char *why_not_here(const struct dlock_answer *answer, const char *host)
 {
-        const char *host = question->host;
-
         if (answer->outcome == DLOCK_NO)
                 return services_is_stale(answer) ? UNKNOWN : "nobody holds the lock";
         if (answer->outcome != DLOCK_YES)
@@ -57,8 +53,7 @@ static const char *why_not_here(const struct dlock_answer *answer, const struct 
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
 
-                if (!*host || strcmp(row->host, host) != 0 || row->broken ||
-                    (question->has_node && principal_is_relayed(row->user)))
+                if (!*host || strcmp(row->host, host) != 0 || row->broken)
                         continue;
                 /* A node that is cut off would report its old state for ever. */
                 if (answer->leader_age_ms < 0 || answer->leader_age_ms >= (row->ttl_ms ? row->ttl_ms : WEB_TTL_MS))
@@ -87,7 +82,7 @@ static void on_holders(const struct dlock_answer *answer, void *context)
         if (answer->outcome == DLOCK_NO && strcmp(answer->lock, question->request->name) != 0)
                 query_lock(question, question->request->name, on_holders);
         else
-                send_answer(question, why_not_here(answer, question));
+                send_answer(question, why_not_here(answer, question->host));
 }
 
 static void on_gone(_unused_ struct server_request *request, void *context)
@@ -116,8 +111,7 @@ static void on_view(const struct cluster_view *view, void *context)
                 send_answer(question, view->status->reason);
                 return;
         }
-        question->has_node = address_parse(view->status->server, 0, &server) && address_is_local(&server);
-        if (node && node->link.guest && question->has_node)
+        if (node && node->link.guest && address_parse(view->status->server, 0, &server) && address_is_local(&server))
                 (void)snprintf(question->host, sizeof(question->host), "%s", status->node);
         else
                 (void)gethostname(question->host, sizeof(question->host) - 1);
