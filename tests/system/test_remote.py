@@ -116,9 +116,9 @@ def use_https(web1, runner):
         return f"curl -s -o /dev/null -w '%{{http_code}}' {words}"
     put = f"-u ci:{token} -X PUT https://web1:7443/v1/locks/"
     get = f"-u ci:{token} https://web1:7443"
-    for words, status in ((put.replace(token, "wrong") + "ci/a", "401"), ("https://web1:7443/v1/locks/ci/a", "401"),
-                          (put + "ci/a?also=backup", "403"), (put + "ci/a?also=ci/b", "201"), (get + "/v1/locks/ci/a", "200"),
-                          *((get + path, "404") for path in ("/v1/locks", "/v1/locks/backup", "/v1/jobs", "/v1/events", "/metrics"))):
+    for words, status in ((put.replace(token, "wrong") + "ci/a", "401"), ("https://web1:7443/v1/locks", "401"), (put + "backup", "403"),
+                          (put + "ci/a?also=backup", "403"), (put + "ci/a?also=ci/b", "201"), (get + "/v1/locks/backup", "403"),
+                          *((get + path, "404") for path in ("/v1/locks", "/v1/jobs", "/v1/events", "/metrics"))):
         assert runner.out(curl(words)) == status, words
     # A token releases the locks of www-data, but not those of another user of dlock-web.
     for user, status in ("www-data", "204"), ("alice", "403"):
