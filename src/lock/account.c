@@ -1,3 +1,4 @@
+/* account.c - the accounts of the users, in a tree that is sorted by principal. account.h explains them. */
 #include "lock/account.h"
 
 #include <assert.h>

@@ -1,6 +1,15 @@
 /* account.h - counts what each user has, for the quotas. Internal to lock/.
  *
- * The leader checks these counts when it decides. Applying an entry depends only on the idle clients. */
+ * One user must not be able to fill the whole table. So each lock, session, waiter, period and result is charged to the
+ * account of the user who asked for it. The leader compares these counts with the limits before it accepts a request
+ * (quota.h). An account exists only while it counts something.
+ *
+ * A guest is an untrusted member, and could invent any number of users. So all users of a guest are also charged to one
+ * shared account, and the limits apply to that account. The same holds for all remote clients.
+ *
+ * An account also lists its idle clients, which are the client ids that own nothing. When a user has too many of them,
+ * the table forgets the oldest. This list is the only part of an account that limits anything while an entry is
+ * applied. */
 #pragma once
 
 #include <bsd/sys/tree.h>
@@ -8,30 +17,33 @@
 
 #include "lock/change.h"
 
-/* Counts the client ids that belong to a user. This count has no limit. */
+/* The slot of counts[] for the number of client ids that belong to a user. No limit applies to this count. */
 #define LOCK_ACCOUNT_CLIENTS ((enum lock_limit)0)
 
-/* There is one for each user who has anything. */
+/* The counts of one user, or the shared counts of several users. */
 struct lock_account {
         RB_ENTRY(lock_account) node;
         struct principal principal;
-        struct lock_account *guest;         /* the sum over all users of this host; NULL: the host is no guest */
-        size_t counts[LOCK_LIMIT_JOBS + 1]; /* by limit */
-        TAILQ_HEAD(, client_record) idle;   /* clients of this user that own nothing; longest unused first */
+        /* The shared account that is charged too, if this is a user of a guest or a remote client. Otherwise NULL. */
+        struct lock_account *guest;
+        size_t counts[LOCK_LIMIT_JOBS + 1]; /* indexed by enum lock_limit */
+        TAILQ_HEAD(, client_record) idle;   /* clients that own nothing; the longest unused is first */
         size_t idle_count;
         size_t total; /* the sum of counts; at 0 the account is freed */
 };
 
 RB_HEAD(lock_account_tree, lock_account);
 
-/* NULL: this user has nothing. */
+/* Returns NULL if this user has nothing, and so has no account. */
 const struct lock_account *lock_account_find(const struct lock_account_tree *accounts,
                                              const struct principal *principal);
-/* The account after this one, or the first one after NULL. NULL: there is no other. */
+/* Iterates over the accounts. Pass NULL to get the first one. Returns NULL after the last one. */
 const struct lock_account *lock_account_next(const struct lock_account_tree *accounts,
                                              const struct lock_account *account);
-/* Finds or creates the account. The caller must add to it at once. */
+/* Finds or creates the user's account. The caller must add to it at once, because an account is freed only when a
+ * subtraction empties it. */
 struct lock_account *lock_account_of(struct lock_account_tree *accounts, const struct principal *principal);
+/* Adds count to the account, and to its shared account if it has one. account may be NULL. */
 static inline void lock_account_add(struct lock_account *account, enum lock_limit limit, size_t count)
 {
         for (; account; account = account->guest) {
@@ -39,12 +51,13 @@ static inline void lock_account_add(struct lock_account *account, enum lock_limi
                 account->total += count;
         }
 }
-/* Subtracts count, and frees an empty account. account is NULL if the user is unknown. */
+/* Subtracts count from the same accounts, and frees each that becomes empty. account is NULL if the user is unknown. */
 void lock_account_take(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit,
                        size_t count);
-/* The account with the user's idle clients. All users of a guest share one. */
+/* Returns the account that lists this user's idle clients: the shared account if there is one, or else the user's
+ * own. */
 struct lock_account *lock_account_payer(struct lock_account *account);
-/* A client is idle while it owns nothing. */
+/* These put a client on the idle list of its user, and take it off. A client is idle while it owns nothing. */
 void lock_account_add_idle(struct client_record *client);
 void lock_account_take_idle(struct client_record *client);
 void lock_accounts_done(struct lock_account_tree *accounts);

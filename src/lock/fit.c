@@ -1,8 +1,11 @@
-/* fit.c - whether a table has all that a change needs (U4).
+/* fit.c - checks that a committed change can be applied to this node's table.
  *
- * The leader has decided the change on its own table (F1). If the change does not fit here, the two tables differ. */
+ * The leader accepts a change only if its own table has all that the change needs, such as the hold that a release
+ * names (F1). All nodes apply the same entries, so the change must fit their tables too. If it does not, this table
+ * differs from the leader's. The node then does not apply the entry, and counts as damaged (U4). */
 #include "lock/record.h"
 
+/* True if the change's session is open, belongs to the change's client, and is not a lease. */
 static bool has_session(const struct lock_table *table, const struct lock_change *change)
 {
         const struct session_record *session = lock_table_get_session(table, change->session);
@@ -10,6 +13,7 @@ static bool has_session(const struct lock_table *table, const struct lock_change
         return session && !session->ended && !session->lease && client_id_equal(&session->client->id, &change->client);
 }
 
+/* True if each lock that the change asks for is free, or can take one more holder. */
 static bool has_capacity(const struct lock_table *table, const struct lock_change *change)
 {
         struct names_view further = change->further;
@@ -21,6 +25,7 @@ static bool has_capacity(const struct lock_table *table, const struct lock_chang
         return lock_table_has_room(table, &change->name, change->slots);
 }
 
+/* True if the hold that the change names exists, and this kind of change may be made to it. */
 static bool has_hold(const struct lock_table *table, const struct lock_change *change)
 {
         const struct lock_record *hold = lock_table_get_hold(table, &change->name, change->token);
@@ -33,7 +38,7 @@ static bool has_hold(const struct lock_table *table, const struct lock_change *c
         if (change->kind == LOCK_CHANGE_EXTEND)
                 return is_fixed && !hold->session->broken;
         if (change->kind == LOCK_CHANGE_RELEASE && is_fixed)
-                return true; /* X5 */
+                return true; /* X5: a rule may let another client release a fixed lease */
         return client_id_equal(&hold->owner->id, &change->client);
 }
 

@@ -1,3 +1,11 @@
+/* flight.c - remembers what the entries in flight are about. flight.h says why the leader needs that.
+ *
+ * A subject is one thing that an entry affects, such as the lock "db" or the session 17. When the leader appends an
+ * entry, each of its subjects gets a mark. Several entries with the same subject share one mark, which has the index of
+ * the last of them. So most questions in flight.h only look up whether a mark exists.
+ *
+ * The marks are also in a list that is ordered by index. When an entry is applied, the marks up to its index are
+ * dropped from the front of that list. */
 #include "lock/flight.h"
 
 #include <assert.h>
@@ -11,38 +19,40 @@
 #include "base/spares.h"
 #include "lock/account.h"
 
+/* The kinds of subjects. Each comment says what the entry does, and then what the key of the mark is. */
 enum subject {
-        LOCK,    /* by name */
-        GRANT,   /* by the name of the lock */
-        WANT,    /* by session and the name of the lock */
-        HOLD,    /* by token, or waiter's id */
-        TIME,    /* of a fixed lease, by its token */
-        PERIOD,  /* by the token of the grant that began it */
-        SESSION, /* by id */
-        CLIENT,  /* by id, and whether the entry assigns it to a user */
-        REQUEST, /* by handle */
+        LOCK,    /* it names a lock: the lock's name */
+        GRANT,   /* it grants a lock to its first waiter: the lock's name */
+        WANT,    /* it asks for a lock in a session: the session's id and the lock's name */
+        HOLD,    /* it ends or changes a hold or a waiter: the token, or the waiter's id */
+        TIME,    /* it extends a fixed lease: the token */
+        PERIOD,  /* it may reset a period: the token of the grant that began the period */
+        SESSION, /* it ends a session: the session's id */
+        CLIENT,  /* it uses a client id: that id, and whether the entry assigns the id to a user */
+        REQUEST, /* it was made for a request: the request's handle */
 };
 
-/* Marks are spread over so many trees by their hash. Most trees are empty, and names that collide cost one search. */
+/* The marks are in a hash table with this many buckets. Each bucket is a tree, so lookups stay fast even if many names
+ * have the same hash. */
 #define TREES 1024
 
-/* One subject of entries in flight. It is freed when the last of these entries is applied. */
+/* Says that entries in flight affect one subject. The mark is freed when the last of these entries is applied. */
 struct mark {
         RB_ENTRY(mark) node;
         TAILQ_ENTRY(mark) link;
-        uint32_t hash; /* of the next four */
+        uint32_t hash; /* of the key, which is the next four fields */
         enum subject subject;
         uint64_t number;
-        const void *data; /* points to own, or to the key of a search */
+        const void *data; /* points to own[], or to the caller's bytes during a lookup */
         size_t size;
-        uint64_t index; /* of the last entry */
-        size_t entries; /* counted since the mark was created */
-        size_t joins;   /* LOCK: how many entries are shared grants with these slots */
+        uint64_t index; /* of the last entry with this subject */
+        size_t entries; /* how many entries have had this subject since the mark was created */
+        size_t joins;   /* LOCK: how many of these entries add a holder with this number of slots */
         uint16_t slots;
-        bool closed;                  /* LOCK */
-        struct lock_account *account; /* REQUEST: its user */
-        uint8_t adds[LOCK_LIMIT_END]; /* REQUEST: by limit */
-        uint32_t bytes;               /* REQUEST: what it adds of LOCK_LIMIT_BYTES */
+        bool closed;                  /* LOCK: see lock_flight_close */
+        struct lock_account *account; /* REQUEST: the account of the user who asked */
+        uint8_t adds[LOCK_LIMIT_END]; /* REQUEST: what the entry adds to each count of that account */
+        uint32_t bytes;               /* REQUEST: what the entry adds to the count of bytes */
         uint8_t own[];
 };
 
@@ -50,11 +60,12 @@ RB_HEAD(mark_tree, mark);
 
 struct lock_flight {
         struct mark_tree marks[TREES];
-        TAILQ_HEAD(, mark) order;      /* by index */
-        uint64_t applied, last;        /* the last applied and the last appended index */
-        uint64_t last_end, last_delay; /* the last entries that may end a session, or begin a lock-delay */
+        TAILQ_HEAD(, mark) order; /* all marks, ordered by index */
+        uint64_t applied, last;   /* the last applied and the last appended index */
+        /* The indexes of the last entry that may end a session, and of the last entry that may begin a lock-delay. */
+        uint64_t last_end, last_delay;
         struct lock_account_tree accounts;
-        size_t adds[LOCK_LIMIT_END]; /* of all accounts */
+        size_t adds[LOCK_LIMIT_END]; /* what the entries of all users add to each count */
         struct spares spare_marks;
 };
 
@@ -122,7 +133,8 @@ static struct mark *find_lock(const struct lock_flight *flight, const struct loc
         return find_mark(flight, LOCK, 0, name->text, name->size);
 }
 
-/* Records a subject of the last entry. */
+/* Marks a subject of the entry that was appended last. If the subject has a mark already, that mark is reused and moves
+ * to the end of the list. */
 static struct mark *add_mark(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
                              size_t size)
 {
@@ -162,11 +174,12 @@ static void add_lock(struct lock_flight *flight, const struct lock_name *name, c
                 (void)add_mark(flight, WANT, change->session, name->text, name->size);
 }
 
+/* Marks the request's handle, and charges its user with all that the entry may add to the table. */
 static void add_request(struct lock_flight *flight, const struct lock_change *change)
 {
         struct mark *mark = add_mark(flight, REQUEST, 0, change->handle.bytes, sizeof(change->handle.bytes));
 
-        assert(!mark->account); /* a request whose handle is in flight is decided later */
+        assert(!mark->account); /* the leader decides no request while its handle is in flight */
         mark->account = lock_account_of(&flight->accounts, &change->principal);
         mark->bytes = (uint32_t)lock_change_adds_bytes(change);
         lock_account_add(mark->account, LOCK_LIMIT_BYTES, mark->bytes);
@@ -177,7 +190,8 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
         }
 }
 
-/* The first use of an id assigns it to a user. A local user also takes over an id that remote clients share. */
+/* True if this change assigns its client id to a user. The first use of an id does that. A local user also takes over
+ * an id that only remote clients have used so far. */
 static bool names_client(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_client_view client;
@@ -186,7 +200,8 @@ static bool names_client(const struct lock_table *table, const struct lock_chang
                (principal_is_remote(client.principal) && !principal_is_remote(change->principal.text));
 }
 
-/* L1: a session that its client closes causes no lock-delay. */
+/* True if this change may begin a lock-delay. That happens when a session with a lock-delay expires or is evicted, but
+ * not when its own client closes it (L1). */
 static bool may_delay(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_session_view session;

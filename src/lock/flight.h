@@ -1,7 +1,12 @@
 /* flight.h - tracks the entries in flight: this leader has appended them, but has not applied them yet.
  *
- * A leader decides on the table, and checks here whether an entry in flight could change what it reads. This records
- * which locks, holds, sessions, clients and requests the entries affect, but not their results. */
+ * The leader decides each request on its table, which lacks the entries in flight. For example, a lock looks free in
+ * the table while its grant to another client is still being replicated. So before the leader relies on a part of the
+ * table, it asks here whether an entry in flight could change that part. If so, the request waits until the entry is
+ * applied, and is then decided again (F1).
+ *
+ * This module records only which locks, holds, sessions, clients and requests the entries affect. It does not predict
+ * what the entries will do to them. */
 #pragma once
 
 #include "lock/table.h"
@@ -13,53 +18,59 @@ struct lock_flight *lock_flight_new(void);
 /* Accepts NULL. Returns NULL. */
 struct lock_flight *lock_flight_free(struct lock_flight *flight);
 
-/* The change was appended at index. Indexes rise. */
+/* Records a change that the leader has appended at index. Each call must have a higher index than the one before. */
 void lock_flight_add(struct lock_flight *flight, const struct lock_table *table, uint64_t index,
                      const struct lock_change *change);
-/* The table has all entries up to index. */
+/* Forgets the entries up to index, because the table has applied them. */
 void lock_flight_applied(struct lock_flight *flight, uint64_t index);
-/* The leadership is lost. */
+/* Forgets all entries. Call it when the node loses its leadership. */
 void lock_flight_clear(struct lock_flight *flight);
 
-/* Each of these is true if an entry in flight may do what its comment says. */
+/* --- questions about the entries in flight --- */
 
-/* Change who holds this lock, or who waits for it. */
+/* True if an entry in flight may change who holds this lock, or who waits for it. */
 bool lock_flight_moves(const struct lock_flight *flight, const struct lock_name *name);
-/* Grant this lock to its first waiter, by a GRANT of the leader. */
+/* True if a GRANT is in flight for this lock. With that entry, the leader gives the lock to its first waiter. */
 bool lock_flight_lets_in(const struct lock_flight *flight, const struct lock_name *name);
-/* Give this lock to this session, which asked for it. */
+/* True if an entry in flight asks for this lock in this session. */
 bool lock_flight_wants(const struct lock_flight *flight, const struct lock_name *name, uint64_t session);
-/* End, keep or break what was granted under this token, or to this waiter; or remove the waiter. */
+/* True if an entry in flight names this hold or waiter, and so may end or change it. id is the token of the hold, or
+ * the id of the waiter. */
 bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id);
-/* Give the fixed lease with this token a new time. */
+/* True if an entry in flight gives a new end to the fixed lease with this token. */
 bool lock_flight_extends(const struct lock_flight *flight, uint64_t token);
-/* Reset the period that the grant with this token began. */
+/* True if an entry in flight may reset the period that began with the grant of this token. */
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
-/* End this session; end any session. */
+/* True if an entry in flight ends this session. The second function asks the same about any session. */
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
 bool lock_flight_ends_some(const struct lock_flight *flight);
-/* T7: the same for this session, or it has ended and the leader still frees what it held. 0 is no session. */
+/* True if an entry in flight ends this session, or if the session has ended and the leader is still freeing its locks.
+ * Nothing is decided about those locks in the meantime (T7). False for session 0, which means "no session". */
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
-/* End something that has a lock-delay, so that nobody gets the lock for a while. */
+/* True if an entry in flight may begin a lock-delay, during which nobody gets the lost lock. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
-/* Assign this client id to a user. If the table has forgotten the id since, every entry of that client does. */
+/* True if an entry in flight may assign this client id to a user. The first entry that uses an id does that. If the
+ * table has forgotten the id in the meantime, any entry of that client may be the first. */
 bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
                        const struct client_id *client);
-/* Be the answer to a request of this handle. */
+/* True if an entry in flight was made for a request with this handle. */
 bool lock_flight_answers(const struct lock_flight *flight, struct id128 handle);
-/* Have this index, which is the id of what it makes. */
+/* True if the hold, waiter or session with this id may be about to be created. Such an id is the index of the entry
+ * that creates it, so this checks whether that index is in flight. */
 bool lock_flight_makes(const struct lock_flight *flight, uint64_t id);
-/* Have an index up to this one. */
+/* True if any entry with an index up to until is still in flight. */
 bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
-/* The number of grants in flight for this lock. SIZE_MAX: an entry for it is not a grant with these slots. */
+/* Returns how many entries in flight add a holder to this shared lock or semaphore, with the same number of slots.
+ * Returns SIZE_MAX if any other kind of entry is in flight for the lock. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
-/* A request for this lock waits for the entries in flight. Until they are applied, the leader accepts no other request
- * for the lock, because that would overtake the first. */
+/* Closes a lock, because a request for it has to wait for the entries in flight. Until they are applied, the leader
+ * accepts no other request for a closed lock, because that request would overtake the one that waits (F4). */
 void lock_flight_close(struct lock_flight *flight, const struct lock_name *name);
 bool lock_flight_is_closed(const struct lock_flight *flight, const struct lock_name *name);
 
-/* The most that the entries in flight add to the counts: for all users, or for one user (NULL: nothing). */
+/* For the quotas. The first function returns the most that the entries in flight can add to a count of the cluster. The
+ * second returns the same for one user, as an account, or NULL if that user's entries add nothing. */
 size_t lock_flight_adds(const struct lock_flight *flight, enum lock_limit limit);
 const struct lock_account *lock_flight_account(const struct lock_flight *flight, const struct principal *principal);

@@ -1,3 +1,4 @@
+/* job_users.c - finds the owner of a job, and checks what other users may do. job_users.h has the rules. */
 #include "lock/job_users.h"
 
 #include <stdio.h>
@@ -12,6 +13,7 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
         return user;
 }
 
+/* This function and the next one skip the runs that root made as a repeat for another user. */
 static bool has_run_of(const struct lock_job *job, const char *user)
 {
         for (size_t i = 0; i < job->run_count; i++)
@@ -54,7 +56,8 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
                 return strcmp(user, job->state.schedule.user) == 0;
         if (period->job)
                 return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
-        /* S1: the row has no user, so the account may differ between nodes. */
+        /* An old period is stored without its user, so its account can differ between nodes after a restart. All nodes
+         * must give the same answer here (S1), so such a period has no owner. */
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
         return !period->account || strcmp(user, lock_job_user_of(&period->account->principal, other)) == 0;
@@ -67,7 +70,9 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
         return holder_get(asked->holder, &holder) && strcmp(holder.note, job->state.schedule.text) == 0;
 }
 
-/* Another uid may stand for the job's user on its host, but never for root. It must not push a host out of the list. */
+/* The job's owner may have another uid on another host. So a user who is not the owner may record its host, if it has
+ * the same schedule. There are two exceptions: only root may do that for a job of root, and the new host must not push
+ * another one out of a full list. */
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
 {
@@ -77,7 +82,9 @@ static bool may_amend_as_other(const struct lock_job *job, const struct lock_fie
                (job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0);
 }
 
-/* One user may have different uids on two hosts. So others may run the job, and repeat its declaration. */
+/* Root and the owner may do everything. But the owner may have different uids on two hosts, and then looks like another
+ * user. So other users may also run the job with the same schedule, and declare it again without a change. If the job
+ * has no schedule yet, they may begin a run only if they have run it before, or if the name is not a job. */
 bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *user)
 {
         const struct period_record *period = lock_table_get_period(table, &asked->name);
@@ -85,7 +92,8 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
         struct lock_job job;
         bool is_job = lock_job_read(period, &job);
 
-        /* Only its last user may pause a job that is gone, or give it hosts. */
+        /* A job that is gone has no owner, so anybody may declare it anew. But a pause or a change of its hosts still
+         * needs the last owner's rights. So check those requests as if the job had not been removed. */
         if (*job.state.schedule.text && lock_due_amends(asked->due.kind))
                 job.state.is_removed = false;
         if (lock_job_may_change(table, period, &job, lock_job_user_of(user, name)))

@@ -1,66 +1,86 @@
-/* outcome.h - the outcome of a request. It travels from the leader's decision to the client's node. */
+/* outcome.h - the outcome of a request. It travels from the leader's decision to the client's node.
+ *
+ * dlockd/clients/outcome.c turns an outcome into the client's answer. The comments below begin with the requests that
+ * can have the outcome, if only some can. "No" is a normal negative answer, and "rejected" means that the request is
+ * not allowed or not possible. The words owner, token and index mean the fields of struct lock_answer. */
 #pragma once
 
 #include "base/name.h"
 
-/* Up to LOCK_OTHER_LEASE, the numbers are in messages between nodes: never reused. */
+/* The numbers up to LOCK_OTHER_LEASE are sent between nodes, so a number must never get another meaning. */
 enum lock_outcome {
         LOCK_YES = 1,
-        /* PREEMPT, no: owner has the lock, or one of several that were asked for. Owner may be the client itself.
-           Without an owner, the lock is reserved for a waiter that also waits for other locks */
+        /* PREEMPT, no: the client in owner holds the lock, or one of several locks that were asked for. That may be the
+         * asking client itself. If owner is empty, the lock is reserved for a waiter that also waits for other
+         * locks. */
         LOCK_HELD = 2,
-        /* RELEASE, KEEP, no: the lock is free, or held by somebody else or under another token. BREAK: nobody holds it
-           under this token */
+        /* RELEASE, KEEP, no: this client does not hold the lock under this token. BREAK, no: nobody holds the lock
+         * under this token. */
         LOCK_NOT_OWNER = 3,
         LOCK_FOREIGN_CLIENT = 4, /* rejected: the client id belongs to another user */
-        /* rejected: token is the enum lock_limit that was reached, with LOCK_LIMIT_OF_USER if it is that of one user */
+        /* Rejected: a limit was reached. token is the enum lock_limit, plus LOCK_LIMIT_OF_USER if it is the limit of
+         * one user. */
         LOCK_FULL = 5,
-        LOCK_UNKNOWN = 6,    /* the request may have taken effect or not */
-        LOCK_NO_LEADER = 7,  /* unknown, and most probably not sent: no leader with a majority in time */
-        LOCK_NOT_LEADER = 8, /* between nodes only: ask another one */
-        /* the session has ended, or the client never had it. PREEMPT: it is a lease. KEEP: the lease was broken */
+        LOCK_UNKNOWN = 6, /* the request may or may not have taken effect */
+        /* No leader with a majority was found in time. The outcome is unknown, but most probably the request was never
+         * sent. */
+        LOCK_NO_LEADER = 7,
+        LOCK_NOT_LEADER = 8, /* between nodes only: this node does not lead, so ask another one */
+        /* The session has ended, or it is not this client's. PREEMPT also gets this if the session is a lease, which
+         * takes no further locks. KEEP also gets it if an operator broke the lease. */
         LOCK_NO_SESSION = 9,
-        LOCK_TOO_SOON = 10, /* PREEMPT, BEGIN, no: the period was used up by owner, who had the lock under token */
-        /* PREEMPT, rejected: nothing is granted yet, because leases of the lost cluster may not have expired */
+        /* PREEMPT, BEGIN, no: the lock was already used in this period, by the client in owner under token. */
+        LOCK_TOO_SOON = 10,
+        /* PREEMPT, rejected: the cluster was just restored or recovered. It grants nothing until the leases of the old
+         * cluster have surely expired. */
         LOCK_QUIET = 11,
-        /* a decision: changes under way affect the lock, so decide again when some of them are applied. An answer: that
-           took too long */
+        /* As a decision: entries in flight could change the answer, so the leader decides again when some of them are
+         * applied. As an answer to a client: that wait took too long. */
         LOCK_LATER = 12,
-        LOCK_WAITING = 13,   /* neither yes nor no yet: the request is in the queue, as the waiter token */
+        /* Neither yes nor no yet: the request waits in the queue of the lock. token is the id of the waiter. */
+        LOCK_WAITING = 13,
         LOCK_REENTERED = 14, /* PREEMPT: the same session already holds the lock, under token */
-        /* BREAK, rejected: the lock shares its session with others, and can only be broken at once */
+        /* BREAK, rejected: the hold is not the only lock of a lease. It can be broken at once, but not by letting its
+         * session run out. */
         LOCK_NOT_ALONE = 15,
-        LOCK_DELAYED = 16, /* PREEMPT, no: owner lost the lock, held under token, and nobody can get it yet */
-        /* RENEW, rejected: the session lives for token milliseconds, not for the time in the request */
+        /* PREEMPT, no: the lock is in its lock-delay. The client in owner held it under token, and lost it. */
+        LOCK_DELAYED = 16,
+        /* RENEW, rejected: the request names another time to live than the session has. token is the right one, in
+         * milliseconds. */
         LOCK_OTHER_TTL = 17,
-        LOCK_ENDED = 18, /* to a client of this node that waits for the end of a session: it has ended */
-        /* to a local client that waits for the end of a lease: an operator broke it, so renewals fail */
+        LOCK_ENDED = 18, /* to a local client that waits for the end of a session: the session has ended */
+        /* To a local client that waits for the end of a lease: an operator broke the lease, so it cannot be renewed. */
         LOCK_BROKEN = 19,
-        LOCK_GUEST = 20,      /* rejected: no user of a guest may do this */
-        LOCK_OLD_MEMBER = 21, /* rejected: a member does not know such a request yet */
-        /* PREEMPT, rejected: by the rule whose index is token. owner: the user's name; empty: over TCP */
+        LOCK_GUEST = 20,      /* rejected: users on a guest may not do this */
+        LOCK_OLD_MEMBER = 21, /* rejected: some member runs a version that does not know this request */
+        /* PREEMPT, rejected: a rule forbids it. token is the index of the rule. owner is the name of the refused user,
+         * or empty for a client over TCP. */
         LOCK_FORBIDDEN = 22,
-        LOCK_NAMELESS = 23, /* PREEMPT: a rule needs the user's name. To a client: the lookup took too long */
+        /* PREEMPT: a rule needs the user's name, so the client's node must look it up and ask again. As an answer to a
+         * client: that lookup took too long. */
+        LOCK_NAMELESS = 23,
         /* DUE, REMOVE_JOB, rejected: the job belongs to another user. */
         LOCK_FOREIGN_JOB = 24,
-        LOCK_OTHER_LEASE = 25, /* rejected: a RENEW of a fixed lease, or an EXTEND of another hold */
-        /* Kinds of yes, in decisions only: */
-        LOCK_ACCEPTED = 64, /* the change of the decision is to be appended */
-        /* the same request was accepted before, at index: it gets the same answer. CANCEL: token is 0 if the request
-           was cancelled before, and not 0 if it had taken effect */
+        LOCK_OTHER_LEASE = 25, /* rejected: a RENEW of a fixed lease, or an EXTEND of a hold that is not one */
+        /* The remaining outcomes are kinds of yes. Only the leader's decision has them, and they are never sent. */
+        LOCK_ACCEPTED = 64, /* the leader must append the decision's change to the log */
+        /* The entry at index has accepted the same request before, so this copy gets the same answer. For a CANCEL,
+         * token is 0 if the request was already cancelled, and not 0 if the request had taken effect. */
         LOCK_REPEATED = 65,
-        LOCK_RENEWED = 66, /* RENEW: the session lives */
+        LOCK_RENEWED = 66, /* RENEW: the session is alive, and may be renewed */
 };
 
-/* A1: the token of a LOCK_NO_LEADER for a client of this node. This copy had no effect, and only cluster time calls it
- * too old. The client's clock decides whether it sends a new one. */
+/* A node gives up on a request when cluster time says that it is too old (A1). But cluster time also jumps when a node
+ * catches up, so the request may really be new. If the request has had no effect, the node then answers LOCK_NO_LEADER
+ * with this token. The client checks its own clock, and sends the request again if there is still time. */
 #define LOCK_SEND_AGAIN 1
 
 /* An outcome and its details. Unused fields are zero. */
 struct lock_answer {
         enum lock_outcome outcome;
-        uint64_t token;            /* of the hold or waiter, or the session's id */
-        uint64_t index;            /* log index that the answer is based on */
-        uint64_t until_cluster_ms; /* DELAYED: nobody gets the lock before */
-        struct client_id owner;    /* or the assigned client id; empty: nobody, or not told */
+        uint64_t token;            /* the token of the hold, or the id of the waiter or session */
+        uint64_t index;            /* the log index that the answer is based on */
+        uint64_t until_cluster_ms; /* LOCK_DELAYED: when the lock-delay ends */
+        /* The client that holds the lock, or a newly assigned client id. It is empty if there is none to report. */
+        struct client_id owner;
 };

@@ -1,10 +1,12 @@
+/* quota.c - compares the counts of the accounts with the limits. It implements quota.h, which refuses requests, and
+ * usage.h, which reports how near a limit is. */
 #include "lock/quota.h"
 
 #include "format/rule.h"
 #include "lock/record.h"
 #include "lock/usage.h"
 
-/* Root of a guest has the limits of a user. */
+/* Root has no limits of its own, except on a guest. A guest is not trusted, so its root is limited like any user. */
 static bool is_trusted_root(const struct principal *user)
 {
         return principal_is_root(user->text) && !principal_is_guest(user->text);
@@ -15,7 +17,8 @@ static size_t count_used(const struct lock_account *account, enum lock_limit lim
         return account ? account->counts[limit] : 0;
 }
 
-/* A client must be able to cancel a request that a full table has refused. So cancels have a reserve. */
+/* True if count exceeds the limit. A client must be able to cancel a request even when the table is full, and a cancel
+ * is stored as a result. So cancels may exceed the limit by a small reserve. */
 static bool is_over(const struct lock_change *change, enum lock_limit limit, bool of_user, size_t count)
 {
         size_t most = lock_limit_most(limit, of_user);
@@ -23,8 +26,9 @@ static bool is_over(const struct lock_change *change, enum lock_limit limit, boo
         return count > (change->kind == LOCK_CHANGE_CANCEL ? most + most / LIMIT_CANCELS : most);
 }
 
-/* Only an entry forgets expired records. A full table that refused every entry would stay full, so it accepts one at a
- * time. */
+/* True if the change should be accepted although a limit is reached. Expired records are removed only while an entry is
+ * applied, so a full table that refused every request would stay full for ever. If it has expired records, it therefore
+ * accepts a request whenever no other request is in flight. */
 static bool will_forget(const struct lock_table *table, const struct lock_flight *flight, enum lock_limit limit,
                         uint64_t cluster_ms)
 {
@@ -32,13 +36,16 @@ static bool will_forget(const struct lock_table *table, const struct lock_flight
                lock_table_has_old((struct lock_table *)table, limit, cluster_ms);
 }
 
-/* A watched job needs its record: for its due times, its alarm, or its key. */
+/* True if this request is for a watched job: one with a schedule, --every or --once-for. Such a job does not work
+ * without its record, which has its due times, its alarm or its key. */
 static bool is_watched(enum lock_change_kind kind, uint16_t run)
 {
         return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
 }
 
-/* L11: the limit of jobs bounds the periods of watched jobs. A grant before a BEGIN makes no period. */
+/* True if this limit does not apply to the change. The limit of periods has two exceptions. A request for a lock with
+ * PERIOD_AT_BEGIN creates no period, because only its BEGIN does. And a watched job that gets a record is already
+ * counted against the limit of jobs (L11). */
 static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
 {
         if (limit != LOCK_LIMIT_PERIODS)
@@ -86,7 +93,8 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
         bool is_root = is_trusted_root(user);
 
-        /* An alarm is a job, and other jobs must not crowd it out. */
+        /* A job that has a record needs no new one. dlock's own jobs, such as its alarms, always get a record, so that
+         * other jobs cannot crowd them out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
         if (!is_root && of_user + in_flight >= most / LIMIT_USERS)
@@ -96,7 +104,8 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
 
 static struct lock_usage measure_cluster(const struct lock_table *table, enum lock_limit limit)
 {
-        /* Only users have a limit of bytes. */
+        /* The cluster as a whole has no limit of bytes. Return a value from which the caller can compute a user's
+         * share. */
         if (limit == LOCK_LIMIT_BYTES)
                 return (struct lock_usage){ .most = (uint64_t)LIMIT_USER_BYTES * LIMIT_USERS };
         if (limit == LOCK_LIMIT_JOBS)
@@ -110,7 +119,8 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
         struct lock_usage highest = measure_cluster(table, limit);
         const uint64_t share = highest.most / LIMIT_USERS;
 
-        /* An expired lock delay is rare, and must not hide the held locks. */
+        /* The counts are too high while they include expired records, so report nothing then. Locks are an exception:
+         * their only expired records are lock-delays, which are few, and must not hide that many locks are held. */
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
         for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)

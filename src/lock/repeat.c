@@ -1,8 +1,11 @@
+/* repeat.c - compares a request with the stored result of its handle. repeat.h explains why. */
 #include "lock/repeat.h"
 
 #include <string.h>
 
-/* A PREEMPT may have become a WAIT, and a RELEASE a LEAVE. */
+/* True if a request of this kind can have produced the result. The kinds need not be equal: the leader turns a PREEMPT
+ * that must wait into a WAIT, and the RELEASE of a waiter into a LEAVE. A CANCEL matches the request that it
+ * cancels. */
 static bool has_same_kind(const struct lock_result_view *result, const struct lock_request *request)
 {
         if (request->kind == LOCK_CHANGE_CANCEL)
@@ -27,7 +30,9 @@ static bool is_result_of(const struct lock_result_view *result, const struct loc
                (request->kind == LOCK_CHANGE_CLIENT || client_id_equal(&result->client, &request->client));
 }
 
-/* A5: the entry that cancels the request also removes its waiter, or frees the locks that it gets meanwhile. */
+/* Decides the CANCEL of a request that was put into a queue, as the waiter with this id. The entry names the waiter if
+ * it still waits. Applying the entry then removes the waiter, or frees the locks that it has got in the meantime
+ * (A5). */
 static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, uint64_t id, struct lock_decision *decision)
 {
@@ -36,7 +41,7 @@ static void cancel_wait(const struct lock_table *table, const struct lock_flight
         if (!lock_table_find_waiter(table, id, &waiter))
                 lock_accept(request, LOCK_CHANGE_CANCEL, 0, decision);
         else if (lock_flight_is_ending(flight, table, waiter.session))
-                decision->outcome = LOCK_LATER; /* T7 */
+                decision->outcome = LOCK_LATER; /* T7: wait until the end of the session is complete */
         else
                 lock_accept(request, LOCK_CHANGE_CANCEL, id, decision);
 }
@@ -57,7 +62,8 @@ bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight
         struct lock_result_view result;
         bool is_known = lock_table_find_result(table, request->handle, &result);
 
-        /* A later request of an unknown handle may be a retry whose result is forgotten. */
+        /* A request is new if its number is above the last one of its handle. If the table does not know the handle,
+         * only number 1 is surely new. A higher number may be a retry whose result the table has forgotten. */
         if (is_known ? request->seq > result.seq : request->seq == 1)
                 return false;
         if (!is_known || !is_result_of(&result, request))

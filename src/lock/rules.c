@@ -1,3 +1,7 @@
+/* rules.c - finds the rule for a lock, checks a user against it, and stores the rules. rules.h explains them.
+ *
+ * Each rule is in two arrays. sorted[] is ordered by name, for a binary search. slots[] gives each rule a fixed number,
+ * which is the key of its row in the database. The rules for dlock's own locks are built in, and are not stored. */
 #include "lock/rules.h"
 
 #include <stdio.h>
@@ -8,18 +12,20 @@
 #include "base/parse.h"
 #include "lock/record.h"
 
-/* First byte of an entry and of a record. */
+/* The version of the encoding. It is the first byte of a rule, in the log and in the database. */
 #define RULE_FORMAT 1
 
-/* A refusal names its rule by the index, so those of built-in rules differ from those of all entries. */
+/* A refusal names its rule by the index of the entry that set it. Built-in rules have no entry, so they get indexes
+ * from this number on, which no log reaches. */
 #define BUILT_IN_INDEX (UINT64_C(1) << 63)
 #define BUILT_IN(number, lock, allowed)                                                                \
         {                                                                                              \
                 .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
         }
 
-/* G4. Every host can be drained, also a guest. Under version 1.1.0, guests also run the alarm. The longest names come
- * last. */
+/* The names below "dlock/" are reserved for root and the node's own user (G4). The first rule does not match on a
+ * guest, so two more rules let root of a guest in: any host can be drained, and at the level of version 1.1.0 guests
+ * also run the alarm. The search goes from the last rule to the first, so longer names must come after their prefix. */
 #define GUEST_ALARMS 1
 static const struct lock_rule built_in[] = {
         BUILT_IN(0, RULE_RESERVED, "root"),
@@ -45,7 +51,8 @@ void lock_rules_done(struct lock_rules *rules)
 
 /* --- finding --- */
 
-/* The rule with this name, or NULL. *ret_place: where it is in the order, or would be. */
+/* Returns the rule with this name, or NULL. *ret_place gets its position in sorted[], or the position to insert it
+ * at. */
 static struct lock_rule *search_rule(const struct lock_rules *rules, const char *name, size_t size, size_t *ret_place)
 {
         size_t low = 0, high = rules->count;
@@ -79,9 +86,11 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
 {
         size_t whole = strlen(lock), place;
 
+        /* Built-in rules come first. From LEVEL_ALARMS on, the rule that lets guests run the alarm is skipped. */
         for (size_t i = rule_is_reserved(lock) ? ARRAY_SIZE(built_in) : 0; i-- > 0;)
                 if (rule_covers(built_in[i].name.text, lock) && !(i == GUEST_ALARMS && rules->guards_alarms)) /* G5 */
                         return &built_in[i];
+        /* Try the whole name, and then each prefix that ends with "/", the longest first. */
         for (size_t size = whole; size > 0; size--) {
                 const struct lock_rule *rule = NULL;
 
@@ -90,7 +99,8 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
                 if (rule && !(except && strcmp(rule->name.text, except) == 0))
                         return rule;
         }
-        /* G7. The empty name stands for no lock. */
+        /* The rule "*" covers each lock that no other rule covers (G7). An empty name is not a lock, so it has no
+         * rule. */
         if (whole == 0 || (except && strcmp(except, RULE_ALL) == 0))
                 return NULL;
         return search_rule(rules, RULE_ALL, strlen(RULE_ALL), &place);
@@ -106,12 +116,13 @@ bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
 
 /* --- deciding --- */
 
-/* A process on this host that uses TCP may be a proxy, which asks for anybody. */
+/* Rules allow no client over TCP, not even one on this host, because that could be a proxy that asks for anybody. */
 static bool is_over_tcp(const struct principal *principal, const struct lock_asker *asker)
 {
         return asker->over_tcp || !principal_is_local(principal->text);
 }
 
+/* Returns the name that the rule is compared with. For built-in rules, the node's own user counts as root. */
 static const char *user_of(const struct lock_rule *rule, const struct principal *principal,
                            const struct lock_asker *asker)
 {
@@ -127,7 +138,7 @@ enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct pri
         const char *who, *user;
         struct rule_word word;
 
-        if (!rule || (principal_is_root(principal->text) && !is_guest)) /* G2 */
+        if (!rule || (principal_is_root(principal->text) && !is_guest)) /* G2: root is refused only on a guest */
                 return LOCK_YES;
         if (is_over_tcp(principal, asker))
                 return LOCK_FORBIDDEN;
@@ -178,7 +189,8 @@ static const struct lock_rule *find_index(const struct lock_rules *rules, uint64
         return is_built_in(index) ? &built_in[index - BUILT_IN_INDEX] : NULL;
 }
 
-/* A reason keeps at least this many bytes for the list of allowed users, even if the names are long. */
+/* The message keeps at least this many bytes for the list of allowed users. A long rule name is shortened to make
+ * room. */
 #define ALLOWED_BYTES 32
 
 void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer *answer, const char *host,
@@ -248,7 +260,8 @@ static void insert_rule(struct lock_rules *rules, size_t place, const struct loc
         rules->is_active = true;
 }
 
-/* A rule that came and went between two bases leaves nothing to delete. */
+/* Notes that the next base snapshot must write or delete the row of this slot. If a rule was set and removed again
+ * since the last base snapshot, it never got a row, so there is nothing to do. */
 static void mark_dirty(struct lock_rules *rules, unsigned slot)
 {
         rules->dirty_count -= rules->dirty[slot];
@@ -281,7 +294,7 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
         lock_table_expect_rule(table, NULL);
 }
 
-/* --- records --- */
+/* --- storing and loading --- */
 
 static void code_record(struct codec codec, struct lock_rule *rule)
 {

@@ -1,7 +1,10 @@
-/* rules.h - who may take which lock (G1 to G7).
+/* rules.h - the rules that say who may acquire which lock (G1 to G7).
  *
- * The rules are a part of the table. Only the decision about a request for a lock reads them, so holders and waiters
- * keep their places when a rule comes. format/rule.h has the text of a rule. */
+ * A rule names a lock or a prefix, such as "deploy/", and lists the users and hosts that it allows. If several rules
+ * cover a lock, the longest one decides. If none does, everybody may acquire the lock. format/rule.h has the syntax.
+ *
+ * An operator sets a rule by a log entry, so the rules are a part of the replicated table. The leader checks them only
+ * when it decides a request. So a new rule does not affect the clients that already hold a lock or wait for it. */
 #pragma once
 
 #include <string.h>
@@ -9,22 +12,27 @@
 #include "format/rule.h"
 #include "lock/decide.h"
 
-/* A rule, or the entry that sets it. */
+/* A rule in the table, or the contents of the entry that sets it. */
 struct lock_rule {
         struct lock_name name;
-        char who[LIMIT_RULE_BYTES + 1]; /* "": the entry removes the rule */
+        char who[LIMIT_RULE_BYTES + 1]; /* the allowed users and hosts; "" in an entry that removes the rule */
         char by[RULE_BY_BYTES + 1];
-        uint64_t index, wall_ms; /* of the entry. A built-in rule has an index that no log reaches */
-        unsigned slot;           /* in the key of its record */
+        /* The index and the time of the entry that set the rule. A built-in rule has an index that no log reaches. */
+        uint64_t index, wall_ms;
+        unsigned slot; /* its place in slots[], which is also a part of its key in the database */
 };
 
 struct lock_rules {
         size_t count, dirty_count;
-        bool is_active;             /* there is a rule, or one is in flight */
-        bool guards_alarms;         /* against guests; it follows from the feature level */
-        struct lock_name in_flight; /* leader: of the rule that is not applied yet; size 0: none */
+        bool is_active;     /* there is a rule, or one is in flight */
+        bool guards_alarms; /* guests may not take the locks of alarms; set from LEVEL_ALARMS on */
+        /* On the leader, the name of the rule whose entry is appended but not applied yet. It is empty if there is
+         * none. */
+        struct lock_name in_flight;
         struct lock_rule *sorted[LIMIT_RULES], *slots[LIMIT_RULES];
-        bool dirty[LIMIT_RULES], persisted[LIMIT_RULES]; /* by slot */
+        /* For each slot: whether it has changed since the last base snapshot, and whether the database has a row for
+         * it. */
+        bool dirty[LIMIT_RULES], persisted[LIMIT_RULES];
 };
 
 const struct lock_rules *lock_table_rules(const struct lock_table *table);
@@ -32,39 +40,48 @@ void lock_rules_done(struct lock_rules *rules);
 
 /* --- deciding --- */
 
-/* False: no rule covers a lock of this request. A cluster without rules pays only for this check. */
+/* A quick check, which spares a cluster without rules all other work. If it returns false, no rule covers any lock of
+ * this request. */
 static inline bool lock_rules_may_cover(const struct lock_rules *rules, const struct lock_request *request)
 {
         return rules->is_active || request->further.count > 0 ||
                memcmp(request->name.text, RULE_RESERVED, sizeof(RULE_RESERVED) - 1) == 0;
 }
 
-/* G1: the longest rule that covers the lock. Skips the rule named except, if given. NULL: there is none. */
+/* Returns the rule that decides about this lock, which is the longest one that covers it (G1), or NULL if there is
+ * none. If except is not NULL, the rule with that name is skipped. */
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except);
-/* G6: a rule gives rights to this name of a member in particular. */
+/* True if a rule gives rights to this particular member name, as "@web-3" does and "@web*" does not. The leader never
+ * chooses such a name for a new member, which would get those rights by accident (G6). */
 bool lock_rules_single_out(const struct lock_rules *rules, const char *host);
-/* NULL: there is no such rule. */
+/* Returns the rule with exactly this name, or NULL. */
 const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name);
-/* LOCK_YES, LOCK_FORBIDDEN, or LOCK_NAMELESS if the asker has no name yet. rule may be NULL. */
+/* Checks a user against one rule. Returns LOCK_YES or LOCK_FORBIDDEN, or LOCK_NAMELESS if the user's name must be
+ * looked up first. rule may be NULL, which allows everybody. */
 enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct principal *principal,
                                   const struct lock_asker *asker);
-/* The same for all locks of a request, or LOCK_LATER while one of their rules is in flight (G3). */
+/* Checks each lock of a request in the same way. The outcome is LOCK_LATER while a change of a rule that covers one of
+ * the locks is in flight, so that no later entry is decided by the old rule (G3). */
 struct lock_answer lock_rules_judge(const struct lock_rules *rules, const struct lock_request *request);
-/* The words for a LOCK_FORBIDDEN. host: the member that the client has asked. */
+/* Writes the message that explains a LOCK_FORBIDDEN to the user. host is the name of the member that the client
+ * asked. */
 void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer *answer, const char *host,
                         char reason[LIMIT_REASON_BYTES + 1]);
 
 /* --- changing --- */
 
 void lock_rule_put(struct bytes *bytes, const struct lock_rule *rule);
-/* Decodes the body of an entry. False: it is malformed. */
+/* Decodes the body of an entry that sets a rule. Returns false if it is malformed. */
 bool lock_rule_get(const void *body, size_t size, struct lock_rule *ret_rule);
-/* The leader has appended an entry for the rule of this name. NULL: it has lost its leadership. */
+/* The leader calls this when it has appended an entry for the rule with this name. It passes NULL when it loses its
+ * leadership, and so no longer expects that entry. */
 void lock_table_expect_rule(struct lock_table *table, const struct lock_name *name);
 void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *moment, const struct lock_rule *rule);
 
-/* --- records, for image.c. They are among those of LOCK_IMAGE_PROMISE, so a database needs no new table. --- */
+/* --- storing and loading, for image.c --- */
 
+/* A rule is stored as an image of the kind LOCK_IMAGE_PROMISE, so the database needs no table for rules. Its key is
+ * this prefix and the number of its slot. */
 #define LOCK_RULE_KEY "rule "
 bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image);
 void lock_rules_make_image(const struct lock_rules *rules, unsigned slot, struct lock_image *image);

@@ -1,3 +1,4 @@
+/* schedule.c - moves the due times and the alarm of a job as its runs begin and end. schedule.h explains both. */
 #include "lock/schedule.h"
 
 #include "base/cleanup.h"
@@ -20,7 +21,8 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
         schedule->tries = 0;
 }
 
-/* The alarm moves only by the difference. So a declaration that is repeated every few minutes postpones nothing. */
+/* Moves the alarm by the difference between the new grace and the old one, but not into the past. It does not compute
+ * the alarm anew, because then a declaration that is repeated every few minutes could postpone it for ever. */
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms)
 {
         if (schedule->alarm_age_ms != 0 && is_well(schedule, now_ms))
@@ -35,7 +37,8 @@ void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms)
                 expect_next(schedule, now_ms);
 }
 
-/* L13: the record moves only if its next due time has passed. So a clock that is behind cannot reopen the last one. */
+/* The schedule advances only if its next due time has passed during the pause. Otherwise a client whose clock is behind
+ * could move it back, and the last due time would run again (L13). */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms)
 {
         if (now_ms >= schedule->next_age_ms)
@@ -43,6 +46,8 @@ void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start
         lock_schedule_succeed(schedule, now_ms);
 }
 
+/* A run may last until the next due time, but a day at most. If it has not ended after that and the grace, it counts as
+ * hung, and the alarm goes off. */
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms)
 {
         uint64_t until_ms = MIN(schedule->next_age_ms, now_ms + LIMIT_DUE_RUN_MS);
@@ -59,6 +64,8 @@ void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms)
         expect_next(schedule, now_ms);
 }
 
+/* If another run will follow soon, the job gets its grace to succeed. Otherwise it is in trouble at once. A failure
+ * never postpones the alarm (L8). */
 void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms)
 {
         bool runs_again_soon = until_success || schedule->next_age_ms < now_ms + schedule->grace_ms;

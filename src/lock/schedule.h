@@ -1,27 +1,34 @@
-/* schedule.h - what a job with a schedule remembers, and when it is in trouble (L7, L8).
+/* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (L7, L8).
  *
- * These functions change only the struct. job.c keeps it in the record of the job. now_ms is the age of the cluster. */
+ * Clients compute the due times, so the cluster stores only two of them: the last one that is done, and the next one.
+ * It also stores alarm_age_ms, the moment from which the job is in trouble. Normally that is the next due time plus the
+ * grace. A success moves this moment forward, and a failure can only bring it nearer. So if no host runs the job at
+ * all, the job gets into trouble without any further entry.
+ *
+ * These functions change only the struct. job.c stores it in the record of the job. now_ms is the age of the
+ * cluster. */
 #pragma once
 
 #include "base/fields.h"
 
 struct lock_schedule {
-        char text[LIMIT_NOTE_BYTES + 1];      /* "": the job has no schedule, and all other fields are zero */
-        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* the job's user, as a run names it */
-        uint64_t done_wall_ms, next_wall_ms, next_age_ms, tries; /* as in struct due_record */
+        char text[LIMIT_NOTE_BYTES + 1];      /* the schedule; "": the job has none, and all other fields are zero */
+        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* the job's owner, in the form that a run records */
+        uint64_t done_wall_ms, next_wall_ms, next_age_ms, tries; /* see struct due_record in base/due.h */
         uint64_t grace_ms;
         uint64_t alarm_age_ms; /* the job is in trouble from this age on; 0: not set yet */
-        bool has_failed;       /* the last run that has ended was no success */
+        bool has_failed;       /* the last run that has ended did not succeed */
 };
 
-/* The due time of this request is done, and its next one is expected. */
+/* Advances the schedule: the due time in start counts as done, and the one after it becomes the next due time. */
 void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms);
-/* After a declaration. A job in trouble stays in trouble. */
+/* Call this after the job was declared. It sets the alarm for the next due time, unless the job is in trouble or its
+ * last run has failed. */
 void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms);
-/* After a pause. The due times that have passed count as done, and the job is not in trouble. */
+/* Call this when a pause ends. The due times that passed during the pause count as done, and any trouble is over. */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms);
 void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms);
-/* The run failed, was stopped, or is lost. */
+/* Call this when a run has failed, was stopped, or is lost. */
 void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms);

@@ -1,14 +1,17 @@
-/* usage.h - how near the cluster and its users are to a limit. quota.c implements it. */
+/* usage.h - reports how near the cluster and its users are to a limit, so that an operator is warned before requests
+ * are refused. quota.c implements it. */
 #pragma once
 
 #include "lock/table.h"
 
 struct lock_usage {
-        const char *account; /* as principal_account names it; NULL: the whole cluster. Valid until the table changes */
+        /* The user, as principal_account names it, or NULL for the whole cluster. It is valid until the table
+         * changes. */
+        const char *account;
         uint64_t used, most;
 };
 
-/* Finds who uses the largest part of their limit. False: the counts include expired records, which only entries remove.
- */
+/* Compares the whole cluster and each user with their limits, and reports the one that has used the largest fraction.
+ * Returns false if the counts are unreliable, because they include expired records that no entry has removed yet. */
 bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,
                              struct lock_usage *ret_usage);
