@@ -26,6 +26,9 @@ LAYERS = {
     "duplicity": ("cron duplicity", "cron"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
+    # A server as people keep it: see lived_in.py. It has what the story of the manual needs too.
+    "lived-in": ("sudo nftables openssh-server nginx curl ca-certificates ansible-core bsd-mailx python3-redis adduser liblua5.4-0",
+                 "ssh nginx exim4"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
     "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),

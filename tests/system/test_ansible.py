@@ -11,20 +11,24 @@ PLAY, COMMAND = (here(text).strip() for text in section("dlock-cluster", "ANSIBL
 CODE = r"([0-9A-Z]{5}-){6}[0-9A-Z]{3}"
 
 
-def prepare(lab):
-    """Alice on the first host may administer all hosts."""
+def admit_alice(lab):
+    """Alice on the first host has the play, and may administer all hosts."""
     first = lab.hosts[0]
     first.run("ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && echo 'StrictHostKeyChecking accept-new' >~/.ssh/config", user="alice")
     key = first.read("/home/alice/.ssh/id_ed25519.pub")
     first.run("cat >~/dlock.yml", user="alice", stdin=PLAY)
 
     def admit(host):
-        install(host)
         host.run("mkdir -p ~/.ssh && cat >~/.ssh/authorized_keys", user="alice", stdin=key)
         host.write("/etc/sudoers.d/alice", "alice ALL=(ALL) NOPASSWD: ALL\n", 0o440)
         host.run("systemctl start ssh")
 
     lab.each(admit)
+
+
+def prepare(lab):
+    lab.each(install)
+    admit_alice(lab)
 
 
 def play(host, command=COMMAND):
@@ -73,3 +77,24 @@ def test_the_play_creates_a_cluster_and_leaves_no_code(labs):
 
 
 test_the_play_creates_a_cluster_and_leaves_no_code.takes_long = True
+
+
+@layer.needs("lived-in")
+def test_the_play_removes_only_what_the_inventory_has_a_group_for(labs):
+    lab = labs.boot("a")
+    (a,) = lab.hosts
+    prepare(lab)
+    a.run(f"set -e; dlockctl create {a.address}; dlockctl allow backup root; dlockctl job add backup @yearly -- true\n"
+          "dlockctl alarm add mail; dlockctl service add nginx", bound=300)
+
+    def parts():
+        looks = {"rule": "dlockctl allow | grep -q ^backup", "job": "systemctl is-active dlock-job-backup.timer",
+                 "alarm": "test -e /etc/dlock/alarm-to/mail", "service": "systemctl is-active dlock-hold@nginx"}
+        return {part for part, command in looks.items() if a.ok(command)}
+
+    command = f"{COMMAND} --limit {a.address}"
+    _, changed, failed = play(a, command)
+    assert (parts(), changed, failed) == ({"rule", "job", "alarm", "service"}, [0], [0]), (parts(), changed, failed)
+    a.run("cat >~/groups.ini", user="alice", stdin="[backup]\n[web]\n")
+    _, _, failed = play(a, f"{command} -i groups.ini")
+    assert (parts(), failed) == ({"alarm"}, [0]), (parts(), failed)
