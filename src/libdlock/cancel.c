@@ -42,7 +42,7 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         request->wait_ms = doubt->wait_ms;
         request->ttl_ms = doubt->ttl_ms;
         request->timeout_ms = dlock->timeout_ms;
-        /* A waiter that the node still knows leaves at once. */
+        /* If the preempt got a place in the queue, the cancel removes that waiter at once. */
         request->given_up = true;
         request->cancelling = true;
         request->kept = WIRE_NO;

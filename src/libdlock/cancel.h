@@ -1,4 +1,9 @@
-/* cancel.h - for gateways: asks in the name of other clients, and cancels a preempt that ended "unknown".
+/* cancel.h - functions for gateways, which send requests in the name of their own clients.
+ *
+ * A preempt that ends with DLOCK_UNKNOWN may still be granted, and nobody would release that lock. Such a request is
+ * called a doubt. The gateway gets its id from dlock_get_doubt, and passes it to dlock_cancel until the outcome is
+ * known.
+ *
  * The shared library does not export these functions. */
 #pragma once
 
@@ -8,7 +13,7 @@
 #include "base/name.h"
 #include "dlock.h"
 
-/* Names the request to the nodes, through any handle of the same user. */
+/* Identifies a preempt whose outcome is unknown. Any handle of the same user can cancel the preempt with it. */
 struct dlock_doubt {
         struct client_id client;
         struct id128 handle;
@@ -18,14 +23,19 @@ struct dlock_doubt {
         uint32_t ttl_ms;
 };
 
-/* As dlock_submit_sized, but with this client id. The caller must limit the number of such requests.
- * client NULL: the id and the limit of the handle apply. */
+/* Works like dlock_submit_sized, but sends the request under this client id. The handle does not limit the number of
+ * such requests, so the caller must. If client is NULL, the handle's own id and limit apply. */
 int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dlock_request *request, size_t size);
-/* From now on, a wait that gets no place in the queue within its timeout ends. It is not sent again. */
+/* By default, the library sends a waiting preempt again if it got no place in the queue within its timeout. After this
+ * call, the handle ends such a wait instead. */
 void dlock_ask_once(struct dlock *dlock);
-/* For the answer that dlock_next has just returned. False: it is no preempt with DLOCK_UNKNOWN. */
+/* Gets the doubt for the answer that dlock_next has just returned. Returns false unless that answer belongs to a
+ * preempt and is DLOCK_UNKNOWN. */
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);
-/* Cancels that request. Returns the id of the cancel, or -errno as dlock_submit does. Its answer is DLOCK_NO: the
- * request is not granted, and never will be; DLOCK_YES: it was granted, so release the token; DLOCK_UNKNOWN or
- * DLOCK_UNREACHABLE: cancel again, because the doubt remains. */
+/* Cancels the preempt that the doubt names. Returns the id of the cancel, or -errno as dlock_submit does. The answer to
+ * the cancel is one of these:
+ *   DLOCK_NO                           The preempt was not granted, and never will be.
+ *   DLOCK_YES                          It was granted, so release the token.
+ *   DLOCK_UNKNOWN, DLOCK_UNREACHABLE   The doubt remains.
+ * In the last case, cancel again. */
 int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt);

@@ -116,6 +116,7 @@ int cause_of_result(enum wire_type type, const struct wire_result *result)
                 return DLOCK_CAUSE_NONE;
         if (result->holders != WIRE_HOLDERS_FORBIDDEN)
                 return cause_infer_rejection(type, result->reason);
-        /* The name of the rule follows, and may have any words. */
+        /* Only the beginning of the reason is compared, because the rest has the rule's name, which may contain any
+         * words. */
         return strncmp(result->reason, over_tcp, strlen(over_tcp)) == 0 ? DLOCK_CAUSE_RULE_TCP : DLOCK_CAUSE_RULE;
 }

@@ -1,8 +1,10 @@
-/* cause.h - finds the enum dlock_cause of a reply, also if an older node sent none. type is that of the request. */
+/* cause.h - finds the cause (enum dlock_cause) of a refusal. Older nodes send no cause, so it is inferred for them.
+ *
+ * In both functions, type is the type of the request that was refused. */
 #pragma once
 
 #include "wire/wire.h"
 
 int cause_of_result(enum wire_type type, const struct wire_result *result);
-/* For a rejected page or piece without a cause. */
+/* Infers the cause from the text of the reason. It is for a rejected page or piece that came without a cause. */
 int cause_infer_rejection(enum wire_type type, const char *reason);

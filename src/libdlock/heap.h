@@ -1,4 +1,6 @@
-/* heap.h - a binary heap: the item with the lowest key is first. Items are members of their owners. */
+/* heap.h - a binary heap, in which the item with the lowest key is first.
+ *
+ * The caller embeds a struct heap_item in its own struct. The heap stores only pointers to these items. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,7 +12,7 @@ struct heap_item {
         size_t index;
 };
 
-/* All zero: empty. */
+/* A zeroed struct is an empty heap. */
 struct heap {
         struct heap_item **items;
         size_t count, capacity;
@@ -18,7 +20,7 @@ struct heap {
 
 /* Makes room for one heap_add. False: out of memory. */
 bool heap_reserve(struct heap *heap);
-/* The item gets the key UINT64_MAX. */
+/* Adds the item with the key UINT64_MAX. Call heap_reserve first, and heap_set_key to give the item its real key. */
 void heap_add(struct heap *heap, struct heap_item *item);
 void heap_set_key(struct heap *heap, struct heap_item *item, uint64_t key);
 void heap_remove(struct heap *heap, const struct heap_item *item);

@@ -1,10 +1,12 @@
-/* known_cluster.c - which cluster a handle may talk to.
+/* known_cluster.c - decides which cluster a handle may talk to.
  *
- * A new cluster would grant locks that are held in the old one. So each user remembers the cluster that has answered
- * at an address, and a handle expects that cluster at all its addresses. The sockets in /run/dlock are one address.
+ * If a new cluster answered at the address of an old one, it would grant locks that are still held in the old one. So
+ * the library writes a file for each user and address, with the id of the cluster that has answered there. A handle
+ * expects that cluster at all its addresses. The usual sockets in /run/dlock count as one address.
  *
- * Root cannot reach the files of all users. So the addresses of this host are remembered together with the host's
- * generation, and a new generation makes them unknown to everybody. */
+ * Root may give this host another cluster on purpose, but cannot reach the files of all users. So root changes the
+ * host's "generation", an id in /etc/dlock/generation. The generation is part of the key under which an address of this
+ * host is remembered. After a change, no user finds the old files any more. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,7 +25,8 @@ static bool is_on_this_host(const struct address *address)
         return address->kind == ADDRESS_UNIX || address_is_local(address);
 }
 
-/* Removes "//" and "/./". It follows no link, because a link that leads elsewhere tomorrow is still a known address. */
+/* Shortens "//" and "/./" to "/". It does not resolve symbolic links: if a link leads to another cluster tomorrow, the
+ * library must still recognize the address, and notice the change. */
 static void simplify_path(char *path)
 {
         char *to = path;
@@ -61,7 +64,7 @@ static const char *make_key(const struct address *address, struct id128 generati
         return key;
 }
 
-/* Null: the host has none, or the handle has no address on this host. */
+/* Returns the null id if the host has no generation, or if none of the handle's addresses is on this host. */
 static struct id128 read_generation(const struct servers *servers)
 {
         for (size_t i = 0; i < servers->wanted_count; i++)
@@ -70,8 +73,10 @@ static struct id128 read_generation(const struct servers *servers)
         return (struct id128){ 0 };
 }
 
-/* Up to version 1.2.0, a user remembered one cluster, without its address. That cluster is expected everywhere until
- * it has answered somewhere. Its file stays for older programs, so a file with its id as the key marks that answer. */
+/* Up to version 1.2.0, a user remembered one cluster without its address. This function reads that "unplaced" cluster.
+ * A handle expects it at every unknown address, until it has answered at some address. The old file cannot be deleted
+ * then, because older programs still read it. So a second file, whose key is the cluster's id, records that the cluster
+ * has answered. */
 static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
@@ -88,7 +93,8 @@ static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES]
         return 0;
 }
 
-/* 0; -ENOENT: no address is known; -EXDEV: the addresses have different clusters; the errors of state_read. */
+/* Finds the cluster that the user remembers for these servers. Returns 0, an error of state_read, -ENOENT if none of
+ * the addresses is known, or -EXDEV if different clusters have answered at them. */
 static int recall_cluster(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
                           char problem[STATE_ERROR_BYTES])
 {
@@ -120,15 +126,17 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
         return 0;
 }
 
-/* Writes down that the cluster has answered at the address of the link. Nothing else writes a cluster's file.
- * Returns the cluster of that address, because another process of this user may have met another one first. */
+/* Records that this cluster has answered at the address of the link. No other function writes such a file. Returns the
+ * cluster that is recorded for the address. That differs from id if another process of this user has recorded another
+ * cluster first. */
 static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
         struct id128 kept, unplaced;
 
         dlock->generation = read_generation(&dlock->servers);
-        /* In a list, the next address would grant the same locks once the node of --dev has ended. */
+        /* A cluster of "dlockd --dev" is temporary, so it is not recorded if it is the only server. In a list of
+         * servers it must be: when that node ends, the next server would grant the same locks again. */
         if (dev_cluster_is_marked(id) && dlock->servers.wanted_count == 1)
                 return id;
         (void)make_key(&dlock->link.address, dlock->generation, key);
@@ -148,7 +156,7 @@ static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 
         dlock->generation = read_generation(&dlock->servers);
         r = recall_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
-        /* A user without a home remembers nothing between programs. */
+        /* -EACCES is no error: a user without a home directory just remembers nothing from one program to the next. */
         if (r < 0 && r != -ENOENT && r != -EACCES && r != -EXDEV)
                 return r;
         dlock->cluster_kept = r == 0;
@@ -178,7 +186,8 @@ bool identity_reread_cluster(struct dlock *dlock)
         char problem[STATE_ERROR_BYTES];
         int r;
 
-        /* Where nothing can be kept, a missing file does not mean that the cluster was forgotten. */
+        /* A handle that has holds stays with its cluster. So does a handle that has no file for its cluster, unless the
+         * generation has changed: for that handle, a missing file does not mean that the user forgot the cluster. */
         if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
                 return false;
         r = recall_cluster(&dlock->servers, generation, &id, problem);
@@ -208,7 +217,8 @@ bool identity_accept_dev(struct dlock *dlock, struct id128 id)
 
 bool identity_is_cluster(struct dlock *dlock, struct id128 id)
 {
-        /* Later connections write nothing, because a renewal must not wait for the disk. */
+        /* Only the first connection records the cluster. A later one may carry a renewal, which must not wait for the
+         * disk. */
         if (id128_is_null(dlock->cluster))
                 dlock->cluster = remember_cluster(dlock, id);
         else if (!dlock->was_welcomed && id128_equal(dlock->cluster, id))
@@ -249,7 +259,8 @@ int dlock_forget_cluster(struct dlock *dlock)
         dlock->cluster = (struct id128){ 0 };
         dlock->cluster_read = true;
         dlock->min_index = 0;
-        /* Whatever is asked from here on begins with a hello that names no cluster. */
+        /* The open connection still belongs to the old cluster. Close it, so that the next request begins with a hello
+         * that names no cluster. */
         if (dlock->link.state != LINK_NONE) {
                 request_requeue_sent(dlock);
                 link_close(dlock);

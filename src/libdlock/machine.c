@@ -1,8 +1,8 @@
-/* machine.c - an id of this machine that only this library uses.
+/* machine.c - derives an id for this machine from /etc/machine-id, which must not be revealed itself.
  *
- * sd_id128_get_machine_app_specific(3) gives the same one: HMAC-SHA256 (RFC 2104) of the application's id, with the
- * machine's id as the key, made a UUID of version 4. But a short command would take half of its time to load
- * libsystemd. */
+ * The id is the HMAC-SHA256 (RFC 2104) of this library's application id, with the machine id as the key, formatted as a
+ * UUID of version 4. sd_id128_get_machine_app_specific(3) gives the same result. The library does not call that
+ * function, because a short command would spend half of its time loading libsystemd. */
 #include <fcntl.h>
 #include <sha2.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 #include "base/cleanup.h"
 #include "libdlock/state.h"
 
-/* This constant was chosen at random. */
+/* The application id of this library. It was chosen at random. */
 static const uint8_t application[16] = { 0xd8, 0x52, 0xff, 0xc6, 0x97, 0x23, 0x40, 0x09,
                                          0x95, 0x21, 0x1b, 0x76, 0xc5, 0xe7, 0xd6, 0x3d };
 
@@ -30,7 +30,7 @@ static bool read_machine(uint8_t id[16])
         return true;
 }
 
-/* Each half of an HMAC hashes the key, changed by pad, and then a text. */
+/* An HMAC consists of two hashes. Each covers the key, XORed with the byte pad, and then a text. */
 static void hash(const uint8_t key[16], uint8_t pad, const uint8_t *text, size_t size,
                  uint8_t digest[SHA256_DIGEST_LENGTH])
 {

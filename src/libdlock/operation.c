@@ -62,7 +62,8 @@ static const struct operation operations[] = {
         [DLOCK_OP_RESET_PERIOD]  = ROW(WIRE_RESET_PERIOD,  LOCK,           ADMIN | OPERATION_NAMES_HOLDER |
                                                                            OPERATION_NEEDS_TOKEN),
 
-        /* An invite counts as a read: nobody can use it without the code in its answer. */
+        /* An invite changes the cluster, but counts as a read. If its answer is lost, nobody has the code, so nobody
+         * can use that invite. */
         [DLOCK_OP_INVITE]        = ROW(WIRE_INVITE,        NODE_OR_NONE,   READ),
         [DLOCK_OP_INVITES]       = ROW(WIRE_INVITES,       NONE,           READ),
         [DLOCK_OP_CANCEL_INVITE] = ROW(WIRE_CANCEL_INVITE, NODE,           ADMIN | OPERATION_REPEAT_IS_REJECTED),

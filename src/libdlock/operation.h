@@ -7,36 +7,39 @@
 #include "dlock.h"
 #include "wire/wire.h"
 
-/* The meaning of the fields "lock", "after" and "node" of a struct dlock_request. */
+/* Says how an operation uses the fields "lock", "after" and "node" of a struct dlock_request. */
 enum operand {
         OPERAND_NONE,
         OPERAND_LOCK,
         OPERAND_LOCK_OR_ALL,
-        OPERAND_LOCK_OR_PAGE,   /* a lock, or the locks behind "after" */
-        OPERAND_PREFIX_PAGE,    /* the locks with a prefix, behind "after" */
-        OPERAND_PREFIX_OR_LOCK, /* a prefix, or with "exact" a lock */
+        OPERAND_LOCK_OR_PAGE,   /* one lock, or the page of locks whose names follow "after" */
+        OPERAND_PREFIX_PAGE,    /* "lock" is a prefix, and the page begins after the name "after" */
+        OPERAND_PREFIX_OR_LOCK, /* "lock" is a prefix, or one lock if "exact" is set */
         OPERAND_RULE,           /* "lock" names the rule, and "note" its users */
         OPERAND_NODE,
         OPERAND_NODE_OR_NONE,
-        OPERAND_USER, /* in "node" */
+        OPERAND_USER, /* "node" names a user */
 };
 
 enum operation_flag {
-        /* Once it was sent, it may have taken effect. Without an answer, the outcome is DLOCK_UNKNOWN. */
+        /* The request changes something, so it may have taken effect once it was sent. If no answer comes, the outcome
+         * is DLOCK_UNKNOWN. */
         OPERATION_ACTS = 1 << 0,
-        /* It has a request id, so all its copies take effect once. */
+        /* The request has a request id. So it takes effect only once, however often the library sends it. */
         OPERATION_HAS_ID = 1 << 1,
-        /* It changes a lock. After a refusal, the library cancels the other copies. */
+        /* The request changes a lock. If the library sent it more than once and gets a refusal, it cancels the other
+         * copies, because one of them could still be accepted. */
         OPERATION_CHANGES_LOCK = 1 << 2,
         OPERATION_NEEDS_TOKEN = 1 << 3,
         /* The request describes the calling process, and has a note. */
         OPERATION_NAMES_HOLDER = 1 << 4,
         OPERATION_HAS_STATE = 1 << 5,
-        /* The token in its result is the id of a session. */
+        /* The field "token" of the result has the id of a session. */
         OPERATION_OF_SESSION = 1 << 6,
-        /* Its rows belong to one lock. No rows mean no. */
+        /* All rows of the answer belong to one lock. An answer without rows counts as a no. */
         OPERATION_ROWS_OF_LOCK = 1 << 7,
-        /* It has no request id. After one copy took effect, the next one gets a no, or is rejected. */
+        /* The request has no request id, so a node cannot recognize a repetition. If the first copy took effect, the
+         * node answers the second copy with a no (first flag) or rejects it (second flag). */
         OPERATION_REPEAT_IS_NO = 1 << 8,
         OPERATION_REPEAT_IS_REJECTED = 1 << 9,
 };
@@ -47,11 +50,11 @@ struct operation {
         unsigned flags;
         /* Completes "this node runs an older version, which ...". NULL: version 1.0.0 has the operation. */
         const char *lack;
-        /* The library sends it only to nodes that speak this version of the protocol. 0: to all nodes. */
+        /* The lowest version of the protocol that a node must speak to get this request. 0: any version will do. */
         uint16_t protocol;
 };
 
 /* NULL: there is no such operation. */
 const struct operation *operation_find(enum dlock_operation operation);
-/* The operation must exist. True: it has at least one of these flags. */
+/* Returns true if the operation has at least one of these flags. The operation must exist. */
 bool operation_has(enum dlock_operation operation, unsigned flags);

@@ -1,4 +1,10 @@
-/* period.c - what period_ms of a request says: the period, the kind of a run, and how a run ended. Also due times. */
+/* period.c - decodes the field period_ms of a request, and copies the due time of a job into a request.
+ *
+ * Version 1.1.0 packed several things into period_ms, and programs rely on that encoding (see dlock.h):
+ *   preempt   the period, and the flag DLOCK_PERIOD_AT_BEGIN
+ *   begin     the period, and the DLOCK_RUN_ flags for the kind of the run
+ *   release   no period, but how the run has ended
+ * The functions here translate these values into the fields of the protocol. */
 #include <errno.h>
 
 #include "libdlock/internal.h"
@@ -12,7 +18,8 @@ static uint16_t kind_of(uint64_t bits)
                           (bits & DLOCK_RUN_ONCE_FOR ? RUN_ONCE_FOR | RUN_UNTIL_SUCCESS : 0));
 }
 
-/* Older programs may leave any period in a release. */
+/* Decodes how a run has ended from period_ms of a release. An unknown value is no error and gives 0, because older
+ * programs may leave any period in that field. */
 static uint16_t end_of(const struct dlock_request *asked)
 {
         int details = (asked->signaled ? RUN_SIGNALED : 0) | (asked->killed_processes ? RUN_KILLED_PROCESSES : 0);

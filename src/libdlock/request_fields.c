@@ -6,14 +6,14 @@
 #include "base/os/clock.h"
 #include "libdlock/internal.h"
 
-/* How long an invite lasts. */
+/* How long an invite is valid if the caller gives no time. */
 #define INVITE_MS 3600000
 
 int request_set_name(struct dlock *dlock, struct lock_name *name, const char *text, const char *what, bool may_be_empty)
 {
         if (may_be_empty && (!text || !*text))
                 return 0;
-        /* One byte too many is enough to know. */
+        /* Reading one byte past the limit is enough to see that a name is too long. */
         if (!text || !lock_name_set(name, text, strnlen(text, DLOCK_NAME_MAX + 1)))
                 return set_error(dlock, -EINVAL,
                                  "invalid %s: expected %d to %d bytes of UTF-8 without control characters", what,
@@ -100,7 +100,8 @@ static bool takes_token(enum dlock_operation operation)
                operation_has(operation, OPERATION_NEEDS_TOKEN);
 }
 
-/* Fields that the operation does not use are not checked. */
+/* Checks and copies the fields for the session, the lease, the slots and the wait. It ignores the fields that the
+ * operation does not use. */
 static int set_session(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         bool about_one = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;
@@ -137,7 +138,8 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
         return 0;
 }
 
-/* Call it after set_session and request_set_period. */
+/* Checks and copies the time of a fixed lease. Call it after set_session and request_set_period, because it checks that
+ * their fields fit a fixed lease. */
 static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         if (asked->operation != DLOCK_OP_EXTEND && (asked->operation != DLOCK_OP_PREEMPT || asked->fixed_ms == 0))
@@ -159,7 +161,8 @@ static int compare_names(const void *a, const void *b)
         return lock_name_compare(a, b);
 }
 
-/* Sorts the locks, so the first lock of the request may differ from the one that the caller named first. */
+/* Copies the names of a preempt for several locks, in sorted order. So request->name may not be the lock that the
+ * caller named first. request->asked_first keeps that one. */
 static int set_extra_locks(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         struct lock_name names[DLOCK_LOCKS_MAX] = { request->name };

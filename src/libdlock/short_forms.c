@@ -1,4 +1,7 @@
-/* short_forms.c - the short forms of dlock_ask. */
+/* short_forms.c - functions such as dlock_preempt, which fill in a request for one operation and call dlock_ask.
+ *
+ * struct dlock_answer grows with new versions. So the macros in dlock.h call the functions that end in "_sized", and
+ * pass the size that the program was compiled with. */
 #include "libdlock/internal.h"
 
 #define ASK(...)                                                                                                 \
@@ -76,7 +79,8 @@ int dlock_backup_sized(struct dlock *dlock, uint64_t backup, uint64_t offset, st
         return ASK(.operation = DLOCK_OP_BACKUP, .backup = backup, .offset = offset);
 }
 
-/* --- for programs that were compiled before 1.3.0. The parentheses keep the macros of dlock.h away --- */
+/* Programs that were compiled before 1.3.0 call the functions below, and pass no size. dlock.h now has macros with the
+ * same names. The parentheses around each name keep the preprocessor from expanding them. */
 
 int(dlock_preempt)(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
 {

@@ -1,7 +1,7 @@
-/* system.h - what the library asks of the system about sockets and processes.
+/* system.h - the library's system calls for sockets and processes. None of these functions blocks.
  *
- * This is a seam: the simulator links its own functions in their place (tests/sim/program.h). It does the same for
- * the files of state.h, and for base/os/clock.h, base/os/random.h and base/os/resolver.h. No call blocks. */
+ * They are in one file so that the simulator can link its own versions instead (tests/sim/program.h). It also replaces
+ * the functions of state.h, base/os/clock.h, base/os/random.h and base/os/resolver.h. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,18 +11,22 @@
 
 #include "base/holder.h"
 
-/* 0: connected; 1: socket_connected will tell; -errno, and then there is no descriptor. */
+/* Begins to connect. Returns 0 if the socket is connected, and 1 if the attempt goes on: socket_connected then gives
+ * its result. After a failure it returns -errno, and there is no descriptor. */
 int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd);
-/* 0: connected; 1: not yet; -errno. */
+/* Returns 0 if the socket is connected, 1 if the attempt still goes on, or -errno. */
 int socket_connected(int fd);
-/* Changes the events for which epoll waits. 0 stands for a socket that epoll does not know. 0 or -errno. */
+/* Changes the events for which epoll watches the socket from "before" to "events". If before is 0, the socket is added
+ * to epoll. If events is 0, it is removed. Returns 0 or -errno. */
 int socket_watch(int epoll, int fd, uint32_t before, uint32_t events);
-/* These return the number of bytes, or -errno. */
+/* socket_receive and socket_send return the number of bytes, or -errno. */
 ssize_t socket_receive(int fd, void *data, size_t size);
-/* introduces: a descriptor goes with the bytes, if that is possible. A relay such as ssh -L does not pass it on. So the
- * node knows that this process is at the other end, even if a container gives it another number. */
+/* If introduces is true, a file descriptor is sent with the bytes, where that is possible. A relay such as ssh -L does
+ * not pass descriptors on. So the descriptor proves to the node that this process itself is at the other end. The pid
+ * cannot prove that in a container, where the process has another pid than the node sees. */
 ssize_t socket_send(int fd, const void *data, size_t size, bool introduces);
 void socket_close(int fd);
 
-/* The host, the number and the unit of a process. Texts that do not fit, or are not clean, stay empty. */
+/* Finds the host name and the systemd unit of a process, and stores them with its pid. A name stays empty if it is too
+ * long, is no valid UTF-8, or has control characters. */
 void process_describe(uint32_t pid, struct holder *ret_holder);

@@ -24,15 +24,16 @@
 #define WORDS_MAX 32
 #define ERRORS_BYTES 4096
 
-/* --- the address (Y1) --- */
+/* --- the address. No part of it may become an option of ssh, or a word that a shell would change (Y1) --- */
 
 struct destination {
         char user[USER_BYTES + 1]; /* "": the settings of ssh choose it */
-        const char *port;          /* NULL: the same */
+        const char *port;          /* NULL: the settings of ssh choose it */
         struct address address;
 };
 
-/* ssh puts user and host into shell lines such as ProxyCommand, so they have only plain characters. */
+/* ssh inserts the user and the host into shell commands such as ProxyCommand. So both may have only characters that are
+ * harmless in a shell. */
 static bool split_address(const char *text, struct destination *to)
 {
         const char *at = strchr(text, '@'), *host = at ? at + 1 : text, *colon = strrchr(host, ':');
@@ -55,8 +56,9 @@ bool tunnel_parse(const char *text, struct address *ret_address)
         return true;
 }
 
-/* These options override the settings of the user that would prompt, change the bytes, leave a process behind, or hide
- * the reason of a failure. The variable also reaches the ssh of a ProxyJump. */
+/* The user's ssh settings could make ssh prompt, change the bytes of the stream, leave a process behind, or hide the
+ * reason of a failure. The options here override such settings. SSH_ASKPASS_REQUIRE is set in the environment, so that
+ * it also reaches the second ssh that a ProxyJump starts. */
 static void compose_command(const struct destination *to, bool may_share, const char **words)
 {
         static const char *const options[] = { "-Tax",
@@ -72,7 +74,7 @@ static void compose_command(const struct destination *to, bool may_share, const 
 
         *words++ = "/usr/bin/env";
         *words++ = "SSH_ASKPASS_REQUIRE=never";
-        *words++ = "ssh"; /* env would take a path with '=' for a variable */
+        *words++ = "ssh"; /* not the full path: env would take a path that contains '=' for a variable */
         words = mempcpy(words, options, sizeof(options));
         if (!may_share)
                 *words++ = "-oControlPath=none";
@@ -83,7 +85,10 @@ static void compose_command(const struct destination *to, bool may_share, const 
         (void)memcpy(words, (const char *[]){ "--", to->address.host, "dlockctl", "relay", NULL }, 5 * sizeof(*words));
 }
 
-/* --- the processes (Y2). Other threads of the program may have held locks, so these make only system calls. --- */
+/* --- the child processes, which end with the connection or the program (Y2) ---
+ *
+ * They are forked from a program whose other threads may have held mutexes, for example in malloc(3). So the functions
+ * that run in them make only system calls. */
 
 _Noreturn static void become_ssh(const char *const *words, pid_t parent)
 {
@@ -109,7 +114,8 @@ static void wait_for_end(pid_t ssh, pid_t program)
         (void)sigemptyset(&child);
         (void)sigaddset(&child, SIGCHLD);
         ready[1].fd = signalfd(-1, &child, SFD_NONBLOCK);
-        /* This signal also comes when only the thread ends that opened the tunnel. */
+        /* The kernel also sends this signal if only the thread that opened the tunnel ends. So the signal just wakes
+         * the loop, and getppid() tells whether the program has ended. */
         (void)prctl(PR_SET_PDEATHSIG, SIGCHLD, 0, 0, 0);
         while (ready[1].fd >= 0 && ready[0].revents == 0 && getppid() == program &&
                waitid(P_PID, (id_t)ssh, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == 0) {
@@ -118,7 +124,8 @@ static void wait_for_end(pid_t ssh, pid_t program)
         }
 }
 
-/* It keeps the socket open until it knows the exit status of ssh, and exits with that. */
+/* The main function of dlock-tunnel. It keeps the socket open until it knows the exit status of ssh, and then exits
+ * with that status. */
 _Noreturn static void become_tunnel(const char *const *words, int socket, int errors, pid_t program)
 {
         pid_t self = getpid(), ssh;
@@ -128,7 +135,8 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
         (void)prctl(PR_SET_NAME, "dlock-tunnel", 0, 0, 0);
         (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
         (void)signal(SIGCHLD, SIG_DFL);
-        /* In a program without standard files, both may have their numbers. */
+        /* If the program had closed its standard files, these two descriptors may be 0, 1 or 2. Move them away first,
+         * so that dup2 does not overwrite them. */
         socket = fcntl(socket, F_DUPFD, STDERR_FILENO + 1);
         errors = fcntl(errors, F_DUPFD, STDERR_FILENO + 1);
         for (int fd = 0; fd <= STDERR_FILENO; fd++)
@@ -141,13 +149,13 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
         if (ssh > 0) {
                 (void)setpgid(ssh, ssh);
                 wait_for_end(ssh, program);
-                /* The group also has the processes of a ProxyCommand. */
+                /* Kill the whole process group, which includes the processes of a ProxyCommand. */
                 (void)kill(-ssh, SIGKILL);
                 (void)waitpid(ssh, &status, 0);
                 while (waitpid(-ssh, NULL, 0) > 0) {
                 }
         }
-        /* A ControlMaster has a copy of the socket. */
+        /* A ControlMaster may have a copy of the socket, so closing this descriptor would not end the connection. */
         (void)shutdown(STDIN_FILENO, SHUT_RDWR);
         _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
 }
@@ -162,7 +170,7 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
         char ssh[PATH_MAX];
         int ends[2];
 
-        /* Its user would choose ssh by PATH. */
+        /* In a setuid or otherwise privileged program, the user could run any program as "ssh" by setting PATH. */
         if (getauxval(AT_SECURE))
                 return -EPERM;
         if (search_program("ssh", ssh) < 0)
@@ -189,7 +197,8 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
 
 /* --- the end --- */
 
-/* ssh exits with 255 for a host that is down, for a dropped login and for a refusal. Only its words tell them apart. */
+/* ssh exits with 255 if the host is down, if the login was dropped, and if it was refused. Only its error message tells
+ * these cases apart. The first row that matches counts. */
 static const struct reason {
         const char *words;
         enum tunnel_failure failure;
@@ -200,7 +209,8 @@ static const struct reason {
         { "bad configuration options", TUNNEL_REFUSED },
         { "Bad owner or permissions", TUNNEL_REFUSED },
         { "Unable to negotiate", TUNNEL_REFUSED },
-        /* Behind a ProxyJump, "Connection closed by" follows each of these three. */
+        /* Behind a ProxyJump, ssh prints "Connection closed by" after each of these three. So they must come before
+         * that row. */
         { "Could not resolve hostname", TUNNEL_DOWN },
         { "connect to host", TUNNEL_DOWN },
         { "open failed", TUNNEL_DOWN },
@@ -209,7 +219,7 @@ static const struct reason {
         { "during banner exchange", TUNNEL_DROPPED },
 };
 
-/* NULL: the text has none. */
+/* Returns the first row whose words are in the text, or NULL. */
 static const struct reason *find_reason(const char *text)
 {
         for (size_t i = 0; i < ARRAY_SIZE(reasons); i++)
@@ -218,7 +228,8 @@ static const struct reason *find_reason(const char *text)
         return NULL;
 }
 
-/* Copies the last line with the reason, or else the last one. Without a line, problem stays. */
+/* Reads the standard error of ssh. Copies the last line that has a known reason into problem, or else the last line of
+ * all. If ssh has printed nothing, problem stays unchanged. */
 static enum tunnel_failure read_problem(int errors, char problem[TUNNEL_PROBLEM_BYTES])
 {
         char text[ERRORS_BYTES + 1] = "", *rest = text;
@@ -245,10 +256,11 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
         (void)kill(tunnel->pid, SIGCONT);
         while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
         }
-        /* Other statuses come from a shell that lacks dlockctl, an older dlockctl, or another forced command. */
+        /* Any other status below 128 means that no relay ran: the shell did not find dlockctl, dlockctl is too old, or
+         * sshd forces another command. */
         is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
-        /* If ssh has succeeded or was killed, its last line is no reason. It may be the banner of the host. */
+        /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host. */
         if (WIFEXITED(status) && WEXITSTATUS(status) != 0 && WEXITSTATUS(status) != 128 + SIGKILL)
                 failure = read_problem(tunnel->errors, problem);
         (void)close(tunnel->errors);
