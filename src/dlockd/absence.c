@@ -4,9 +4,10 @@
 #include "replica/reach.h"
 
 #define LOOK_MS 2000
-/* An election takes less. */
+/* After this time without a leader, this node assumes that it is cut off. An election takes less time. */
 #define CUT_OFF_MS 30000
-/* As for a voter. An idle learner answers at least twice in a timeout (C7). */
+/* A learner is silent after this many election timeouts without an answer. The limit for a voter is the same. Even an
+ * idle learner answers at least twice in each timeout (C7). */
 #define SILENT_TIMEOUTS 10
 
 bool absence_is_silent(const struct daemon *daemon, uint64_t node)
@@ -15,7 +16,9 @@ bool absence_is_silent(const struct daemon *daemon, uint64_t node)
                raft_silent_ms(replica_raft(daemon->replica), node) >= SILENT_TIMEOUTS * daemon->config.timeout_ms;
 }
 
-/* O14: the clients of a learner need the leader. So all nodes take the leader's word, and their alarms agree. */
+/* The clients of a learner get no lock unless it reaches the leader (O14). So a member counts as present if the
+ * leader's gossip says that the two are linked. All nodes then come to the same result, and so do their alarms. Without
+ * such gossip, this node goes by its own link. */
 static bool is_present(const struct daemon *daemon, uint64_t node)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -39,14 +42,15 @@ static void look_at_members(struct daemon *daemon)
         const struct raft_configuration *members = replica_members(daemon->replica);
         struct absences found = { .next_look_ms = daemon->now + LOOK_MS };
 
-        /* A node that has had no leader for long may be the one that is cut off. */
+        /* A node that has had no leader for a long time may itself be cut off. So it records no absences. */
         for (size_t i = 0; i < members->count && daemon->now - daemon->led_at < CUT_OFF_MS; i++) {
                 if (is_present(daemon, members->members[i].id))
                         continue;
                 found.all[found.count].node = members->members[i].id;
                 found.all[found.count++].since_ms = find_since(daemon, members->members[i].id);
         }
-        /* A learner that falls silent changes no link, but the leader has news. */
+        /* The leader's gossip must tell of a learner that falls silent. No link changes in that case, so nothing else
+         * would make this node look at its members again. */
         if (found.count != daemon->absences.count)
                 daemon->calm_at = MAX(daemon->calm_at, daemon->now + LOOK_MS);
         daemon->absences = found;

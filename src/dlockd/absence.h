@@ -1,8 +1,9 @@
-/* absence.h - since when this node has missed each member.
+/* absence.h - measures for how long each member has been absent.
  *
- * The voters tell each other how long a voter has been absent (replica/reach.h). Another member is absent while
- * it has no link to the leader, or does not answer it. Each node counts that time by itself, and begins again after a
- * restart. So it may tell too short a time, but never too long a one. */
+ * The voters tell each other how long a voter has been absent (replica/reach.h), so this file only passes that time on.
+ * A member without a vote is absent while it has no link to the leader, or does not answer the leader. Each node counts
+ * that time by itself, and begins again after a restart. So the reported time may be too short, but is never too
+ * long. */
 #pragma once
 
 #include <stdbool.h>
@@ -22,7 +23,8 @@ struct absences {
 };
 
 void absence_tick(struct daemon *daemon);
-/* For how long this member has been absent. 0: it is not. */
+/* Returns for how long this member has been absent, or 0 if it is present. */
 uint64_t absence_ms(const struct daemon *daemon, uint64_t node);
-/* This node leads, and that learner has not answered it for long. The kernel keeps the links of a stopped process. */
+/* Returns true if this node leads, and that learner has not answered it for ten election timeouts. An open link proves
+ * nothing, because the kernel keeps the connections of a stopped process open. */
 bool absence_is_silent(const struct daemon *daemon, uint64_t node);

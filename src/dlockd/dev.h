@@ -8,5 +8,6 @@ struct daemon;
 /* Runs the node until a signal stops it, and returns the exit status. Without a directory, the state is temporary. */
 int dev_run(const char *directory);
 
-/* Sets the rule that dlock-redis needs, and then prints the line DLOCK_SERVER=PATH once. */
+/* Call it in each iteration. It sets the rule that dlock-redis needs. When that is done, it prints the line
+ * DLOCK_SERVER=PATH once. */
 void dev_iterate(struct daemon *daemon);

@@ -1,4 +1,11 @@
-/* connection_internal.h - clients and their requests, for the files that serve them. */
+/* connection_internal.h - the structs for clients and their requests, shared by the files of this folder.
+ *
+ * The node has one struct connection_table, with a struct connection for each client. Each connection belongs to a
+ * struct user, which counts what all connections of that user consume. A request that cannot be answered at once is a
+ * struct waiting in the list of its connection.
+ *
+ * A "page" is one long answer, such as a part of a list. An "await" is a request that waits for a waiter to get its
+ * lock, or for a session to end. Names in capitals, such as WATCH, are the types of request that use a field. */
 #pragma once
 
 #include <sys/queue.h>
@@ -12,34 +19,35 @@
 #include "net/stream.h"
 #include "wire/wire.h"
 
-/* A request that waits for its answer. Its address is the tag the replica gives back. */
+/* A request that waits for its answer. The replica gets the address of this struct as a tag, and returns the tag with
+ * the answer. */
 struct waiting {
         TAILQ_ENTRY(waiting) link, page_link;
         struct connection *connection;
-        uint64_t tag; /* the client's */
+        uint64_t tag; /* chosen by the client, and repeated in the answer */
         enum wire_type type;
-        struct wire_request *request; /* a copy of a read; NULL for a change */
-        bool due, fresh;              /* a page in connection->pages */
-        bool parked;                  /* WATCH: in table->watch */
-        bool counted_out;             /* WATCH, AWAIT: waiting_count leaves it out */
-        /* AWAIT: the waiter or session that ends with the client's process; 0: none */
+        struct wire_request *request; /* a copy of the request if it is a read; NULL for a change */
+        bool due, fresh;  /* due: it is in connection->pages; fresh: this node's table is new enough for it */
+        bool parked;      /* WATCH: it waits for a change, in table->watch */
+        bool counted_out; /* WATCH, AWAIT: it no longer counts in waiting_count */
+        /* AWAIT: the id of the waiter or session that must end if the client's process ends; 0: none */
         uint64_t bound;
         bool of_session;            /* bound is a session */
-        struct lock_request *wants; /* a PREEMPT whose wait ends with that process, or NULL */
+        struct lock_request *wants; /* a copy of a PREEMPT whose wait must end if that process ends, or NULL */
         struct watcher watcher;
         uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW, USER_NAME */
-        struct rule_wait *rule_wait; /* it waits for the name of a user, or is a preview; else NULL */
+        struct rule_wait *rule_wait; /* set while it waits for the name of a user, or is a preview; else NULL */
         struct invite_code *code;    /* INVITE */
-        unsigned codes;              /* REMOVE: the number of open invites that the node made */
-        bool guest;                  /* REMOVE: the node is a guest */
+        unsigned codes;              /* REMOVE: the number of open invites that were made on the removed node */
+        bool guest;                  /* REMOVE: the removed node is a guest */
 };
 
-/* A user of this host, or another host. */
+/* The owner of a share of the node: either one user of this host, or all clients of one other host. */
 struct user {
         RB_ENTRY(user) link;
         struct principal name;                               /* the principal, or the address of the host */
-        size_t count;                                        /* of connections */
-        size_t waiting_count, watches, awaits, unread_bytes; /* of all its connections */
+        size_t count;                                        /* the number of its connections */
+        size_t waiting_count, watches, awaits, unread_bytes; /* sums over all its connections */
         TAILQ_HEAD(, connection) unread;                     /* its connections with unsent answers */
         struct fair_lane readers, pages, histories, watchers;
 };
@@ -51,33 +59,33 @@ struct connection {
         uint64_t id;
         struct loop_source *source;
         bool greeted, assigning, dirty, closing;
-        bool backlog;                        /* it may have sent requests that were not taken yet */
-        bool backup;                         /* the client has asked for a backup */
-        bool uses_reserve;                   /* it is closed unless its client is a holder or a waiter */
-        bool is_relayed;                     /* the client is behind "dlockctl relay", on another machine */
-        bool lacks_name;                     /* behind a relay: the hello waits for the name of the user */
-        bool wants_client;                   /* the hello asks for a client id */
+        bool backlog;      /* it may have sent requests that were not taken yet */
+        bool backup;       /* the client has asked for a backup */
+        bool uses_reserve; /* it was accepted from the reserve, so it is refused unless its client holds or waits */
+        bool is_relayed;   /* the client is behind "dlockctl relay", on another machine */
+        bool lacks_name;   /* behind a relay: the hello waits for the name of the user */
+        bool wants_client; /* the hello asks for a client id */
         char relay_tag[PRINCIPAL_TAG_BYTES]; /* "": the client is root, or behind no relay */
         uint64_t hello_by;
         uint16_t version; /* of the protocol */
         struct client_id client;
         struct principal principal;
-        struct lock_asker asker;          /* without the user's name */
+        struct lock_asker asker;          /* who asks, for the rules; the user's name is added for each request */
         uid_t uid;                        /* of a client on this host */
         char address[LIMIT_IP_BYTES + 1]; /* of a client on another host; else "" */
         TAILQ_HEAD(, waiting) waiting;
         size_t waiting_count;
-        size_t watches;    /* watches in waiting; waiting_count leaves out parked ones */
-        size_t awaits;     /* awaits in waiting; waiting_count leaves them out */
+        size_t watches;    /* the watches in the list "waiting"; waiting_count leaves out the parked ones */
+        size_t awaits;     /* the awaits in that list; waiting_count leaves them out */
         pid_t pid;         /* the client's process, confirmed by the kernel; 0: not known */
         uint64_t *waiters; /* ids of the client's waiters that have no AWAIT yet */
         size_t waiter_count, waiter_capacity;
         size_t waiting_rows;            /* the sum of the row limits of all requested pages */
         TAILQ_HEAD(, waiting) pages;    /* pages that are ready to be written */
-        struct fair_item reader, pager; /* in table->readers; in table->pages or table->histories */
+        struct fair_item reader, pager; /* its places in table->readers, and in table->pages or table->histories */
         size_t unread_bytes;            /* the memory for its unsent answers */
         uint64_t sent_ms;               /* sending has been blocked since this time */
-        uint64_t read_ms;               /* when the client last made space for unsent answers; 0: never */
+        uint64_t read_ms;               /* when the client last read from a full socket; 0: never */
         TAILQ_ENTRY(connection) dirty_link, ungreeted_link, unread_link;
 };
 
@@ -97,44 +105,47 @@ struct connection_table {
         struct daemon *daemon;
         struct listen_sockets sockets;
         struct listener listeners[LISTEN_FDS_MAX];
-        size_t listener_count; /* 0 after the stop */
+        size_t listener_count; /* 0 after connection_stop */
         struct slot *slots;
         uint32_t slot_count, first_free;
         size_t count, count_max;
         RB_HEAD(user_tree, user) users;
-        size_t waiting_count; /* of all connections */
+        size_t waiting_count; /* the sum over all connections */
         struct watch_table *watch;
         struct departed_table *departed;
-        struct rule_desk *rule_desk;          /* NULL: no rule has needed a name yet */
-        size_t watches, awaits, unread_bytes; /* of all connections */
-        struct fair_queue readers;            /* connections with a backlog that may be taken */
-        struct fair_queue pages, histories;   /* connections with capacity for their next page */
-        bool reads_history;                   /* the store reads a page */
-        size_t work, accepted;                /* in this iteration */
+        struct rule_desk *rule_desk;          /* NULL until the node first needs the name of a user */
+        size_t watches, awaits, unread_bytes; /* sums over all connections */
+        struct fair_queue readers;            /* connections with a backlog whose next request may be taken now */
+        struct fair_queue pages, histories;   /* connections whose client has room for its next page */
+        bool reads_history;                   /* the store is reading a page of the history */
+        size_t work, accepted;                /* the work done and the clients accepted in this iteration */
         TAILQ_HEAD(, connection) dirty, ungreeted;
         uint64_t now, next_scan, next_unread_warning;
         uint64_t accept_again, next_accept_warning; /* accept_again is 0 while the node accepts clients */
-        uint64_t lacks_files_until;                 /* each accept that fails for lack of resources moves this */
-        bool held;                                  /* no request is taken now */
+        uint64_t lacks_files_until;                 /* until then, the node reports that it lacks descriptors */
+        bool held;                                  /* connection_hold has paused the reading of requests */
         bool stopped;
-        char host_tag[PRINCIPAL_TAG_BYTES]; /* "1a2b3c4d", of the users of this host; "": it has no machine id */
+        /* Such as "1a2b3c4d", in the principals of local users; "": no machine id. */
+        char host_tag[PRINCIPAL_TAG_BYTES];
         char host_name[LIMIT_HOST_BYTES + 1];
         uint64_t host_name_until;
-        struct bytes holder; /* of the request that is read now */
+        struct bytes holder; /* the encoded holder of the request that is being dispatched */
         struct spares spare_waiting;
 };
 
 /* --- connection.c --- */
 
-/* NULL: it is closed. */
+/* Returns NULL if the connection with this id has been closed. */
 struct connection *connection_find(const struct connection_table *table, uint64_t id);
-/* The buffer for the next frame. It is sent at the end of the iteration. */
+/* Returns the buffer for the next frame, and marks the connection as dirty. Dirty connections are written at the end of
+ * the iteration. */
 struct bytes *connection_out(struct connection *connection);
 /* Sends a refusal, and then closes the connection. */
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
 /* Answers the hello. The client may then send requests. */
 void connection_welcome(struct connection *connection);
-/* Goes on with a hello. Behind a relay, it does nothing until the name of the user is known. */
+/* Continues a hello that has been read. For a client behind a relay, it does nothing until the name of the user is
+ * known, and must be called again then. */
 void connection_finish_hello(struct connection *connection);
 /* Handles the hello or a request. */
 void connection_take(struct connection *connection, const struct wire_frame *frame);
@@ -143,19 +154,21 @@ void connection_close(struct connection *connection);
 /* --- share.c --- */
 
 struct user *share_join(const struct connection *connection);
-/* Frees the user with its last connection. */
+/* Takes the connection out of its user's count. Frees the struct user if this was its last connection. */
 void share_leave(const struct connection *connection);
 struct user *share_most_unread(struct connection_table *table);
-/* A local user other than root may have half of what a node has for all. True: count is more than that. */
+/* A local user other than root may use at most half of each limit of the node. Returns true if the connection belongs
+ * to such a user, and count is more than half of the limit "most". */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most);
-/* How near the first user is to that half. *ret_user: the name of the user with the most connections, or "". */
+/* Returns the highest percentage that such a user has used of its half of the connections. *ret_user gets the name of
+ * the user with the most connections, or "". */
 size_t share_percent_used(struct connection_table *table, const char **ret_user);
 
 /* --- flow.c --- */
 
 /* Handles the events of epoll. It may close the connection. */
 void flow_ready(struct connection *connection, uint32_t events);
-/* The client has read enough of its answers to get more. */
+/* Returns true if the client has read enough of its answers, so that the node may write more. */
 bool flow_has_capacity(const struct connection *connection);
 /* Sends answers, and takes requests that had to wait. True: another iteration is needed. */
 bool flow_iterate(struct connection_table *table);
@@ -165,31 +178,35 @@ void flow_forget(struct connection *connection);
 
 /* --- host.c --- */
 
-/* The tag identifies this host's users, also after a rename. Hosts with one machine id share it. */
+/* Finds the tag that marks the principals of this host's users. It comes from the machine id, so it stays the same when
+ * the host is renamed. Hosts with the same machine id have the same tag. */
 void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
 /* Finds the user of the client. */
 void host_find_user(struct connection *connection);
-/* The client is "dlockctl relay" of a user other than root. */
+/* Returns true if the client's socket has the name that "dlockctl relay" gives its own socket. */
 bool host_is_relay(const struct connection *connection);
 /* The client's principal, in a form that all members understand. */
 struct principal connection_principal(const struct connection *connection);
-/* Writes the host of a local client into the request, until the next one. */
+/* Replaces the host in the request's holder by this host, if the client is local. The new holder is in a buffer of the
+ * table, and is valid until the next request. */
 void host_name_holder(struct connection *connection, struct wire_request *request);
 
 /* --- rules.c --- */
 
-/* False: a lookup has begun. When it ends, the hellos that lack a name go on. */
+/* Gets the name of a local user. Returns false if the name must be looked up first. When that lookup ends, the requests
+ * and hellos that wait for a name continue. */
 bool rules_find_name(struct connection_table *table, uid_t uid, struct client_id *ret_name);
-/* Adds the user's name, if a rule needed it a moment ago. The table has a rule_desk. */
+/* Adds the user's name to the asker, if it was looked up a moment ago. table->rule_desk must exist. */
 void rules_recall_name(const struct connection *connection, struct lock_asker *asker);
-/* The replica needs the user's name for this request. */
+/* The replica cannot apply a rule to this request without the user's name. Passes the name to it, now or later. */
 void rules_name_user(struct waiting *waiting);
 void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
 /* Answers a USER_NAME and forgets it, now or later. */
 void rules_begin_naming(struct waiting *waiting);
 /* Answers a TEST_RULE and forgets it, now or later. */
 void rules_test(struct waiting *waiting);
-/* The steps of a PREVIEW. The last page of the log leads to its answer. */
+/* The steps of a PREVIEW: prepare it, ask the store for a page of the log, and take that page. After the last page,
+ * rules_take_log begins the answer. */
 void rules_prepare_preview(struct waiting *waiting, const struct wire_request *request);
 void rules_read_log(const struct waiting *waiting);
 void rules_take_log(struct waiting *waiting, const struct store_event *event);
@@ -206,7 +223,7 @@ enum dispatch_access {
 };
 
 enum dispatch_access dispatch_find_access(enum wire_type type);
-/* False: the connection is to be closed. */
+/* Starts to serve a request. Returns false if it is malformed, and the caller must close the connection. */
 bool dispatch_request(struct connection *connection, const struct wire_frame *frame);
 /* Sends the result, and forgets the request. */
 void dispatch_finish(struct waiting *waiting, struct wire_result *result);
@@ -215,15 +232,19 @@ void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
 
 /* --- dispatch_waiting.c --- */
 
-/* keep: waiting->request gets a copy of the request. Its pointers into the frame do not stay valid. */
+/* Records a request that waits for its answer. If keep is true, waiting->request gets a copy of the request. The
+ * pointers in that copy point into the received frame, and must not be used later. */
 struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep);
 void dispatch_forget(struct connection *connection, struct waiting *waiting);
-/* An await takes long, so it has limits of its own and holds up no renewal. False: one of these limits is reached. */
+/* An await can last long. So it counts against limits of its own, and not against the share of waiting requests, where
+ * it would block renewals. Returns false if one of these limits is reached. */
 bool dispatch_count_await(struct waiting *waiting);
 void dispatch_count_watch(struct connection *connection);
-/* The watch waits for a change now. That costs nothing, so the requests behind it go on. */
+/* Lets the watch wait for a change. A parked watch costs no work, so it no longer counts as a waiting request, and the
+ * connection's next requests are taken. */
 void dispatch_park_watch(struct waiting *waiting);
-/* A waiter has no request on the node between the answer WAITING and its first await. The connection keeps its id. */
+/* The node must remove a waiter if its process dies. But between the answer WAITING and the first await, no request on
+ * this node names the waiter. So the connection remembers its id for that time. */
 void dispatch_remember_waiter(struct connection *connection, uint64_t id);
 void dispatch_forget_waiter(struct connection *connection, uint64_t id);
 /* The connection is about to be closed. Its waiters and bound sessions end if the client's process has ended. */
@@ -235,7 +256,7 @@ extern const struct watch_owner dispatch_watch_owner;
 
 void dispatch_queue_page(struct waiting *waiting);
 void dispatch_leave_pages(struct connection *connection, struct waiting *waiting);
-/* Queues the connection for its next page, if one is due and the client has capacity for it. */
+/* Queues the connection for its next page, if a page is ready and the client has room for it. */
 void dispatch_offer_page(struct connection *connection);
-/* Writes some pages, of each user round-robin. Once per iteration. */
+/* Writes a limited number of pages, for each user in turn. Call it once per iteration. */
 void dispatch_write_pages(struct connection_table *table);

@@ -1,11 +1,15 @@
-/* dispatch_pages.c - pages of lists and of the history wait in a round-robin queue, and for capacity at their client.
- */
+/* dispatch_pages.c - decides when the node writes a page, which is a long answer such as a part of a list.
+ *
+ * A page costs much time and memory, so it is not written at once. The request waits in the list of its connection.
+ * When the client has read enough of its earlier answers, the connection joins a queue that serves users in turn
+ * (fair.h). Each iteration writes a few pages from that queue. Pages of the history have a second queue, because the
+ * store must read them first. */
 #include "base/cleanup.h"
 #include "dlockd/clients/connection_internal.h"
 #include "dlockd/clients/page.h"
 #include "store/history.h"
 
-/* A small page counts as so much of an iteration. */
+/* An iteration writes a limited number of bytes. A smaller page counts as this many bytes towards that limit. */
 #define PAGE_BYTES_MIN 1024
 
 void dispatch_queue_page(struct waiting *waiting)
@@ -34,7 +38,8 @@ void dispatch_offer_page(struct connection *connection)
                 fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
 }
 
-/* The next page; NULL: there is none. A connection without capacity is offered again when its client reads. */
+/* Takes the next request from the queue, or returns NULL. A connection whose client has no room is dropped from the
+ * queue. It joins again when the client has read more. */
 static struct waiting *take_page(struct fair_queue *queue)
 {
         struct fair_item *item;
@@ -68,8 +73,8 @@ static void read_history(const struct connection *connection, const struct waiti
                 store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
 }
 
-/* A page may have a thousand rows, so an iteration writes only a few. The store gets one page of history at a time,
- * because it would read them in the order of their arrival. */
+/* A page may have a thousand rows, so an iteration writes only a few pages. The store gets one request for history at a
+ * time. It serves requests in the order of their arrival, so one user could otherwise make all others wait. */
 void dispatch_write_pages(struct connection_table *table)
 {
         struct waiting *waiting;

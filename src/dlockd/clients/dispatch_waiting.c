@@ -1,4 +1,7 @@
-/* dispatch_waiting.c - keeps the requests that wait for their answers, and counts them for each connection and user. */
+/* dispatch_waiting.c - keeps the requests that wait for their answers, and counts them for each connection and user.
+ *
+ * The counts enforce the limits that keep one user from filling the node. Awaits and parked watches can last long and
+ * cost no work. So they leave the count of waiting requests, and have limits of their own. */
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -29,7 +32,7 @@ struct waiting *dispatch_add_waiting(struct connection *connection, const struct
         return waiting;
 }
 
-/* The request no longer counts for the user's share of waiting requests. */
+/* Takes the request out of the counts of waiting requests: those of its connection, its user and the node. */
 static void count_out(struct connection *connection, struct waiting *waiting)
 {
         waiting->counted_out = true;
@@ -107,7 +110,8 @@ static struct waiting *waiting_of(struct watcher *watcher)
         return (struct waiting *)(void *)((char *)watcher - offsetof(struct waiting, watcher));
 }
 
-/* Without capacity, the watch waits like a page of a list, until the client has read more. */
+/* If the client has too many unread answers, the watch joins the queue of pages. It continues when the client has read
+ * more. */
 static bool watch_has_room(struct watcher *watcher)
 {
         struct waiting *waiting = waiting_of(watcher);
@@ -137,7 +141,7 @@ const struct watch_owner dispatch_watch_owner = {
         .answered = forget_watch,
 };
 
-/* --- what ends with the client's process --- */
+/* --- the waiters and sessions that must end if the client's process dies --- */
 
 void dispatch_remember_waiter(struct connection *connection, uint64_t id)
 {

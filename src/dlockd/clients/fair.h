@@ -1,7 +1,8 @@
 /* fair.h - a queue that serves users round-robin.
  *
- * Each user has a lane. Items of a lane leave in order, and a lane goes to the end of the queue after each item. So an
- * item waits for one item of every other user. Nothing is allocated here, and a zeroed lane or item is valid. */
+ * Each user has a lane, which is a list of that user's items in order. The queue is a list of lanes. fair_take takes
+ * the first item of the first lane, and moves that lane to the end. So the first item of a lane waits for at most one
+ * item of every other user. Nothing is allocated here, and a zeroed lane or item is valid. */
 #pragma once
 
 #include <stddef.h>
@@ -14,7 +15,7 @@ struct fair_item {
         struct fair_lane *lane; /* NULL: it is not queued */
 };
 
-/* The struct that has the item as this member. */
+/* Returns the struct of this type in which the item is embedded as "member". */
 #define FAIR_OWNER(item, type, member) ((type *)(void *)((char *)(item)-offsetof(type, member)))
 
 /* The lanes that have items. Initialize it with TAILQ_INIT. */
@@ -28,7 +29,7 @@ struct fair_lane {
 
 /* An item that is queued already keeps its place. */
 void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item *item);
-/* Accepts an item that is not queued. */
+/* Does nothing if the item is not queued. */
 void fair_remove(struct fair_item *item);
-/* Removes the next item. NULL: the queue is empty. */
+/* Removes the next item from the queue, and returns it. Returns NULL if the queue is empty. */
 struct fair_item *fair_take(struct fair_queue *queue);

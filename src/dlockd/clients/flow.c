@@ -1,8 +1,12 @@
-/* flow.c - how much the node reads from its clients, and how many answers it keeps for them.
+/* flow.c - limits how much the node reads from its clients, and how many unsent answers it keeps for them.
  *
- * An iteration has a limited amount of work for clients. A connection is read at once while some is left. Otherwise
- * epoll stops reporting it, and it waits in its user's lane. Requests that the node cannot take yet stay in the kernel.
- */
+ * An iteration does a limited amount of work for clients. One request is one unit of work. While the limit is not
+ * reached, a readable connection is served at once. Otherwise the connection has a "backlog": epoll stops reporting it,
+ * and it waits in a queue that serves users in turn. Requests that the node cannot take yet stay in the kernel, so the
+ * sender blocks.
+ *
+ * Answers that a client does not read use the node's memory. So the node takes no requests from a client with many
+ * unread answers. If a user or all users together exceed their limit, it disconnects the slowest readers. */
 #include <assert.h>
 #include <errno.h>
 #include <sys/epoll.h>
@@ -10,17 +14,17 @@
 #include "base/diag.h"
 #include "dlockd/clients/connection_internal.h"
 
-/* One read, unless a request is longer. A connection keeps no more than that in memory. */
+/* The node reads this much at a time, and buffers no more for a connection, unless a single request is longer. */
 #define READ_BYTES 2048
-/* The work for one connection before the next one is read. */
+/* After this much work for one connection, the next connection gets its turn. */
 #define VISIT_WORK 32
-/* So many bytes of an immediate answer count as one more request. */
+/* An answer that is written at once costs one more unit of work for each WORK_BYTES of its size. */
 #define WORK_BYTES 512
-/* The unsent answers at which a connection has to wait, if its user has many. */
+/* If a user has many unread answers in total, each of its connections pauses above this many unsent bytes. */
 #define TIGHT_BYTES 4096
-/* A client that asks nothing more may leave so much unread for as long as it likes. */
+/* A client that has no further requests may leave this many bytes unread for any time, without being disconnected. */
 #define PAUSED_BYTES (128 * 1024)
-/* The time between two scans of all connections, and between two warnings of clients that do not read. */
+/* The time between two scans of all connections, and between two warnings about clients that do not read. */
 #define SCAN_MS 1000
 #define WARNING_INTERVAL_MS 60000
 
@@ -41,7 +45,8 @@ static enum wire_frame_status parse_frame(const struct connection *connection, s
         return wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, ret_frame);
 }
 
-/* A status takes no place in a share. The library asks for it when an answer is late, and leaves a silent node. */
+/* A status request is taken even if the user's share is used up. When an answer is late, the library asks for the
+ * status to see whether the node is alive, and it would leave a node that does not reply. */
 static bool next_needs_share(const struct connection *connection)
 {
         struct wire_frame frame;
@@ -49,7 +54,8 @@ static bool next_needs_share(const struct connection *connection)
         return parse_frame(connection, &frame) == WIRE_FRAME_READY && frame.type != WIRE_STATUS;
 }
 
-/* Beyond its user's share, a connection still has one request, so that every client can renew its lease. */
+/* Decides whether the node takes the next request of this connection now. Even if the user's share is used up, each
+ * connection may have one waiting request, so that every client can renew its lease. */
 static bool may_take(const struct connection *connection)
 {
         const struct connection_table *table = connection->table;
@@ -61,7 +67,8 @@ static bool may_take(const struct connection *connection)
                connection->waiting_rows < LIMIT_PAGE_ROWS && flow_has_capacity(connection);
 }
 
-/* A dirty connection is written at the end of the iteration, and its socket would be ready until then. */
+/* Tells epoll what to wait for. A dirty connection needs no EPOLLOUT: it is written at the end of the iteration anyway,
+ * and epoll would keep reporting its socket until then. */
 static void set_events(struct connection *connection)
 {
         uint32_t events = 0;
@@ -73,7 +80,8 @@ static void set_events(struct connection *connection)
         loop_io_set_events(connection->source, events);
 }
 
-/* Called after everything that may let a connection go on. */
+/* Queues the connection for reading if it has a backlog and may continue. Call it after each event that may have
+ * unblocked the connection. */
 static void resume_connection(struct connection *connection)
 {
         if (connection->backlog && may_take(connection))
@@ -83,7 +91,7 @@ static void resume_connection(struct connection *connection)
 
 /* --- requests --- */
 
-/* 1: the kernel may have more. 0: it has not. -errno: the client is gone. */
+/* Reads once. Returns 1 if the kernel may have more bytes, 0 if it has none, or -errno if the client is gone. */
 static int receive(struct connection *connection)
 {
         size_t size, limit;
@@ -145,7 +153,8 @@ void flow_ready(struct connection *connection, uint32_t events)
 
 /* --- answers --- */
 
-/* bytes: the memory that the connection has for unsent answers now. */
+/* Records that the connection now uses this many bytes for unsent answers, and updates the sums of its user and of the
+ * node. */
 static void count_unread(struct connection *connection, size_t bytes)
 {
         struct user *user = connection->user;
@@ -170,7 +179,8 @@ static void disconnect(struct connection *connection)
         connection_close(connection);
 }
 
-/* Of the connections that were never seen to read, the first one in the list has had the most time. */
+/* Finds the user's connection whose client has not read for the longest time. Among clients that have never read, it
+ * chooses the first in the list, which has been blocked the longest. */
 static struct connection *find_slowest_reader(const struct user *user)
 {
         struct connection *connection, *laziest = TAILQ_FIRST(&user->unread);
@@ -181,7 +191,8 @@ static struct connection *find_slowest_reader(const struct user *user)
         return laziest;
 }
 
-/* It may close any connection. */
+/* Sends as much as the socket takes. It then enforces the limits for unread answers, so it may close this connection or
+ * any other. */
 static void send_some(struct connection *connection)
 {
         struct connection_table *table = connection->table;
@@ -197,7 +208,7 @@ static void send_some(struct connection *connection)
         if (after < before || connection->unread_bytes == 0)
                 connection->sent_ms = table->now;
         if (after < before && connection->unread_bytes > 0)
-                connection->read_ms = table->now; /* the kernel's buffer was full */
+                connection->read_ms = table->now; /* the socket was full, so the client must have read */
         stream_shrink(&connection->stream);
         count_unread(connection, after > 0 ? connection->stream.out.capacity : 0);
         dispatch_offer_page(connection);
@@ -242,7 +253,8 @@ static bool has_stalled(const struct connection *connection)
                connection->table->now - connection->sent_ms >= LIMIT_STALL_MS;
 }
 
-/* Other connections may have left capacity in a share, and nothing else tells a connection that waits for it. */
+/* Scans all connections once a second, and disconnects the stalled ones. The scan also resumes connections that wait
+ * for their user's share, because no event tells them when other connections have freed a part of it. */
 void flow_tick(struct connection_table *table)
 {
         if (table->now < table->next_scan)

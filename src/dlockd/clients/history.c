@@ -1,4 +1,4 @@
-/* history.c - pages of the log, as the store has read them. */
+/* history.c - writes the answer to a history request, from the log entries that the store has read. */
 #include "store/history.h"
 
 #include <assert.h>
@@ -44,7 +44,8 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
         };
         size_t shown = 0, frame;
 
-        /* The history has only committed entries, because a new leader may replace the others. */
+        /* The page ends at the last entry that this node has applied. A later entry may be uncommitted, and a new
+         * leader could still replace it. */
         while (event && shown < event->entry_count && event->entries[shown]->index <= page.index)
                 shown++;
         if (event && shown < event->entry_count) {

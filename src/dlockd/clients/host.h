@@ -1,4 +1,4 @@
-/* host.h - which machine this is, for the names of its users. */
+/* host.h - identifies this host, and finds the node of another host. The principals of users contain their host. */
 #pragma once
 
 #include <stdint.h>
@@ -7,9 +7,12 @@
 
 struct daemon;
 
-/* The digits in "uid:1000@web1.1a2b3c4d". 0: the host has no machine id. */
+/* Returns a number that is derived from the machine id: the last part of "uid:1000@web1.1a2b3c4d". Returns 0 if the
+ * host has no machine id. */
 uint32_t host_machine(void);
-/* Asks the kernel, because the host may be renamed while the node runs. "": it has no valid name. */
+/* Returns the host's name, or "" if it is not valid. Each call asks the kernel, because the host may be renamed while
+ * the node runs. */
 const char *host_read_name(char name[LIMIT_HOST_BYTES + 1]);
-/* The node that knows the users of a host, which has the name that holders show. 0: none that this node can ask. */
+/* Finds the node that can look up the users of a host. "host" is the name that holders show. Returns the node's id, or
+ * 0 if this node can ask no such node. */
 uint64_t host_find_node(const struct daemon *daemon, const char *host);

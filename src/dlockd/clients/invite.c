@@ -21,7 +21,7 @@ static const struct raft_member *own_member(const struct daemon *daemon)
         return raft_configuration_find(raft_configuration(raft), raft_id(raft));
 }
 
-/* An address of this host that others may reach, as an example for people. */
+/* Finds an address of this host that other hosts may be able to reach. It serves only as an example in a message. */
 static const char *example_address(char buffer[INET_ADDRSTRLEN])
 {
         struct ifaddrs *all = NULL;

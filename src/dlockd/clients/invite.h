@@ -1,11 +1,15 @@
-/* invite.h - makes the codes that let other hosts join. */
+/* invite.h - makes the codes that let other hosts join.
+ *
+ * A code consists of the beginning of this node's key digest and a random secret. Only the operator gets the code. The
+ * cluster stores an invite, which has the hash of the secret, and says how often and how long the code may be used. */
 #pragma once
 
 #include "dlockd/daemon.h"
 #include "format/invite_code.h"
 #include "wire/wire.h"
 
-/* Returns why other hosts cannot join through this node, and its cause. NULL: they can. */
+/* Checks whether this node can make the invite, and other hosts can join through it. Returns NULL if so. Otherwise it
+ * returns a message, which may be in "words", and sets *ret_cause. */
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
                            char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause);
 /* Makes a code with a new secret, and the invite for the leader. */

@@ -8,7 +8,8 @@
 #include "dlockd/clients/page.h"
 #include "lock/rules.h"
 
-/* The answer that clients get for an outcome. explain() writes the texts that contain numbers or names. */
+/* These tables translate each outcome of the replica into what the client gets: an outcome of the protocol, a cause and
+ * a reason. If the reason contains numbers or names, it is empty here, and explain() writes it. */
 static const struct reply changes[] = {
         [LOCK_YES] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
         [LOCK_HELD] = { WIRE_NO, DLOCK_CAUSE_HELD, "" },
@@ -124,7 +125,7 @@ static void explain_delay(const struct daemon *daemon, const struct replica_answ
                        (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
 }
 
-/* token names the limit, as LOCK_FULL describes. An older leader sends 0. */
+/* Writes which limit was reached. With LOCK_FULL, the answer's token identifies the limit. An older leader sends 0. */
 static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
 {
         static const char *const names[LOCK_LIMIT_END] = {
@@ -174,7 +175,8 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_QUIET:
-                explain_quiet(1, result->reason); /* at least: it may be over since the leader refused */
+                /* The wait may have ended since the leader refused, so report at least 1 s. */
+                explain_quiet(1, result->reason);
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_TOO_SOON:
@@ -232,7 +234,8 @@ void outcome_of_change(const struct daemon *daemon, enum wire_type type, const s
 {
         *ret_result = result_of(&changes[answer->outcome]);
         ret_result->index = answer->index;
-        /* These outcomes use token for a limit or a time to live, and owner for a former holder. */
+        /* Some outcomes put other things into these fields: a limit or a time to live into token, and a former holder
+         * into owner. The client would misread those, so they appear only in the reason. */
         if (answer->outcome != LOCK_FULL && answer->outcome != LOCK_OTHER_TTL)
                 ret_result->token = answer->token;
         if (answer->outcome != LOCK_TOO_SOON && answer->outcome != LOCK_DELAYED)

@@ -1,7 +1,10 @@
-/* preview.h - who took the locks of a rule lately, and would be refused if the rule changed.
+/* preview.h - finds the users whom a changed rule would refuse, among those who have used its locks recently.
  *
- * The node reads the end of its log, and the holds, waiters and periods of its table. They have the numbers of users.
- * Only a user's own node knows the name for a number, so the caller asks these nodes. */
+ * The node collects these users from the end of its log, and from the holds, waiters and periods in its table. Those
+ * records have only uids, but rules name users. Only the node on a user's own host knows the name for a uid.
+ *
+ * So the caller works in three steps. It passes pages of the log to preview_take_log. It then asks other nodes for the
+ * names that preview_next_nameless lists. Finally it calls preview_write. */
 #pragma once
 
 #include "lock/rules.h"
@@ -10,14 +13,16 @@
 
 struct preview;
 
-/* rule: as it would be; without who, it would be removed. The caller frees the result with free(3). */
+/* "rule" is the rule after the change. If its "who" is empty, the change removes the rule. The caller frees the result
+ * with free(3). */
 struct preview *preview_new(const struct lock_rule *rule, uint64_t applied);
-/* The entries after this index are still to be read. UINT64_MAX: none are. */
+/* Returns the index after which the next page of the log must begin, or UINT64_MAX if no more pages are needed. */
 uint64_t preview_log_after(const struct preview *preview);
-/* A page of the log. After the last one it reads the table. event NULL: the log cannot be read. */
+/* Takes a page of the log. After the last page, it also reads the table. event is NULL if the log cannot be read. */
 void preview_take_log(struct preview *preview, const struct replica *replica, const struct store_event *event);
 
-/* Lists the users whose names are needed. *at begins with 0. False: there are no more. */
+/* Iterates over the users whose names are still needed. Set *at to 0 before the first call. Returns false at the
+ * end. */
 bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at, uint64_t *ret_node,
                            uint32_t *ret_uid);
 void preview_take_name(struct preview *preview, uint64_t node, uint32_t uid, const char *name);

@@ -1,4 +1,7 @@
-/* share.c - who has a share of the node: each user of this host, and each other host. */
+/* share.c - groups the connections by user, so that each user gets a limited share of the node.
+ *
+ * Each user of this host has one struct user. The node cannot tell the users of another host apart, so all clients from
+ * one remote address have one struct user together. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,7 +58,7 @@ struct user *share_most_unread(struct connection_table *table)
         return most;
 }
 
-/* All remote clients may come through one proxy. */
+/* Root has no such limit. Neither has a remote host, because all remote clients may come through one proxy. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most)
 {
         return !principal_is_root(connection->principal.text) && !is_remote(connection) && count > most / 2;

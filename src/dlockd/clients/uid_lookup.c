@@ -15,13 +15,15 @@
 #include "base/os/clock.h"
 #include "format/principal.h"
 
-/* A name counts only for this long, even if the name service fails: the number may belong to another user by then. */
+/* A name is cached for this long. An older name is not used even if the name service fails, because the uid may belong
+ * to another user by then. */
 #define FRESH_MS 1000
-/* Users whose last name is kept. */
+/* The number of users in the cache. */
 #define USERS_MAX 256
 #define THREADS_MAX 16
 
-/* A thread sends this back on its own descriptor, so it shares no memory with the loop. */
+/* The task and the result of one thread. The thread sends this struct back through its own copy of the socket, so it
+ * shares no memory with the event loop. */
 struct lookup {
         int fd;
         uid_t uid;
@@ -36,7 +38,7 @@ struct known {
 };
 
 struct uid_lookup {
-        int fds[2]; /* of the loop, and for the threads */
+        int fds[2]; /* a socket pair: the loop reads from the first, and the threads write to the second */
         struct loop_source *source;
         void (*found)(void *context);
         void *context;
@@ -123,7 +125,7 @@ static struct known *add_user(struct uid_lookup *names, uid_t uid)
         return place;
 }
 
-/* After a failure, the caller asks again. */
+/* Starts the thread. A failure is not reported, because the caller asks again while it has no name. */
 static void begin_lookup(struct uid_lookup *names, struct known *known)
 {
         struct lookup *lookup = alloc_zeroed(1, sizeof(*lookup));

@@ -1,7 +1,7 @@
-/* uid_lookup.h - the names of this host's users, without waiting for a name service.
+/* uid_lookup.h - finds the names of this host's users, without blocking the event loop.
  *
- * Each lookup has a thread, because getpwuid(3) can wait long for LDAP.
- * If a user has no name, or the lookup fails, the name is "uid:1000". No rule can allow that name. */
+ * getpwuid(3) can wait long for LDAP, so each lookup runs in a thread. The result is cached for a second. If a user has
+ * no name, or the lookup fails, the result is a text such as "uid:1000". No rule can allow that name. */
 #pragma once
 
 #include <sys/types.h>
@@ -11,12 +11,12 @@
 
 struct uid_lookup;
 
-/* Calls found in the loop whenever a lookup has ended. NULL: there are no descriptors for it. */
+/* The event loop calls found whenever a lookup has ended. Returns NULL if the descriptors for that cannot be set up. */
 struct uid_lookup *uid_lookup_new(struct loop *loop, void (*found)(void *context), void *context);
-/* Accepts NULL. Returns NULL. Lookups end by themselves. */
+/* Accepts NULL. Returns NULL. It does not wait for running lookups, whose threads end by themselves. */
 struct uid_lookup *uid_lookup_free(struct uid_lookup *names);
 
-/* The name, if it was looked up a moment ago. Otherwise false, and *ret_name is untouched. */
+/* Gets the name from the cache. If it is not there, this returns false and leaves *ret_name unchanged. */
 bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name);
-/* The same, but it begins a lookup if it returns false. */
+/* Works like uid_lookup_recall, but also begins a lookup if the name is not in the cache. */
 bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name);
