@@ -17,12 +17,14 @@
 #include "lock/rules.h"
 
 #define SOCKET "/dlock.sock"
-/* The state has a directory of its own. So it replaces no file of the user, and is never that of a real node. */
+/* The state is in a subdirectory with this name. So it overwrites no file of the user, even if the given directory is
+ * that of a real node. */
 #define STATE "/dlock.state"
 #define SCRATCH "/dlock-dev-XXXXXX"
 #define RULE_TIMEOUT_MS 60000
 
-/* With these peers, the node claims no address. It does not listen there. */
+/* The settings of the node. With "peers = 0.0.0.0", it records no address for other nodes. It does not listen on that
+ * address either. */
 #define SETTINGS                       \
         "[node]\nname = dev\n"         \
         "[listen]\npeers = 0.0.0.0\n"  \
@@ -41,7 +43,8 @@ static int load_settings(struct config *config)
         return r;
 }
 
-/* False: the path is too long for a socket, or a list of servers cannot name it. */
+/* Sets the address of the socket in this directory. Returns false if the path is too long for a socket, or cannot stand
+ * in a list of servers, for example because it has a comma. */
 static bool place_socket(const char *directory, struct address *address)
 {
         char path[PATH_MAX + sizeof(SOCKET)];
@@ -72,7 +75,8 @@ static int make_scratch(char ret_scratch[PATH_MAX], struct address *address)
         return 0;
 }
 
-/* scratch gets a new temporary directory if the state or the socket needs one. */
+/* Creates the state directory, and chooses the socket's path. It creates a temporary directory if the user named no
+ * directory, or if the socket cannot be in the named one. scratch then gets its path. */
 static int make_directories(const char *directory, char scratch[PATH_MAX], struct config *config)
 {
         struct address *address = &config->clients.items[0];
@@ -122,7 +126,8 @@ static int remove_file(const char *path, _unused_ const struct stat *status, _un
         return 0;
 }
 
-/* The event loop handles the signals later. So an early signal leaves no directory behind. */
+/* Blocks the signals that stop the node, until the event loop handles them. An early signal would otherwise kill the
+ * process and leave the temporary directory behind. */
 static void block_signals(void)
 {
         sigset_t signals;
@@ -148,7 +153,8 @@ int dev_run(const char *directory)
         return status;
 }
 
-/* No connection has this origin, so nobody gets the answer. */
+/* Sets a rule that lets everybody use the locks of dlock-redis. The request comes from no connection, so its answer is
+ * dropped. */
 static void allow_redis(struct daemon *daemon)
 {
         struct admin_request request = { .kind = ADMIN_RULE, .who = "@*", .by = principal_of_uid(geteuid()) };

@@ -42,7 +42,7 @@ void exposition_put_seconds(struct exposition *text, double seconds)
         line_printf(text->out, "%s{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
 }
 
-/* count includes all shorter buckets. */
+/* Buckets are cumulative in Prometheus, so count must include the samples of all shorter buckets. */
 static void print_bucket(struct exposition *text, const char *seconds, uint64_t count)
 {
         line_printf(text->out, "%s_bucket{node=\"%s\",le=\"%s\"} %" PRIu64 "\n", text->name, text->node, seconds,

@@ -1,6 +1,7 @@
-/* exposition.h - numbers as text that Prometheus reads: its text format 0.0.4.
+/* exposition.h - writes metrics in the text format of Prometheus, version 0.0.4.
  *
- * Each metric has a line of help, a line with its type, and then its samples, which all name the node. */
+ * Each metric has a line of help, a line with its type, and then its samples. exposition_begin writes the first two
+ * lines, and the exposition_put functions write the samples. Each sample has a label with the node's name. */
 #pragma once
 
 #include <stdint.h>
@@ -8,10 +9,10 @@
 #include "base/bytes.h"
 #include "lock/events.h"
 
-/* The buckets range from 0.1 ms, a fast sync, to 10 s, at which the cluster no longer works. */
+/* The buckets range from 0.1 ms, which is a fast sync, to 10 s, at which the cluster no longer works. */
 #define HISTOGRAM_BUCKETS 16
 
-/* Counts durations by bucket. All zero is empty and valid. */
+/* Counts durations by bucket. A zeroed struct is an empty histogram. */
 struct histogram {
         uint64_t counts[HISTOGRAM_BUCKETS + 1]; /* the last one counts all longer durations */
         uint64_t sum_ns;
@@ -23,12 +24,12 @@ void histogram_add(struct histogram *histogram, uint64_t ns, uint64_t count);
 struct exposition {
         struct bytes *out;
         const char *node; /* a valid name of a node, which needs no escapes */
-        const char *name; /* of the metric that began last */
+        const char *name; /* the name of the current metric, from exposition_begin */
 };
 
-/* type: "gauge", "counter" or "histogram". help: one line without a backslash. */
+/* Begins a metric. type is "gauge", "counter" or "histogram". help is one line without a backslash. */
 void exposition_begin(struct exposition *text, const char *name, const char *type, const char *help);
-/* labels: such as "role=\"leader\""; "": only the node's label. */
+/* Writes one sample. labels has its further labels, such as "role=\"leader\"", or is empty. */
 void exposition_put(struct exposition *text, const char *labels, uint64_t value);
 void exposition_put_seconds(struct exposition *text, double seconds);
 void exposition_put_histogram(struct exposition *text, const struct histogram *histogram);

@@ -1,9 +1,14 @@
-/* gossip.h - nodes tell each other their leader and their links. */
+/* gossip.h - nodes tell each other who leads, and to whom they are linked.
+ *
+ * A node that was away may not know the current leader, or may have old addresses in its log. So each member sends
+ * "news" over its links whenever its view changes. With the news, a node that reaches any member can find the leader
+ * (D2). News are only hints: they are not in the log, and are forgotten when their link ends. */
 #pragma once
 
 #include "dlockd/daemon.h"
 
-/* The news of all linked members whose claims count (K4). Valid until the next event. */
+/* The latest news of each linked member. Guests are left out, because they are not trusted (K4). The pointers are valid
+ * until the event loop handles the next event. */
 struct gossip {
         const struct peer_news *news[LIMIT_MEMBERS];
         size_t count;
@@ -14,8 +19,9 @@ void gossip_collect(const struct daemon *daemon, struct gossip *ret_gossip);
 bool gossip_leads(const struct gossip *gossip, uint64_t node);
 /* True if another member has a link to the given node. */
 bool gossip_is_linked(const struct gossip *gossip, uint64_t node);
-/* An address other than known at which a member has reached the node, or NULL. known may be NULL. */
+/* Returns an address at which another member has reached the node, and which differs from "known". Returns NULL if
+ * there is none. known may be NULL. */
 const char *gossip_address(const struct gossip *gossip, uint64_t node, const char *known);
 
-/* Tells the linked members what has changed. True: something has. */
+/* Sends this node's news to the linked members, if the news have changed. Returns true if they have. */
 bool daemon_send_gossip(struct daemon *daemon, const struct gossip *gossip);

@@ -10,14 +10,16 @@
 #include "replica/reach.h"
 #include "trouble/report.h"
 
-/* A burst of clients is over sooner. */
+/* Too many connections are reported after this time, so that a short burst of clients causes no report. */
 #define FULL_MS 10000
-/* A reboot of another host, or a snapshot for this node, takes less. */
+/* The other faults are reported after this time. They also appear briefly while another host reboots, or while this
+ * node receives a snapshot. */
 #define LASTING_MS 60000
 
 #define TEXT_BYTES sizeof(((struct trouble *)NULL)->text)
 
-/* text follows the name of the node. "": all is well. The key names the node, because a host can have several. */
+/* Reports a trouble, or ends it if text is empty. The message is the node's name, followed by text. The key includes
+ * that name too, because a host can have several nodes. */
 static void report(const struct daemon *daemon, const char *topic, uint64_t after_ms, const char *command,
                    const char *text)
 {
@@ -31,7 +33,8 @@ static void report(const struct daemon *daemon, const char *topic, uint64_t afte
                 trouble_end(key);
 }
 
-/* O4. A full node also refuses the alarm of its host, so the other hosts must hear of it. */
+/* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80% (O4). A full
+ * node also refuses the alarm of its own host, so the other hosts must hear of it. */
 static void check_connections(const struct daemon *daemon)
 {
         char text[TEXT_BYTES] = "";
@@ -46,8 +49,8 @@ static void check_connections(const struct daemon *daemon)
                 report(daemon, "connections", FULL_MS, "ss -xtp", text);
 }
 
-/* A node that answers heartbeats may still get no entries, for example if the network drops large packets. A hung disk
- * and a damaged map are problems of their own. */
+/* Reports a node that does not catch up. A node can answer heartbeats and still get no entries, for example if the
+ * network drops large packets. A hung disk and a damaged map are left out here, because they have their own reports. */
 static void check_log(const struct daemon *daemon)
 {
         static uint64_t goal; /* a committed index, which this node must apply in time */
@@ -57,7 +60,7 @@ static void check_log(const struct daemon *daemon)
         const char *leader = peer_hub_host(daemon->hub, daemon->likely_leader);
         char command[TROUBLE_COMMAND_BYTES] = "";
 
-        /* These are packets of 1500 bytes. */
+        /* With the headers of IPv6 or IPv4, the advised ping sends packets of 1500 bytes. */
         (void)text_add(command, sizeof(command), "ping -c 3 -M do -s %d %s", strchr(leader, ':') ? 1452 : 1472, leader);
         if (!is_behind)
                 goal = replica_heard_commit(daemon->replica);
@@ -66,7 +69,8 @@ static void check_log(const struct daemon *daemon)
                          : "");
 }
 
-/* Any voter may lead next. The voters tell of their own links (replica/reach.h), but not of those to learners. */
+/* Reports a learner that has no link to a running voter. Any voter may lead next, and the learner's clients would then
+ * get no lock. The voters report missing links among themselves (replica/reach.h), but not those to learners. */
 static void check_links(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -84,8 +88,8 @@ static void check_links(const struct daemon *daemon)
         report(daemon, "links", LASTING_MS, "dlockctl members", text);
 }
 
-/* A socket unit listens even on an address that the host does not have. The node then has only the links that it
- * dials itself. */
+/* Reports a node that listens on an address that its host does not have. A socket unit allows that without an error. No
+ * other node can then reach this one, so it has only the links that it dials itself. */
 static void check_address(const struct daemon *daemon)
 {
         const struct address *peers = &daemon->config.peers;

@@ -1,9 +1,10 @@
-/* health.h - a node asks itself whether its clients can get a lock, and whether they could after a failure (O14, O15).
+/* health.h - a node checks whether its clients can get a lock, now (O14) and after a change of the leader (O15).
  *
- * The others see whether it is there. It reports what only it can see, as troubles of its host. */
+ * Other nodes only see whether this node answers. It alone can see that it has too many connections, does not catch up,
+ * lacks a link to a voter, or listens on a wrong address. It reports these faults as troubles of its host. */
 #pragma once
 
 #include "dlockd/daemon.h"
 
-/* Begins and ends the reports. Once a second. */
+/* Runs all checks, and begins or ends their reports. Call it once a second. */
 void health_check(const struct daemon *daemon);

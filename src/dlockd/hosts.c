@@ -1,5 +1,7 @@
-/* hosts.c - where the other members were when this node stopped. The others do not dial a node that was stopped, so it
- * must find one of them at its next start, even if no name server answers. */
+/* hosts.c - saves the IP addresses of the other members when this node stops, and loads them at the next start.
+ *
+ * The other members do not dial a node that was stopped. So that node must find one of them by itself, even if no name
+ * server answers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +13,8 @@
 
 #define FILE_NAME "hosts"
 
-/* Runs at exit, because the event loop must not wait for the disk. After a failure, the old file stays. */
+/* The file is written only at exit, because the event loop must not wait for the disk. If the write fails, the old file
+ * stays. */
 void daemon_save_hosts(const struct daemon *daemon)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));

@@ -1,7 +1,7 @@
-/* latency.h - how long the entries of a leader take until they are answered.
+/* latency.h - measures on the leader how long it takes from appending an entry to answering its client.
  *
- * Entries are appended in batches, one in each iteration, and answered in order. So one time for each iteration is
- * enough. */
+ * The leader appends one batch of entries in each iteration, and answers the entries in order. So it is enough to
+ * remember one time for each batch, in a ring. When entries are answered, their durations go into a histogram. */
 #pragma once
 
 #include <stddef.h>
@@ -9,21 +9,22 @@
 
 #include "dlockd/exposition.h"
 
-/* The most iterations with unanswered entries. With a very slow disk, further ones are merged into the last. */
+/* The size of the ring. If a very slow disk fills it, further batches are merged into the newest one. */
 #define LATENCY_ITERATIONS 64
 
 struct latency {
         struct histogram histogram;
         struct latency_iteration {
-                uint64_t first, last;     /* entries */
+                uint64_t first, last;     /* the indexes of the batch's unanswered entries */
                 uint64_t ns;              /* when they were appended */
         } iterations[LATENCY_ITERATIONS]; /* a ring */
         size_t head, count;
 };
 
-/* The entries from first to last were just appended. Indexes rise. */
+/* Records that the entries from first to last were just appended. Each call must have higher indexes than the one
+ * before. */
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns);
-/* All entries up to this one are answered. */
+/* Records that all entries up to "last" have been answered. */
 void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns);
 /* The node has lost its leadership, and will not answer the remaining entries. */
 void latency_forget(struct latency *latency);

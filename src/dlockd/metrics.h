@@ -10,23 +10,23 @@
 struct daemon;
 
 struct metrics {
-        struct histogram sync;                           /* of transactions */
-        struct latency commit;                           /* of entries, on the leader */
-        uint64_t entries;                                /* applied since the start, without those in snapshots */
-        uint64_t applied;                                /* up to which index they are counted */
-        uint64_t requests;                               /* of clients */
-        uint64_t messages;                               /* to other nodes */
-        uint64_t answers[LOCK_ACCEPTED];                 /* to requests that change something, by enum lock_outcome */
-        uint64_t turned_away[WIRE_REFUSAL_STOPPING + 1]; /* connections, by enum wire_refusal_code */
+        struct histogram sync;           /* the durations of the store's transactions */
+        struct latency commit;           /* on the leader: the time from appending an entry to its answer */
+        uint64_t entries;                /* entries applied since the start, without those in snapshots */
+        uint64_t applied;                /* the index up to which "entries" has counted */
+        uint64_t requests;               /* requests read from clients */
+        uint64_t messages;               /* messages sent to other nodes */
+        uint64_t answers[LOCK_ACCEPTED]; /* answers to changes, by enum lock_outcome */
+        uint64_t turned_away[WIRE_REFUSAL_STOPPING + 1]; /* refused connections, by enum wire_refusal_code */
         uint64_t started_ns;                             /* on CLOCK_MONOTONIC */
 };
 
-/* The node has just started. */
+/* Call it once, when the node has started. */
 void metrics_start(struct daemon *daemon);
-/* These entries go to the disk. */
+/* Call it when these entries are handed to the disk. */
 void metrics_append(struct daemon *daemon, uint64_t first, uint64_t last);
-/* The answers of an iteration were sent. */
+/* Call it when the answers of an iteration have been sent. */
 void metrics_end_iteration(struct daemon *daemon);
 
-/* The text of WIRE_METRICS. */
+/* Writes the answer to WIRE_METRICS, in the text format of Prometheus. */
 void metrics_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *out);

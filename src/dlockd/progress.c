@@ -11,11 +11,12 @@
 #include "replica/damage.h"
 #include "replica/reach.h"
 
-/* A client gives up after this time, unless it has another timeout. */
+/* A disk or a log counts as stalled after this time. It is the default timeout of a client. */
 #define STALL_MS 10000
-/* A voter that has written nothing for so long tests its disk. */
+/* A voter that has written nothing for this long writes a page to test its disk. */
 #define PROBE_MS 20000
-/* A longer gap between two ticks means that the process was paused. That says nothing about the disk. */
+/* At most this much of the time between two ticks counts. A longer gap means that the process was paused, which says
+ * nothing about the disk. */
 #define STEP_MS 1000
 
 /* An operator who sets a longer election timeout expects slower disks. */
@@ -61,7 +62,9 @@ bool progress_is_working(const struct daemon *daemon, uint64_t node)
         return writes(daemon, node) && !is_damaged(daemon, node);
 }
 
-/* Without a hung disk, the leader's heartbeats prove the majority. They are newer than any report of absence. */
+/* Returns true if some disk hangs, and the voters that can still write are no majority. If no disk hangs, the absent
+ * voters are not counted: the leader's heartbeats then prove a majority, and are newer than any report of an
+ * absence. */
 static bool do_hung_disks_take_majority(const struct daemon *daemon)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
@@ -89,7 +92,8 @@ bool progress_can_commit(const struct daemon *daemon)
         return !do_hung_disks_take_majority(daemon);
 }
 
-/* The journal of a host with a hung disk may be lost, so the other nodes log the disks of voters too. */
+/* Logs each change of the set of hung disks. A host whose disk hangs may be unable to write its journal. So each node
+ * logs the disks of all voters, and not only its own. */
 static void log_disks(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -133,7 +137,8 @@ static void time_disk(struct daemon *daemon, uint64_t step_ms)
         time_stall(&progress->disk, token, is_writing, step_ms);
 }
 
-/* The time without a leader does not count, because members.c tells of that. */
+/* Warns if this node knows of newer entries, but applies none. Time without a leader does not count, because members.c
+ * has its own warning for that. */
 static void time_log(struct daemon *daemon, uint64_t step_ms)
 {
         struct stall *log = &daemon->progress.log;

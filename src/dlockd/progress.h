@@ -1,10 +1,11 @@
-/* progress.h - whether this node can get a change done (O10).
+/* progress.h - finds out whether this node can get a change committed. It reports a majority only then (O10).
  *
- * A node whose disk hangs still answers heartbeats, so that leases survive. The leader then has a majority of answers,
- * but may commit nothing. So each node times its own writes, and tells the members when they hang. An idle voter
- * writes one page now and then to find that out. Older nodes do not tell, so each node also times its log.
+ * A node whose disk hangs still answers heartbeats, so that leases survive. The leader then hears from a majority, but
+ * may be unable to commit anything. So each node measures how long its own writes take, and tells the members if they
+ * hang. An idle voter writes one page now and then, to test its disk. Nodes of older versions do not report a hung
+ * disk. So each node also notices if it has new entries, but applies none.
  *
- * This is for people and monitors. No decision about a lock or a leader depends on it. */
+ * The result is only for people and monitors. No decision about a lock or a leader depends on it. */
 #pragma once
 
 #include <stdbool.h>
@@ -12,21 +13,22 @@
 
 struct daemon;
 
-/* A number that should rise, and for how long it has not. */
+/* Watches a number that should rise: its last value, and for how long it has been stuck at that value. */
 struct stall {
         uint64_t seen, lasted_ms;
 };
 
 struct node_progress {
         uint64_t ticked_at, probe_at;
-        struct stall disk, log; /* the newest durable write, and the applied index */
-        char logged[1024];      /* the last words about hung disks in the journal; "": none hangs */
+        struct stall disk, log; /* they watch the newest durable write, and the applied index */
+        char logged[1024];      /* the last log message about hung disks; "": no disk hangs */
 };
 
 void progress_tick(struct daemon *daemon);
-/* node is this one, or a linked member. False also if it is not known. */
+/* Returns true if the disk of this node, or of a linked member, is known to hang. */
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);
-/* This voter answers, its disk finishes writes, and its map is not damaged. */
+/* Returns true if this voter answers, its disk finishes writes, and its map is not damaged. */
 bool progress_is_working(const struct daemon *daemon, uint64_t node);
-/* A change that a client sends to this node would be committed and answered. For people, "majority" means this. */
+/* Returns true if a change that a client sent to this node now would be committed and answered. Output for people says
+ * "majority" only in this case. */
 bool progress_can_commit(const struct daemon *daemon);

@@ -14,7 +14,8 @@
 #include "dlockd/daemon.h"
 #include "store/backup.h"
 
-/* Finds the settings of another node. Number 0 is the leader. */
+/* Loads the settings of the node with this number, where 0 is the leader. Returns false if that fails, or if it is the
+ * rescued node itself. */
 static bool find_other(const struct replaced *replaced, unsigned number, struct config *ret_config)
 {
         enum config_role role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER;
@@ -26,7 +27,7 @@ static bool find_other(const struct replaced *replaced, unsigned number, struct 
 
 /* --- as root --- */
 
-/* The words end at the first NULL. */
+/* Runs systemctl with the arguments up to the first NULL. Returns true if it succeeds. */
 static bool systemctl(const char *verb, const char *first, const char *second, const char *third, const char *fourth)
 {
         const char *given = getenv("DLOCK_SYSTEMCTL"), *program = given ? given : "systemctl";
@@ -51,7 +52,8 @@ static void move_away(const struct replaced *replaced, const struct config *conf
                 warnx("%s is disabled, but %s cannot be moved away: %s", unit, config->directory, strerror(-r));
 }
 
-/* The sockets come first, because a connection would start the service again. */
+/* Disables a node, and moves its state directory away. The sockets are stopped before the service, because a connection
+ * would otherwise start the service again. */
 static void end_node(const struct replaced *replaced, const struct config *config)
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES], units[3][DAEMON_UNIT_BYTES + 16];
@@ -61,7 +63,8 @@ static void end_node(const struct replaced *replaced, const struct config *confi
         (void)snprintf(units[1], sizeof(units[1]), "%s.socket", daemon_unit(config, "-peer", peer));
         (void)snprintf(units[2], sizeof(units[2]), "%s.service", unit);
         (void)snprintf(database, sizeof(database), "%s/dlock.db", config->directory);
-        /* Most hosts have the settings of a leader, and have never used them. */
+        /* Skip a node that has no database and is not enabled. Most hosts have settings for dlock-leader, but have
+         * never run it. */
         if (access(database, F_OK) < 0 && !systemctl("is-enabled", units[0], units[1], units[2], NULL))
                 return;
         if (systemctl("disable", "--now", units[0], units[1], units[2]))
@@ -108,7 +111,8 @@ int replaced_begin(struct replaced *replaced)
 
 /* --- as the user of the nodes --- */
 
-/* *ret_cluster is null if the node is in no cluster. False: its cluster is unknown, or there is no such node. */
+/* Finds the cluster of another node of this host. *ret_cluster is null if the node is in none. Returns false if there
+ * is no such node, or its cluster cannot be read. */
 static bool find_cluster(const struct replaced *replaced, unsigned number, struct config *ret_config,
                          struct id128 *ret_cluster)
 {
@@ -127,7 +131,7 @@ void replaced_tell(const struct replaced *replaced, struct id128 cluster)
                                      daemon_unit(&config, "", unit));
 }
 
-/* The cluster of this node was not rescued, so only a person knows whether it is needed. */
+/* The node belongs to a cluster that the rescue has not replaced. Only a person knows whether it is still needed. */
 static void warn_of_other_cluster(const struct config *config)
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];

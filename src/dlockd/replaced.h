@@ -1,6 +1,8 @@
-/* replaced.h - ends the nodes of this host that a rescue has replaced, so that no boot starts their cluster again.
+/* replaced.h - after a rescue, disables the other nodes of the old cluster on this host.
  *
- * A rescue gives up root before it reads a database. So a child keeps root, for systemctl and for renaming. */
+ * Otherwise the next boot would start them, and the old cluster could run beside the new one. Disabling units and
+ * renaming state directories needs root, but a rescue gives up root before it reads a database. So it first forks a
+ * child that stays root. Later it sends that child the numbers of the nodes to end. */
 #pragma once
 
 #include <sys/types.h>
@@ -10,18 +12,18 @@
 
 struct replaced {
         const char *config_directory;
-        const struct config *own; /* of the node that is rescued */
-        pid_t child;              /* 0: none */
-        int fd;                   /* to the child */
+        const struct config *own; /* the settings of the node that is rescued */
+        pid_t child;              /* 0: there is no child */
+        int fd;                   /* a socket to the child */
 };
 
-/* Starts the child. Call it before any thread. 0 or -errno. */
+/* Starts the child. Call it before any thread is started. Returns 0 or -errno. */
 int replaced_begin(struct replaced *replaced);
 /* Prints a line for each node that replaced_end would end. */
 void replaced_tell(const struct replaced *replaced, struct id128 cluster);
-/* Disables the nodes of that cluster and renames their directories. Also disables a dlock-leader that is in no cluster,
- * because it would create one. Prints a line for each, which says what is left to do if it fails.
- * Only warns of nodes of other clusters. */
+/* Disables this host's nodes of that cluster, and renames their directories. It also disables a dlock-leader that is in
+ * no cluster, because that node would create one. It prints a line for each node, which after a failure says what is
+ * left to do. Nodes of other clusters only get a warning. */
 void replaced_end(struct replaced *replaced, struct id128 cluster);
 /* Waits for the child. */
 void replaced_done(struct replaced *replaced);

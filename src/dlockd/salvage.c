@@ -43,7 +43,8 @@ void salvage_tick(struct daemon *daemon)
         trouble_end(make_key(daemon, key));
 }
 
-/* The damaged file stays in its place, unless the node can start from the copy. Then it gets the name in kept. */
+/* Copies the sound rows to a new file, and tries to load it. Only if that works does the copy replace the damaged file,
+ * which is then kept under the name in "kept". */
 static int replace_database(struct daemon *daemon, struct store_content *ret_content, const char *kept, char error[512])
 {
         const struct config *config = &daemon->config;

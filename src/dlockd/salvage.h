@@ -1,14 +1,19 @@
-/* salvage.h - a node whose database is damaged starts without the damaged history (U7). */
+/* salvage.h - lets a node start although the history in its database is damaged.
+ *
+ * Most of a database is old log entries, which no lock depends on. If only those are damaged, the node copies the other
+ * rows to a new file, and starts from that file if it loads. The damaged file is kept under another name (U7). */
 #pragma once
 
 #include <stdbool.h>
 
 struct daemon;
 
-/* Call it when the store has refused the database, with the words of that refusal in error. It tries once in a process.
- * 0: daemon->store is open on a sound database, and not loaded. -errno: it is closed, and error says why. */
+/* Call it when the store has refused the database, with the store's message in error. A process makes only one attempt.
+ * If it returns 0, daemon->store is open on a sound database, but not loaded yet. If it returns -errno, the store is
+ * closed, and error has the reason. */
 int salvage_database(struct daemon *daemon, char error[512]);
-/* Lists a problem for a day. needs_restart: the damage is still in the file, so the problem stays until a restart. */
+/* Lists the damage as a problem, for one day. If needs_restart is true, the damage is still in the file, and the
+ * problem stays until the node restarts. */
 void salvage_report(struct daemon *daemon, bool needs_restart);
-/* Ends that problem in time. */
+/* Ends that problem when its day is over. */
 void salvage_tick(struct daemon *daemon);

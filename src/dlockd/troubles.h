@@ -1,15 +1,17 @@
-/* troubles.h - a node finds the troubles of its host, and tells the other members. See trouble/README.md.
+/* troubles.h - a node collects the troubles of its host, and tells the other members.
  *
- * The node reports its own findings with trouble/report.h, as every program does. */
+ * A trouble is a problem that a host reports about itself, such as a failed unit. trouble/README.md explains them. The
+ * node reports its own troubles through trouble/report.h, as every other program does. */
 #pragma once
 
 #include "dlockd/daemon.h"
 
-/* Starts the thread that looks at the host. Signals must be blocked by then. 0 or -errno. */
+/* Starts the thread that looks at the host. Block the signals first, so that the thread does not get them. Returns 0 or
+ * -errno. */
 int troubles_start(void);
-/* Tells the linked members what has changed. */
+/* Once a second, checks the node's health and tells the linked members what has changed. */
 void troubles_tick(struct daemon *daemon);
-/* The same, for a report that must not wait for up to a second. */
+/* Tells the members at once, for a report that must not wait for the next tick. */
 void troubles_tell_now(struct daemon *daemon);
-/* Appends the troubles of a member's host, as one word of format/trouble.h. */
+/* Appends the list of troubles of a member's host. The list has no spaces: see format/trouble.h. */
 void troubles_write(const struct daemon *daemon, uint64_t node, struct bytes *text);

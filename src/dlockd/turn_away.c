@@ -20,7 +20,7 @@ static bool is_unix_socket(int fd)
         return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
 }
 
-/* A cause that is too long loses its last clause. */
+/* Writes the reason for the refusal. If the cause is too long, it is cut at the last ": " that fits. */
 static void write_reason(const char *cause, char reason[LIMIT_REASON_BYTES + 1])
 {
         char *end = reason + LIMIT_REASON_BYTES;
@@ -41,7 +41,8 @@ static void refuse_client(int fd, const char *cause)
         char hello[1024];
 
         write_reason(is_unix_socket(fd) ? cause : "the journal of its host says why", refusal.reason);
-        /* A client that cannot send its hello reads no answer. */
+        /* Wait for the hello first. If the socket closed before the client had sent it, the client would see a failed
+         * write, and never read the refusal. */
         (void)poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, HELLO_MS);
         (void)!recv(fd, hello, sizeof(hello), 0);
         wire_write_refusal(&out, &refusal);

@@ -1,6 +1,6 @@
-/* turn_away.h - a node that waits for a repair tells its clients why it cannot serve them.
+/* turn_away.h - a node that cannot start, and waits for a repair, tells its clients why it cannot serve them.
  *
- * systemd keeps the sockets open meanwhile. Without an answer, clients would only see their time run out. */
+ * systemd keeps the sockets open meanwhile. Without an answer, a client would only wait until its timeout. */
 #pragma once
 
 /* Waits up to timeout_ms for clients, and refuses one on each socket. Only clients on a Unix socket learn the cause. */

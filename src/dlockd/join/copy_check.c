@@ -1,8 +1,10 @@
-/* The file "origin" has the time at which the file of the database was created. A copy of that file has another time,
- * whatever program made it. A snapshot of a disk has the same time, so only other nodes can notice it.
+/* copy_check.c - detects a copied database by the creation time of its file.
  *
- * If all voters are copies, nobody knows what they lack. Their first leader then creates the file "all-copies" (P14).
- */
+ * The node writes the creation time of dlock.db into the file "origin". A copy of dlock.db has another creation time,
+ * whatever program made it. A snapshot of the whole disk keeps the time, so only other nodes can notice that case.
+ *
+ * If all voters are copies, no node knows which entries they have lost. Their first leader then creates the file
+ * "all-copies", and lists a problem while that file exists (P14). */
 #include "dlockd/join/copy_check.h"
 
 #include <fcntl.h>
@@ -32,7 +34,7 @@ static const char *path_of(const char *directory, const char *name, char path[PA
         return path;
 }
 
-/* False: the file system does not record it. */
+/* Writes the creation time of dlock.db as text. Returns false if the file system does not record that time. */
 static bool find_birth(const char *directory, char text[TEXT_BYTES])
 {
         char path[PATH_BYTES];
@@ -56,7 +58,8 @@ static enum origin find_origin(const char *directory)
         return strcmp(birth, known) == 0 ? ORIGIN_OWN : ORIGIN_COPY;
 }
 
-/* If this fails, the next start trusts the database as little, or as much, as this one did. */
+/* Records the database as this node's own. A failure is ignored: the next start then judges the database as this start
+ * did. */
 static void write_birth(const struct daemon *daemon)
 {
         char birth[TEXT_BYTES];
@@ -99,7 +102,7 @@ static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
                 return;
         if (file_replace(directory, ALL_COPIES, "", 0, 0600) < 0)
                 diag_warning("cannot write %s/" ALL_COPIES ", so no problem is listed", directory);
-        /* Every host lists the problem before the first token repeats. */
+        /* Tell the other nodes at once, so that every host lists the problem before the first token repeats. */
         daemon->lists_all_copies = true;
         copy_check_tick(daemon);
         troubles_tell_now(daemon);
@@ -126,10 +129,11 @@ void copy_check_start(struct daemon *daemon)
         const struct raft_configuration *configuration = raft_configuration(raft);
         enum origin origin = find_origin(daemon->config.directory);
 
-        daemon->lists_all_copies = true; /* until the first tick has looked for its file */
+        daemon->lists_all_copies = true; /* makes the first tick look for the file "all-copies" */
         if (origin == ORIGIN_OWN)
                 return;
-        /* A new node has acknowledged nothing. A learner may have had a vote since the copy was made. */
+        /* A copy restricts the vote only if there are other members. A new node has none yet, and has acknowledged
+         * nothing. A learner is restricted too, because it may have been a voter after the copy was made. */
         daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
         if (!daemon->is_copy) {
                 if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)

@@ -1,21 +1,34 @@
-/* copy_check.h - whether the database is the one that this node wrote last (P10, P11, P14). */
+/* copy_check.h - notices that the database is not the one that this node wrote last.
+ *
+ * If somebody puts back an older copy of the database, the node has lost entries that it once acknowledged. Its vote
+ * could then elect a leader that lacks committed entries, and tokens would repeat. There are three cases:
+ *
+ *   set back     Another node remembers an acknowledged entry that this node lacks. This node then votes only for
+ *                nodes that have the entry (P10).
+ *   copy         The database file is a copy. The node votes only when it has caught up with a leader, or knows
+ *                where the logs of all other voters end (P11).
+ *   all copies   All voters have started from copies. Their leader lists a problem for a person to judge (P14).
+ *
+ * raft/ enforces the rules for votes. This file detects a copy, and tells people. */
 #pragma once
 
 #include <stdbool.h>
 
 struct daemon;
 
-/* The database in this directory is a copy, or its cluster has started from copies alone (P14). */
+/* Returns true if the database in this directory is a copy, or if all voters of its cluster have started from copies
+ * (P14). */
 bool copy_check_may_repeat_tokens(const char *directory);
 /* Call it after a rescue: the next start trusts the database, and lists no problem. */
 void copy_check_forget(const char *directory);
 /* Call it before a salvaged file replaces the database. The new file counts as a copy only if the old one did. */
 void copy_check_pass_on_trust(const char *directory);
-/* After the database is loaded. */
+/* Checks whether the database is a copy. Call it after the database is loaded. */
 void copy_check_start(struct daemon *daemon);
 /* Logs that the node was set back, or that a copy has caught up. */
 void copy_check_iterate(struct daemon *daemon);
-/* Call it every second. It lists the problem of P14 until a person removes its file. */
+/* Call it every second. If all voters have started from copies, it lists that problem until a person removes the file
+ * "all-copies" (P14). */
 void copy_check_tick(struct daemon *daemon);
-/* The log still lacks an entry that another node remembers as acknowledged by this one. */
+/* Returns true while this node has not regained an entry that it once acknowledged, as another node remembers. */
 bool copy_check_lacks_entries(const struct daemon *daemon);

@@ -22,19 +22,19 @@
 #include "dlockd/join/with_code.h"
 
 #define UNFINISHED "joining"
-/* Not an error: a node of this host is a member already, and the answer says so. */
+/* An internal status that is no error: a node of this host is a member already, and its identity has been printed. */
 #define EXIT_MEMBER 2
 
-/* Says why on stderr. */
+/* Prints the reason on stderr, and evaluates to the exit status. */
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 
 struct work {
         const struct join *join;
         struct invite_code code;
         struct digest secret;              /* the SHA-256 of the code's secret */
-        const struct passwd *user;         /* who gets the files; NULL: whoever runs this */
-        char directory[CONFIG_PATH_BYTES]; /* the unfinished one */
-        struct place place;                /* of the node, when it has joined */
+        const struct passwd *user;         /* the owner of the new files; NULL: the user who runs this */
+        char directory[CONFIG_PATH_BYTES]; /* the directory "joining", in which the files are prepared */
+        struct place place;                /* where the node will run after the join */
 };
 
 int join_read_code(struct invite_code *ret_code, struct digest *ret_secret)
@@ -54,7 +54,7 @@ static int prepare_directories(struct work *work, int *ret_fd)
 {
         const char *state = work->join->state_directory, *config = work->join->config_directory;
 
-        (void)umask(0022); /* the user of the nodes must find its directories */
+        (void)umask(0022); /* the user of the nodes must be able to enter these directories */
         if (mkdir(state, 0755) < 0 && errno != EEXIST)
                 return fail("cannot create %s: %s; run this command as root", state, strerror(errno));
         *ret_fd = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -76,7 +76,8 @@ static int prepare_directories(struct work *work, int *ret_fd)
 
 /* --- as the user who owns the files --- */
 
-/* An attempt that was cut off may have left a key, which the cluster knows by then. */
+/* An interrupted attempt may have left a key, which the cluster may already have admitted. So an existing key is used
+ * again. */
 static int load_or_create_key(const struct work *work, struct tls_key **ret_key)
 {
         char path[CONFIG_PATH_BYTES + 16];
@@ -109,7 +110,8 @@ static int print_neighbour(const struct with_code_answer *entered, struct node_m
         return fflush(stdout) == 0 ? EXIT_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
 }
 
-/* A node of this host already has the new node's address. If it is a member, the host needs no second node. */
+/* Something on this host already listens on the address that the new node needs. If that is a node, this asks the
+ * cluster about its key. If it is a member, the host needs no second node, and its identity is printed instead. */
 static int look_at_neighbour(const struct with_code *options, const struct with_code_answer *entered)
 {
         char path[CONFIG_PATH_BYTES + 16], command[DAEMON_REOPEN_BYTES];
@@ -140,7 +142,7 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
         return fail("%s", entered->problem);
 }
 
-/* 0: the leader. */
+/* Chooses which unit of this host runs the new node: the number of a follower, or 0 for dlock-leader. */
 static unsigned number_of(const struct join *join, const struct node_message *reply)
 {
         uint64_t number;
@@ -151,10 +153,12 @@ static unsigned number_of(const struct join *join, const struct node_message *re
             number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
                 return (unsigned)number;
         number = neighbour_number_for(join, reply->cluster, reply->name);
-        return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX; /* which is in use */
+        /* No number is free. Return a used one, so that the check of its directory fails with a message. */
+        return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;
 }
 
-/* Whether the node could run as the cluster says. name: the one that it will have. */
+/* Checks that the settings and the state directory allow the node to run as the cluster has answered. name is the name
+ * that the node will have. */
 static int check_node(const struct join *join, const struct with_code_answer *entered, const struct place *place,
                       const char *name)
 {
@@ -173,7 +177,9 @@ static int check_node(const struct join *join, const struct with_code_answer *en
         return state_dir_check(place, entered->reply.cluster, name);
 }
 
-/* The cluster offers follower-N unless it has a name for the node. Its settings may ask for another. */
+/* Checks the cluster's offer, before the code is used up. The cluster offers the name follower-N unless it has a
+ * particular name for this node. If the host's settings have another name for that follower, this function asks for
+ * that one. */
 static bool accept_offer(const struct join *join, const struct with_code_answer *offer,
                          char name[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -186,7 +192,8 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
         return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
 }
 
-/* P7: only a node that has run gets a vote. So the key is that of an earlier node, which had a log. */
+/* Returns true if the admitted node already has a vote. Only a node that has run can have one. So the key belongs to an
+ * earlier node, whose log is lost, and a node with an empty disk must join as a new node (P7). */
 static bool has_vote(const struct with_code_answer *entered)
 {
         _cleanup_free_ struct raft_configuration *members = raft_configuration_get(
@@ -209,7 +216,8 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 options.key = key;
-                /* P7: an earlier join has left the key of the node that has lost its database since then. */
+                /* An earlier join may have left the key of the very node that has lost its database since. Skip that
+                 * key, because a node with an empty disk must join as a new node (P7). */
                 if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
                         outcome = with_code_join(&options, entered);
                 if (outcome == WITH_CODE_DONE && has_vote(entered))
@@ -247,7 +255,9 @@ static int write_database(const struct work *work, const struct with_code_answer
         return r < 0 ? fail("cannot write %s/dlock.db: %s", work->directory, strerror(-r)) : EXIT_SUCCESS;
 }
 
-/* The check is repeated: another host may have got the offered name, and earlier versions make no offer. */
+/* Joins, and writes the node's files into the directory "joining". accept_offer has checked the node before, but
+ * check_node runs again. Another host may have got the offered name meanwhile, and leaders of earlier versions make no
+ * offer. */
 static int join_cluster(struct work *work)
 {
         struct tls_key *former = neighbour_former_key(work->join, &work->code);
@@ -290,7 +300,8 @@ static int fill_place(struct work *work)
         return state_dir_fill(&work->place, work->directory);
 }
 
-/* With this key, the next join would get the same member again, but an empty database. */
+/* Deletes the files in the directory "joining". If the key stayed, a later join would become the same member again, but
+ * with an empty database. */
 static int drop_files(struct work *work)
 {
         static const char *const names[] = { "node.key", "joined", "members", "dlock.db" };
@@ -309,7 +320,8 @@ int join_become_user(uid_t user, gid_t group)
         return EXIT_SUCCESS;
 }
 
-/* Data from the network is read without root's rights, and so are the directories of the nodes. */
+/* Runs a step as the user of the nodes, in a child process. Root's rights must not be used to read data from the
+ * network, or the directories that the nodes can write. */
 static int as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
@@ -330,7 +342,8 @@ static int as_owner(struct work *work, int (*step)(struct work *work))
 
 /* --- as root --- */
 
-/* Whether this host has joined with this code before, and still has that node. */
+/* Returns true if this host has joined with this code before, and still has that node. work->place then has its
+ * settings. */
 static bool find_joined(struct work *work)
 {
         char error[512];
@@ -345,8 +358,9 @@ static bool find_joined(struct work *work)
         return false;
 }
 
-/* Somebody may start an earlier node by hand, and its socket would keep the new one from starting. So it gets its
- * default address, unless somebody else has made its file. */
+/* An earlier node of this host may have the new node's address in its settings. If somebody started it by hand, its
+ * socket would keep the new node from starting. So its address is reset to the default on loopback. That happens only
+ * if it has the settings file that a join writes. */
 static void take_address_from_others(const struct join *join, const struct edit *edit)
 {
         char loopback[LIMIT_ADDRESS_BYTES + 16], error[512];
@@ -364,7 +378,8 @@ static void take_address_from_others(const struct join *join, const struct edit 
         }
 }
 
-/* A user other than root may have settings elsewhere, and write them by other means. */
+/* Writes the node's settings. A user other than root who cannot write to the directory gets no error, because such a
+ * user may keep the settings elsewhere. */
 static int write_settings(const struct join *join, const struct edit *edit)
 {
         char error[512];
@@ -377,7 +392,7 @@ static int write_settings(const struct join *join, const struct edit *edit)
         return EXIT_SUCCESS;
 }
 
-/* directory: where the file "joined" is. */
+/* Writes the settings that follow from the file "joined" in this directory. */
 static int write_joined_settings(const struct work *work, const char *directory)
 {
         char peers[JOINED_LINE_BYTES], join[JOINED_LINE_BYTES], name[JOINED_LINE_BYTES], role[JOINED_LINE_BYTES];
@@ -391,7 +406,8 @@ static int write_joined_settings(const struct work *work, const char *directory)
         return write_settings(work->join, &edit);
 }
 
-/* The settings come first, so a node that is in its place can run. */
+/* Moves the node's files from "joining" to its state directory. The settings are written first. So if this is
+ * interrupted, a node whose files are in place can also run. */
 static int finish_join(struct work *work)
 {
         unsigned number;

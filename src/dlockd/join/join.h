@@ -1,15 +1,15 @@
-/* join.h - how a node gets into a cluster. joining.c asks the cluster, in both cases:
+/* join.h - how a node gets into a cluster. There are two ways, and both use joining.c to ask the cluster.
  *
- * With a code, before the node runs: "dlockctl join" starts "dlockd --join" (join.c), and the unit afterwards.
- * member_query.c and neighbour.c look at the nodes that the host has. state_dir.c checks the new directory before
- * with_code.c uses the code, and joined.c keeps the reply. The work is done in the directory "joining", so it can be
- * cut off and run again.
+ * With a code, the node joins before it runs. "dlockctl join" starts "dlockd --join" (join.c), and afterwards the
+ * node's unit. First member_query.c and neighbour.c examine the nodes that the host already has, and state_dir.c checks
+ * the new node's directory. Then with_code.c shows the code to the cluster, and joined.c saves the reply. All files are
+ * prepared in a directory named "joining", so an interrupted join can be run again.
  *
- * Without a code, while the node runs: discovery.c asks the addresses of the settings, or makes a new cluster.
- * saved_peers.c keeps a leader that has lost its disk from making a second one.
+ * Without a code, the node joins while it runs. discovery.c asks the addresses in the settings, or creates a new
+ * cluster. saved_peers.c keeps a leader that has lost its disk from creating a second cluster.
  *
- * key.c has the key by which other nodes know this one. copy_check.c notices a database that is a copy.
- * rejoin.c keeps the command that replaces a damaged node. */
+ * key.c loads the key by which other nodes know this one. copy_check.c notices a database that is a copy. rejoin.c
+ * prepares the command that replaces this node if its database gets damaged. */
 #pragma once
 
 #include <sys/types.h>
@@ -17,17 +17,18 @@
 #include "format/invite_code.h"
 
 struct join {
-        const char *address;         /* of a member */
-        const char *state_directory; /* of all nodes of this host */
+        const char *address;         /* the address of the member to ask */
+        const char *state_directory; /* the parent of the state directories of this host's nodes */
         const char *config_directory;
 };
 
-/* These return the exit status, and say why on stderr. */
-/* Reads the code from standard input. ret_secret: the SHA-256 of its secret. */
+/* The functions below return an exit status. After a failure, they have printed the reason on stderr. */
+/* Reads the code from standard input. ret_secret gets the SHA-256 of the code's secret. */
 int join_read_code(struct invite_code *ret_code, struct digest *ret_secret);
-/* Lets root take the place of this user. Other users stay who they are. */
+/* Changes to this user and group if the process runs as root. Otherwise it does nothing. */
 int join_become_user(uid_t user, gid_t group);
-/* Reads the code, and prints the node's identity. */
+/* Joins with the code from standard input, and prints the new node's identity. */
 int join_run(const struct join *join);
-/* Writes this address and the member's into the settings of a node. number: 0 for the leader. */
+/* Writes "peers" and the member's address into the settings of a node. number is that of a follower, or 0 for the
+ * leader. */
 int join_set_peers(const struct join *join, unsigned number, const char *peers);

@@ -107,7 +107,8 @@ bool joined_beside(const char *directory, char ret_found[512])
                 const char *path = found.gl_pathv[i];
 
                 (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(path) - strlen("/joined")), path);
-                /* "leave" and other commands keep the directory of an ended node under such a name. */
+                /* Skip nodes that have ended. "dlockctl leave" and other commands keep their directories under a name
+                 * with ".before-". */
                 is_there = !strstr(path + (end - directory), ".before-");
         }
         globfree(&found);

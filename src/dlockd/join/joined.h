@@ -1,7 +1,10 @@
-/* joined.h - what the cluster said when it let a node in, in two files beside its database.
+/* joined.h - saves the cluster's reply to a join, in two files beside the node's database.
  *
- * "joined" has lines for "dlockctl join", if the node joined with a code. "members" has the configuration and the
- * voucher. With them, the node and the members recognize each other before they share the log. */
+ * The file "joined" exists only if the node joined with a code. It has lines of KEY=VALUE for "dlockctl join".
+ *
+ * The file "members" has the cluster's configuration, and the voucher, which is the leader's signature of the new
+ * node's key. A new node has no log yet. It recognizes the members by this configuration, and they recognize it by the
+ * voucher. */
 #pragma once
 
 #include <stdbool.h>
@@ -12,22 +15,25 @@
 
 #define JOINED_LINE_BYTES 512
 
-/* Writes each file atomically. code: the secret's SHA-256. number: of the follower; 0: the leader. 0 or -errno. */
+/* Writes both files, each atomically. code is the SHA-256 of the code's secret. number is that of the follower, or 0
+ * for the leader. Returns 0 or -errno. */
 int joined_write(const char *directory, const struct digest *code, unsigned number,
                  const struct with_code_answer *answer);
-/* Where the node listens for others. number: as above. Returns text. */
+/* Formats the address at which the node listens for other nodes, and returns text. number is as above. */
 const char *joined_address(const struct with_code_answer *answer, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16]);
-/* The value of a line, such as "name". False: there is none. */
+/* Reads the value for a key, such as "name", from the file "joined". Returns false if there is no such line. */
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES]);
-/* True: the node in this directory joined with this code. */
+/* Returns true if the node in this directory joined with this code. *ret_number then gets its number. */
 bool joined_read(const char *directory, const struct digest *code, unsigned *ret_number);
-/* Finds another node of this host that joined with a code, by its state directory. */
+/* Searches the directories beside this one for a node that joined with a code. If there is one, it returns true, and
+ * ret_found gets that node's state directory. */
 bool joined_beside(const char *directory, char ret_found[512]);
-/* The lines for dlockctl. 0 or -errno. */
+/* Prints the file "joined" for dlockctl, without the line for the code. Returns 0 or -errno. */
 int joined_print(const char *directory, FILE *file);
-/* "voter", "witness" or "guest". */
+/* Returns the new node's role: "voter", "witness" or "guest". */
 const char *joined_role(const struct node_message *reply);
-/* 0 or -errno. reply: a welcome. */
+/* Writes only the file "members", from a reply that admits the node. Returns 0 or -errno. */
 int joined_write_members(const char *directory, const struct node_message *reply);
-/* Reads the voucher and the configuration. The caller frees ret_body. False: there are none. */
+/* Reads the voucher and the configuration from the file "members". The caller frees ret_body. Returns false if the file
+ * is missing or too short. */
 bool joined_members(const char *directory, struct voucher *ret_voucher, uint64_t *ret_index, struct bytes *ret_body);

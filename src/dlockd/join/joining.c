@@ -6,7 +6,8 @@
 
 #include "base/parse.h"
 
-/* Between two attempts, after a refusal that only a person can mend, and until the answer to an attempt. */
+/* AGAIN_MS is the pause between two attempts. REFUSED_MS is the pause after a refusal whose cause only a person can
+ * remove. ANSWER_MS is how long an attempt waits for its answer. */
 #define AGAIN_MS 300
 #define REFUSED_MS 5000
 #define ANSWER_MS 5000

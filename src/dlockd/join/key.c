@@ -1,4 +1,6 @@
-/* key.c - the key by which nodes on other hosts know this one. It never leaves its host, and is in no backup. */
+/* key.c - loads or creates the private key with which this node proves its identity to nodes on other hosts.
+ *
+ * The key never leaves its host, and is in no backup. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +13,8 @@
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
 
-/* The service manager may have decrypted it for this service alone. */
+/* systemd can pass the key as a credential, which it decrypts for this service alone. Returns true if it has, and sets
+ * the path. */
 static bool find_credential(char path[CONFIG_PATH_BYTES])
 {
         const char *directory = getenv("CREDENTIALS_DIRECTORY");
@@ -22,7 +25,8 @@ static bool find_credential(char path[CONFIG_PATH_BYTES])
         return access(path, F_OK) == 0;
 }
 
-/* Other programs know this host by it. Without the file, they go by the machine id. */
+/* Writes the SHA-256 of the key to a file, by which other programs identify this host. A failure is ignored, because
+ * they use the machine id if the file is missing. */
 static void write_digest(const struct daemon *daemon)
 {
         char text[DIGEST_TEXT_BYTES + 1], known[DIGEST_TEXT_BYTES];

@@ -23,15 +23,16 @@
 
 struct node {
         struct config config;
-        struct tls_key *key;            /* NULL: it has no key file */
-        struct store_identity identity; /* node 0: it runs, or has no database of a member that can be read */
+        struct tls_key *key; /* NULL: it has no key file */
+        /* identity.node is 0 if the node runs, or has no readable database of a member. */
+        struct store_identity identity;
         bool runs, has_database;
-        bool has_joined, has_used_code; /* it joined with some code; with this one */
+        bool has_joined, has_used_code; /* whether it joined with any code, and whether with this code */
         struct invite_code code;
         struct digest secret; /* the SHA-256 of the code's secret */
         struct with_code question;
         struct with_code_answer answer;
-        struct address peers; /* where it has to listen */
+        struct address peers; /* the address at which it must listen for other nodes */
 };
 
 /* --- its files --- */
@@ -44,7 +45,7 @@ static bool has_file(const char *directory, const char *name)
         return access(path, F_OK) == 0;
 }
 
-/* Wrong settings do not matter for a node that has never run. */
+/* Invalid settings are an error only if the node has a database. They do not matter for a node that has never run. */
 static int read_settings(const struct join *join, unsigned number, struct config *config)
 {
         char error[512];
@@ -54,7 +55,8 @@ static int read_settings(const struct join *join, unsigned number, struct config
         return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
 }
 
-/* As the owner of the files, because SQLite creates more of them. Root's rights end before the network is used. */
+/* Reads the node's key and database. It first becomes the owner of the directory, because SQLite creates more files
+ * there, which must not belong to root. So the process has also given up root before it uses the network. */
 static int read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
@@ -97,8 +99,10 @@ static int query_cluster(const struct join *join, struct node *node)
         return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* The code is for a new node in the place of this one. A node that runs and is connected needs no successor, and the
- * cluster may need its vote. Only the address of a connected member is in the reply. */
+/* Returns true if the code was made to replace this node. That is either an invite with the node's name, or the code
+ * that the node made for its own successor (rejoin.h). The second kind does not count while the node runs and is
+ * connected, because it then needs no successor, and the cluster may need its vote. The reply has an address only if
+ * the member is connected. */
 static bool is_named_by_code(const struct node *node)
 {
         const struct with_code_answer *answer = &node->answer;
@@ -121,7 +125,8 @@ static bool is_of_this_host(const struct address *address)
         return r != -EADDRNOTAVAIL;
 }
 
-/* Another host proves the key of this node at its address. Usually nobody answers there, which is no error. */
+/* Returns true if a node at this address proves the same key as this node. This host is then a copy of that one.
+ * Usually nobody answers there, which is no error, so stderr is silenced meanwhile. */
 static bool has_original(const struct node *node, const struct address *address)
 {
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -131,7 +136,7 @@ static bool has_original(const struct node *node, const struct address *address)
         bool answers;
 
         question.address = *address;
-        question.incarnation = &stranger; /* it would refuse its own */
+        question.incarnation = &stranger; /* the original would refuse a caller with its own incarnation */
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
         answers = with_code_join(&question, &answer) == WITH_CODE_DONE;
@@ -140,8 +145,9 @@ static bool has_original(const struct node *node, const struct address *address)
         return answers;
 }
 
-/* The settings of a copy may have its own address already, so the cluster says where the member is. A node that runs
- * would find itself at an address that it advertises. */
+/* Returns true if this host is a copy of another host, on which the member still runs. The copy's settings may already
+ * have the copy's own address, so the member's address comes from the cluster. The exception is a running node with an
+ * advertised address, because a call to that address would reach the node itself. */
 static bool is_copy(const struct node *node)
 {
         struct address address;
@@ -151,7 +157,8 @@ static bool is_copy(const struct node *node)
         return address.kind == ADDRESS_TCP && !is_of_this_host(&address) && has_original(node, &address);
 }
 
-/* An interrupted join wrote no settings: the node would listen on loopback, but the member is on another host. */
+/* Returns true if a join was interrupted before it wrote the settings. The node would then listen only on loopback,
+ * although the cluster is on another host. */
 static bool lacks_settings(const struct node *node)
 {
         struct address here = { .kind = ADDRESS_TCP };
@@ -161,7 +168,7 @@ static bool lacks_settings(const struct node *node)
                strcmp(here.host, node->question.address.host) != 0;
 }
 
-/* The cluster knows the key. */
+/* Returns the standing of a node whose key the cluster knows. dlockd(8) explains the words. */
 static const char *judge_member(struct node *node)
 {
         bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;

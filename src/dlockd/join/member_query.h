@@ -1,11 +1,12 @@
-/* member_query.h - asks a cluster what it knows of a node of this host: for "dlockctl join", before it uses the code.
+/* member_query.h - asks a cluster what it knows about an existing node of this host.
  *
- * The question has the key of the node, and not the secret of the code. So it lets nobody in.
- * The node need not run. */
+ * "dlockctl join" does this before it uses the code, to learn whether that node is still a member. The question is a
+ * request to join with the node's key, but without the code's secret. So it admits nobody. The node need not be
+ * running. */
 #pragma once
 
 #include "dlockd/join/join.h"
 
-/* Reads the code from standard input, and prints the lines that dlockd(8) describes under --known. number: of the
- * follower; 0: the leader. Returns the exit status. */
+/* Reads the code from standard input, and prints the lines that dlockd(8) describes under --known. number is that of
+ * the follower, or 0 for the leader. Returns the exit status. */
 int member_query_run(const struct join *join, unsigned number);

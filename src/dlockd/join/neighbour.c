@@ -107,7 +107,8 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
                         ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
                 else
                         has_capacity = true;
-        /* The settings give all of them one directory. The check of the offer says what is wrong with it. */
+        /* All numbers seem to be in use if the settings give all followers the same directory. Report them as free, so
+         * that the cluster makes an offer. The check of that offer then says what is wrong with the directory. */
         if (!has_capacity)
                 memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
@@ -153,7 +154,7 @@ bool neighbour_listens_at(const struct config *config, const struct address *add
                (address_is_any(&config->peers) || strcmp(config->peers.host, address->host) == 0);
 }
 
-/* False: no node has this address in its settings. */
+/* Finds the node that has this address in its settings. Returns false if there is none. */
 static bool find_config(const char *config_directory, const struct address *address, struct config *ret_config)
 {
         char ini[CONFIG_PATH_BYTES], error[512];

@@ -10,7 +10,8 @@
 #include "dlockd/daemon.h"
 
 #define REJOIN_FILE "rejoin"
-/* The loss of a voter may start an election, which needs the disk first. */
+/* The file is rewritten only this long after a change. The loss of a voter may start an election, whose writes must not
+ * wait for this one. */
 #define SETTLE_MS 3000
 
 static const char *path_of(const char *directory, const char *name, char path[CONFIG_PATH_BYTES])
@@ -30,7 +31,8 @@ void rejoin_load(struct rejoin *rejoin, const char *directory)
                 (void)!fread(&rejoin->voter, 1, sizeof(rejoin->voter) - 1, file);
 }
 
-/* A node that joins through loopback would listen there, so only a node on loopback may ask such a voter. */
+/* A node that joins through a loopback address also listens on loopback. So a voter with such an address is suitable
+ * only if this node already listens there. */
 static bool may_ask(const struct daemon *daemon, const char *text)
 {
         struct address address;
@@ -39,7 +41,8 @@ static bool may_ask(const struct daemon *daemon, const char *text)
                (!address_is_local(&address) || address_is_local(&daemon->config.peers));
 }
 
-/* False: no other voter is linked now, so the last one is still the best. */
+/* Chooses a linked voter for the file. The only member of a cluster gets an empty one, which deletes the file. Returns
+ * false if the file should stay as it is, for example because no other voter is linked now. */
 static bool find_voter(const struct daemon *daemon, struct rejoin_voter *voter)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -66,7 +69,7 @@ void rejoin_forget(const char *directory)
         (void)unlink(path_of(directory, REJOIN_FILE, path));
 }
 
-/* After a failure, the message names an earlier voter, or advises an invite. */
+/* A failure is ignored. The advice then names the voter from the old file, or tells the operator to make an invite. */
 static void *write_file(void *context)
 {
         const struct rejoin *rejoin = context;
@@ -100,7 +103,8 @@ void rejoin_done(struct rejoin *rejoin)
                 (void)pthread_join(rejoin->writer, NULL);
 }
 
-/* Only the node can sign with a key that systemd decrypts for it. */
+/* The join command must read the key from the file node.key. If systemd passes the key as a credential, only the node
+ * itself can read it. So the advice is then to make an invite. */
 void rejoin_add_advice(const struct daemon *daemon, char error[512])
 {
         const struct rejoin_voter *voter = &daemon->rejoin.voter;

@@ -1,7 +1,8 @@
-/* rejoin.h - the command that replaces this node if its database is damaged (K6).
+/* rejoin.h - prepares the "dlockctl join" command that replaces this node if its database gets damaged.
  *
- * It needs the address and key of another voter, which a damaged database cannot tell. So a sound node keeps them
- * in a file. The code in the command is no secret, because it works only together with this node's key. */
+ * A member may invite its own successor, by signing with its key (K6). The command for that needs the address and the
+ * key of another voter, which a damaged database can no longer supply. So a healthy node keeps both in the file
+ * "rejoin". The code in the command is no secret, because it works only together with this node's private key. */
 #pragma once
 
 #include <pthread.h>
@@ -13,7 +14,7 @@
 
 struct daemon;
 
-/* As in the file. All zero: there is none. */
+/* The content of the file. All zero: no voter is known. */
 struct rejoin_voter {
         struct digest key;
         char address[LIMIT_ADDRESS_BYTES + 1];
@@ -30,9 +31,9 @@ struct rejoin {
 void rejoin_load(struct rejoin *rejoin, const char *directory);
 /* Deletes the file. */
 void rejoin_forget(const char *directory);
-/* Keeps the file up to date, in a thread. */
+/* Keeps the file up to date. A thread writes it, so that the event loop does not wait for the disk. */
 void rejoin_tick(struct daemon *daemon);
 /* Waits for the thread. */
 void rejoin_done(struct rejoin *rejoin);
-/* Appends the ways out to the message about a database that cannot be used. */
+/* Appends advice on how to replace or recover this node to the message about a database that cannot be used. */
 void rejoin_add_advice(const struct daemon *daemon, char error[512]);

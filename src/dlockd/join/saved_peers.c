@@ -54,7 +54,7 @@ void saved_peers_load(struct saved_peers *saved, const char *config_directory)
 
 /* --- writing --- */
 
-/* Adds the other members on this host, or those on other hosts. */
+/* Adds the addresses of other members to the list: those on this host if are_local is true, and otherwise the rest. */
 static void add_members(struct replica *replica, bool are_local, struct config_addresses *list)
 {
         const struct raft_configuration *members = replica_members(replica);
@@ -103,7 +103,7 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
         add_members(replica, false, &list);
         saved->is_needed = list.count > 0 && (config->bootstrap_now || config->join.count == 0);
         add_members(replica, true, &list);
-        /* A new member learns the addresses of the others from the log. */
+        /* A new member knows no addresses until it has received the log. Keep the old file until then. */
         if (list.count == 0 && replica_members(replica)->count != 1)
                 return;
         format_file(&list, config->bootstrap_now, text);
@@ -116,7 +116,7 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
 
 void saved_peers_tick(struct saved_peers *saved, const struct config *config, struct replica *replica, uint64_t now)
 {
-        /* The first other member is noted at once. */
+        /* Look only every LOOK_MS, but write the file at once when the cluster gets its second member. */
         if (now < saved->next && (saved->text[0] || replica_members(replica)->count < 2))
                 return;
         saved->next = now + LOOK_MS;

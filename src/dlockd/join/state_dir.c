@@ -34,7 +34,8 @@ int state_dir_find(const struct join *join, unsigned number, struct place *ret_p
 
 /* --- before the code is used --- */
 
-/* Root creates what is missing of the path. */
+/* Checks a directory that the settings name. If it exists, this user must be able to use it. If not, root will create
+ * it later, so its file system only has to be writable. */
 static int check_directory(const char *directory)
 {
         char path[CONFIG_PATH_BYTES], *found = path;
@@ -55,7 +56,8 @@ static int check_directory(const char *directory)
         return fail("cannot create %s ([node] directory), because %s is read-only", directory, found);
 }
 
-/* The node that is to be replaced may have been here. Its files are kept, also those that are damaged. */
+/* The directory may have the files of the node that the new one replaces. That is no obstacle, even if they are
+ * damaged, because they are moved aside later. */
 int state_dir_check(const struct place *place, struct id128 cluster, const char *name)
 {
         const char *path = place->config.directory;
@@ -66,7 +68,8 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
         if (!place->is_usual && check_directory(path) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
         (void)neighbour_end_command(&place->config, command);
-        /* A database names its node, and the settings may not have the name yet. */
+        /* A database opens only under the name of its node. The settings may not have that name yet, so try the new
+         * node's name too. */
         if (neighbour_look(&config, &found) == NEIGHBOUR_UNREADABLE)
                 (void)snprintf(config.name, sizeof(config.name), "%s", name);
         switch (neighbour_look(&config, &found)) {
@@ -88,7 +91,7 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
         abort();
 }
 
-/* --- afterwards --- */
+/* --- after the cluster has admitted the node --- */
 
 bool state_dir_can_be_renamed(const struct place *place)
 {

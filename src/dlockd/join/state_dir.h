@@ -1,6 +1,10 @@
-/* state_dir.h - the state directory of a node that joins: whether it can be used, and how the node's files get there.
+/* state_dir.h - checks the state directory of a node that joins, and moves the node's files there.
  *
- * The functions that return int return an exit status, and have said why on stderr. */
+ * A join prepares the files in a directory of its own, the "unfinished" one. At the end, that directory is renamed to
+ * the state directory. Where that is not possible, its files are copied. The files of an earlier node are never
+ * deleted.
+ *
+ * The functions that return int return an exit status. After a failure, they have printed the reason on stderr. */
 #pragma once
 
 #include <pwd.h>
@@ -10,20 +14,23 @@
 #include "replica/message.h"
 
 struct place {
-        struct config config; /* of the node that runs there */
-        bool is_usual;        /* its settings name no other directory than its unit does */
+        struct config config; /* the settings of the node that will run there */
+        bool is_usual;        /* its state directory is the default one of its unit */
 };
 
-/* Loads the settings of a node. number: of the follower; 0: the leader. */
+/* Loads the settings of a node. number is that of the follower, or 0 for the leader. */
 int state_dir_find(const struct join *join, unsigned number, struct place *ret_place);
-/* As the user of the nodes. Changes nothing. name: of the new node. */
+/* Checks that a new node of this cluster and name may use the directory. It changes nothing. Call it as the user of the
+ * nodes. */
 int state_dir_check(const struct place *place, struct id128 cluster, const char *name);
 
-/* False: the directory is a mount point, or the settings name it, so it stays and its files are replaced. */
+/* Returns false if the directory must stay, for example because it is a mount point or the settings name it. The caller
+ * then uses state_dir_make and state_dir_fill. */
 bool state_dir_can_be_renamed(const struct place *place);
 /* Renames the unfinished directory to the state directory. An earlier one is kept under another name. */
 int state_dir_rename(const struct place *place, const char *unfinished);
-/* Creates the directory if it is missing. user: its owner; NULL: whoever runs this. */
+/* Creates the directory if it is missing. It will belong to "user", or to the calling user if that is NULL. */
 int state_dir_make(const struct place *place, const struct passwd *user);
-/* As the user of the nodes. Copies the files of the unfinished directory. Earlier files are kept in a subdirectory. */
+/* Copies the files of the unfinished directory into the state directory. Earlier files are moved to a subdirectory.
+ * Call it as the user of the nodes. */
 int state_dir_fill(const struct place *place, const char *unfinished);

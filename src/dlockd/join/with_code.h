@@ -1,8 +1,9 @@
 /* with_code.h - joins a cluster with an invite code, before the new node runs.
  *
- * Dials the node that made the code, and the leader if that is another one. Goes on only with a node that proves the
- * key which the code begins with, so nobody in between learns the secret. The same key gets the same answer, so an
- * attempt that was cut off can be repeated. */
+ * It dials the node that made the code, and then the leader if that is another node. The code begins with the key of
+ * the first node, and that node tells the leader's key. The secret is sent only to a node that proves the expected key,
+ * so nobody in between learns it. The cluster gives the same answer to the same key, so an interrupted attempt can be
+ * repeated. */
 #pragma once
 
 #include "base/bytes.h"
@@ -16,38 +17,38 @@
 struct with_code_answer;
 
 struct with_code {
-        struct address address; /* of a member */
+        struct address address; /* the address of the member that made the code */
         struct invite_code code;
-        const struct tls_key *key;       /* of the new node */
-        bool only_asks;                  /* a query about this key. The code has no secret, so nobody is admitted */
-        const struct id128 *incarnation; /* only_asks: of the node that has the key; NULL: not known */
+        const struct tls_key *key; /* the key of the new node */
+        bool only_asks;            /* only ask what the cluster knows about this key; the code then has no secret */
+        const struct id128 *incarnation; /* for only_asks: that of the node with this key; NULL: not known */
         const struct join *join;         /* the directories of this host */
-        const struct tls_key *former;    /* of a node of this host whose place the new one takes; or NULL */
-        /* Gets what the cluster would answer, before the code is used. name is the one that the host has asked for, or
-         * ""; then it may set one. False: the attempt ends, and it has said why. Leaders of earlier versions make no
-         * such offer. */
+        const struct tls_key *former;    /* the key of a node of this host that the new one replaces, or NULL */
+        /* Is called with the leader's offer, which is the answer that the node would get, before the code is used up.
+         * name has the name that the host has asked for. If it is "", the callback may set one. To end the attempt, the
+         * callback prints the reason and returns false. Leaders of earlier versions make no offer. */
         bool (*accepts)(const struct join *join, const struct with_code_answer *offer,
                         char name[LIMIT_NODE_NAME_BYTES + 1]);
 };
 
 struct with_code_answer {
-        struct node_message reply; /* JOIN_WELCOME; its configuration is in members */
+        struct node_message reply; /* usually JOIN_WELCOME; its configuration is copied to "members" */
         struct bytes members;
         struct id128 incarnation;
-        char address[LIMIT_ADDRESS_BYTES + 16]; /* of the new node; "": on the loopback address of its number */
+        char address[LIMIT_ADDRESS_BYTES + 16]; /* where the new node listens; "": the loopback address of its number */
         char local_host[LIMIT_HOST_BYTES + 1];  /* the address of this host that reaches the cluster */
-        char member[LIMIT_NODE_NAME_BYTES + 1]; /* the node that let it in, */
-        char join[LIMIT_ADDRESS_BYTES + 16];    /* and its address */
-        struct config neighbour; /* NO_ADDRESS: the node that listens there; its name "": it is another process */
-        char problem[512];       /* NO_ADDRESS: for people */
+        char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that admitted the new one */
+        char join[LIMIT_ADDRESS_BYTES + 16];    /* the address of that node */
+        struct config neighbour; /* NO_ADDRESS: the node that listens there; no name: another program does */
+        char problem[512];       /* NO_ADDRESS: a message for people */
 };
 
 enum with_code_outcome {
-        WITH_CODE_DONE,   /* only_asks: there is an answer, in reply.join */
-        WITH_CODE_FAILED, /* it has said why on stderr */
-        /* the cluster wants another key: this one belongs to a member that was removed, or to another one */
+        WITH_CODE_DONE,   /* the node is admitted; with only_asks, reply.join has the answer */
+        WITH_CODE_FAILED, /* the reason has been printed on stderr */
+        /* The node needs a new key, because this one belongs to a removed member or to another member. */
         WITH_CODE_NEW_KEY,
-        WITH_CODE_NO_ADDRESS, /* something on this host listens where the new node would */
+        WITH_CODE_NO_ADDRESS, /* another process of this host listens on the new node's address */
 };
 
 enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer);

@@ -14,11 +14,12 @@
 #define FILE_NAME "replaced"
 #define TEXT_BYTES 256
 #define TICK_MS 20
-/* After an undo, all nodes may start at the same moment. So one look has several calls. */
+/* After a recovery is undone, all nodes may start at the same moment, so the first call may come too early. A look
+ * therefore repeats its call for this long. */
 #define LOOK_MS 2000
 #define CALL_AGAIN_MS 500
 
-/* Clients get this text too, in a refusal of limited size. */
+/* Keep this text short. Clients get it too, in a refusal whose size is limited. */
 static const char *explain(const struct successor *successor, char text[TEXT_BYTES])
 {
         *text = 0;
@@ -32,12 +33,14 @@ void ended_end_node(struct daemon *daemon, const struct successor *successor)
 {
         char text[TEXT_BYTES];
 
-        /* Without the file, the next start ends as soon as it reaches the recovered node. */
+        /* A failed write is ignored. Without the file, the node starts next time, but ends again as soon as it reaches
+         * the recovered node. */
         (void)file_replace(daemon->config.directory, FILE_NAME, successor, sizeof(*successor), 0600);
         daemon_fail(daemon, MESSAGE_REPLACED, explain(successor, text));
 }
 
-/* One look at the recovered node. It has a loop of its own, because the node has not started. */
+/* A look is one series of calls to the recovered node. It has its own event loop, because this node has not started
+ * yet. */
 struct look {
         struct caller caller;
         struct call call;
@@ -82,7 +85,8 @@ int ended_wait_for_undo(struct daemon *daemon)
         struct id128 cluster;
         int r;
 
-        /* A rescue of this node has given it another cluster, which nobody has replaced. */
+        /* The node may start if there is no file. It may also start if it was rescued itself since then, because the
+         * file is about a cluster that it has left. */
         if (!file_read(text_add(path, sizeof(path), "%s/" FILE_NAME, directory), &successor, sizeof(successor)) ||
             (store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster)))
                 return 0;

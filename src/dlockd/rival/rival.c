@@ -14,9 +14,10 @@
 #define FILE_NAME "former-voters"
 #define TROUBLE_KEY "second-cluster"
 #define CALL_AGAIN_MS 1000
-/* A rival that runs is seen every few seconds. */
+/* The problem ends if no rival was seen for this long. A running rival is seen every few seconds. */
 #define GONE_MS 8000
-/* The other members link within this time, and tell a node that was away who has been removed meanwhile. */
+/* How long a node that does not lead waits between the proof and its end. The other members link within this time, and
+ * tell it if the member with the proof has been removed. */
 #define HEAR_MEMBERS_MS 3000
 
 static struct caller caller_of(const struct daemon *daemon)
@@ -24,7 +25,7 @@ static struct caller caller_of(const struct daemon *daemon)
         return (struct caller){ .loop = daemon->loop, .key = daemon->key, .name = daemon->config.name };
 }
 
-/* --- B6: both sides list a problem --- */
+/* --- while two rivals reach each other, both list a problem (B6) --- */
 
 static bool is_rival(const struct daemon *daemon, struct id128 cluster)
 {
@@ -33,7 +34,8 @@ static bool is_rival(const struct daemon *daemon, struct id128 cluster)
         return !id128_is_null(cluster) && (lineage_replaces(own, cluster) || lineage_replaces(cluster, own));
 }
 
-/* A rival has several nodes. The problem keeps naming one of them, so that its text does not change all the time. */
+/* Lists the problem of a second cluster. That cluster may have several nodes. The problem keeps naming the same node
+ * while that one is seen, so that its text does not change all the time. */
 static void report_rival(struct daemon *daemon, struct id128 cluster, const char *where)
 {
         const char *what = lineage_replaces(cluster, daemon->identity.cluster)
@@ -55,7 +57,8 @@ static void report_rival(struct daemon *daemon, struct id128 cluster, const char
 
 /* --- the new cluster calls the old one --- */
 
-/* The file stays behind if a rescue is interrupted or undone, so it counts only for the cluster that it names. */
+/* Loads the file of former voters. An interrupted or undone rescue leaves the file behind, so it counts only if it
+ * names this node's cluster. */
 static void load_voters(const char *directory, struct id128 cluster, struct former_voters *ret_former)
 {
         char path[CONFIG_PATH_BYTES] = "";
@@ -76,7 +79,8 @@ static void add_voter(struct former_voters *former, const char *address)
                 }
 }
 
-/* The old cluster may itself be a rescued one, whose lost voters can still come back. */
+/* The old cluster may itself come from a rescue, and the voters that were lost before that one can still come back. So
+ * their addresses are kept too. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(old));
@@ -106,8 +110,9 @@ static bool is_address_of_member(const struct daemon *daemon, const char *addres
         return false;
 }
 
-/* The first call finds out who is there. If that is a rival, a second call tells it of this cluster. A host that has
- * joined gets no calls, because they would start a node that was stopped on purpose. */
+/* Calls a voter of the old cluster again and again. The first call finds out which cluster answers there. If it is a
+ * rival, a second call tells it about this cluster. An address that now belongs to a member gets no calls, because a
+ * call would start a node that was stopped on purpose. */
 static void call_former_voter(struct daemon *daemon, struct call *call, const char *address)
 {
         struct caller caller = caller_of(daemon);
@@ -123,9 +128,10 @@ static void call_former_voter(struct daemon *daemon, struct call *call, const ch
         call_start(call, &caller, address, daemon->now);
 }
 
-/* --- B5: the old cluster asks for the proof --- */
+/* --- a node of the old cluster asks for the proof, and ends if it gets one (B5) --- */
 
-/* NULL: the node is no member any more, or is a guest, whose word counts for nothing (K4). */
+/* Returns the member with this id. Returns NULL if the node is no longer a member, or is a guest, which is not trusted
+ * (K4). */
 static const struct raft_member *find_trusted(const struct daemon *daemon, uint64_t node)
 {
         const struct raft_member *member = raft_configuration_find(replica_members(daemon->replica), node);
@@ -133,7 +139,8 @@ static const struct raft_member *find_trusted(const struct daemon *daemon, uint6
         return member && !member->guest ? member : NULL;
 }
 
-/* A refusal is only a text for people. The call finds out whether the member is in another cluster now. */
+/* A member has refused this node's link. The refusal has only a text for people, and proves nothing. So this node calls
+ * the member, to find out whether it is in another cluster now. */
 void rival_on_refused(void *context, uint64_t node)
 {
         struct daemon *daemon = context;
@@ -179,8 +186,9 @@ static void judge_answer(struct daemon *daemon)
                 rival->proved_at = daemon->now;
 }
 
-/* A removed member still has its key, and this node may not have heard of the removal yet. So it first gives the others
- * time to tell it. A leader has the newest list of members, and ends at once, because only a leader grants locks. */
+/* Ends this node after the proof, unless the member has been removed or has linked again. A removed member still has
+ * its key, and this node may not have heard of the removal yet. So it first gives the other members time to tell it. A
+ * leader ends at once: it has the newest list of members, and would keep granting locks while it waited. */
 static void end_if_replaced(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);

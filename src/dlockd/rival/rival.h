@@ -1,25 +1,26 @@
-/* rival.h - after a rescue, the old cluster must not go on beside the new one (B5, B6).
+/* rival.h - after a rescue, the old cluster must not keep running beside the new one (B5, B6).
  *
  * Hosts that seemed lost may come back with a majority. Their cluster and the rescued one are then rivals: both grant
- * the same locks. Their ids show that they are related (format/lineage.h), and they meet in two ways:
+ * the same locks. The ids of the two clusters show that they are related (format/lineage.h). They meet in two ways:
  *
- * - An old node dials the rescued one as a member, and is refused.
- * - The rescued node calls the voters of the old cluster. They would not dial it if it was stopped cleanly before, or
- *   if it is on a new host.
+ * - An old node dials the rescued node, which it still takes for a member, and is refused.
+ * - The rescued node calls the voters of the old cluster. This is needed because they do not dial a node that was
+ *   stopped cleanly, and do not know a node on a new host.
  *
- * Either way, both sides list a problem. Anybody can claim to be a rival, so a claim ends no node. Instead, the old
- * node calls the member at the address in its log. A recovered node keeps its key. If it proves that key there, and is
- * in a cluster that replaces the old one, the old node ends (ended.h). A restored node has a new key, and no proof. */
+ * Either way, both sides list a problem. But anybody can claim to be a rival, so a claim alone ends no node. The old
+ * node asks for a proof: it calls the member at the address that its own log has. A recovered node keeps its key. If
+ * the node at that address proves the member's key, and its cluster replaces the old one, the old node ends (ended.h).
+ * A node that was restored from a backup has a new key, so it can give no such proof. */
 #pragma once
 
 #include "dlockd/rival/call.h"
 #include "dlockd/rival/ended.h"
 #include "replica/replica.h"
 
-/* Enough for two rescues in a row. */
+/* The list has room for the voters of two rescues in a row. */
 #define FORMER_VOTERS_MAX ((size_t)2 * LIMIT_VOTERS)
 
-/* The voters of the cluster that a rescue has replaced, as the file has them. */
+/* The content of the file "former-voters": the voters of the cluster that a rescue has replaced. */
 struct former_voters {
         struct id128 new_cluster;
         char addresses[FORMER_VOTERS_MAX][LIMIT_ADDRESS_BYTES + 1]; /* "": no voter */
@@ -30,21 +31,22 @@ struct rival {
         struct call former_calls[FORMER_VOTERS_MAX];
 
         struct call member_call;
-        uint64_t member;            /* whom that call asks */
+        uint64_t member;            /* the member that member_call asks */
         struct successor successor; /* what the log says about this member */
-        uint64_t proved_at;         /* when it proved that it has replaced this cluster; 0: it has not */
+        uint64_t proved_at;         /* when that member proved that its cluster replaces this one; 0: no proof */
 
-        char seen_where[LIMIT_ADDRESS_BYTES + 1]; /* the rival that the problem names */
-        uint64_t seen_at;                         /* 0: there is no problem */
+        char seen_where[LIMIT_ADDRESS_BYTES + 1]; /* the address of the rival that the problem names */
+        uint64_t seen_at;                         /* when that rival was last seen; 0: no problem is listed */
 };
 
-/* For a rescue: saves the addresses of the old cluster's voters, except that of member own. 0 or -errno. */
+/* A rescue calls this to save the addresses of the old cluster's voters. "own" is the rescued member, which is left
+ * out. Returns 0 or -errno. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster);
 
 void rival_start(struct daemon *daemon);
 void rival_tick(struct daemon *daemon);
 void rival_done(struct rival *rival);
 
-/* For the hub. */
+/* Callbacks for the hub: a node of another cluster has dialled this one, or a member has refused this node's link. */
 void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof);
 void rival_on_refused(void *context, uint64_t node);
