@@ -69,6 +69,12 @@ def section(name, heading):
     return [example.text for example in examples(name, HOSTS) if example.heading == heading]
 
 
+def other_ways():
+    """The commands in the table OTHER WAYS TO RUN ONCE of dlock-jobs(7). The first needs root and systemd."""
+    table = text_of("dlock-jobs").partition("\n## OTHER WAYS TO RUN ONCE\n")[2]
+    return re.findall(r"^\| [^|]* \| `(dlockctl [^`]*)` \|", table, re.M)
+
+
 def for_programmers(heading):
     """The text of the example under that heading of dlock-programming(7)."""
     (text,) = (example.text for example in examples("dlock-programming", PROGRAMMER) if example.heading == heading)

@@ -13,10 +13,11 @@ from programs import FOR_PYTHON
 from runs import environment_of
 
 sys.path.append(str(ROOT / "tests"))
-from guides import BACKGROUND, BLOCK, HERE, examples, names, prints, text_of
+from guides import BACKGROUND, BLOCK, HERE, Example, examples, names, other_ways, prints, text_of
 
 # Programs of the reader: each notes how it was called.
 PROGRAMS = {name: "" for name in ("backup.sh", "read-it", "write-it", "build-it", "move-it", "systemctl")}
+PROGRAMS |= {"migrate.sh": "", "renew.sh": "", "purge.sh": ""}
 PROGRAMS |= {"make-report": "echo a report", "app": "exec sleep infinity"}
 GRANTED = re.compile(r"granted.*?, token (\d+)")
 
@@ -78,6 +79,16 @@ def follow(name):
 
 def test_the_examples_of_dlock_jobs():
     follow("dlock-jobs")
+
+
+def test_the_other_ways_of_dlock_jobs_run_their_command_once():
+    _, *commands = other_ways()
+    assert len(commands) == 3, commands
+    with Cluster() as cluster, contextlib.ExitStack() as stack:
+        reader = Reader(cluster, stack)
+        for command in commands:
+            reader.type_in(Example("", HERE, f"{command}\n{command}"))
+            assert reader.calls(command.split()[-1]) == 1, reader.output()
 
 
 def test_the_examples_of_dlock_locks():

@@ -12,7 +12,7 @@ from test_jobs import NOTE, NOTES, inside
 from test_timers import all_connected
 
 sys.path.append(str(ROOT / "tests"))
-from guides import section
+from guides import other_ways, section
 
 INTERVAL_S = 120
 SCHEDULE = "'*/2 * * * *' --late-after 40s"
@@ -321,7 +321,7 @@ def test_the_examples_of_dlock_jobs(labs):
     host = one_host(labs)
     host.write("/usr/local/sbin/backup.sh", '#!/bin/sh\necho "$DLOCK_NAME $*" >>/var/log/runs\n', 0o755)
     for text in (*section("dlock-jobs", "ADD A JOB"), *section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB"),
-                 *section("dlock-jobs", "PREFER ONE HOST"), *section("dlock-jobs", "LET ANOTHER HOST TAKE OVER"),
+                 *section("dlock-jobs", "PREFER ONE HOST"), other_ways()[0],
                  *section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK")):
         host.run(["sh", "-ec", text])
     host.run("dlockctl job remove hourly && dlockctl job run import && dlockctl job run weekly")
