@@ -1,7 +1,12 @@
-/* base_sum.h - whether the rows of a base snapshot are those that were written (U1). Shared by replica and store.
+/* base_sum.h - checks that the rows of a base snapshot are the ones that were written (U1). Shared by replica and
+ * store.
  *
- * From LEVEL_SUM on, the table "promise" has a row "sum". Its number adds up the hashes of all other rows.
- * Its body is a format byte and the index of the base snapshot. */
+ * The base snapshot is the lock table as the database stores it, one row for each record. A bad disk can change or lose
+ * a row without any error. So from LEVEL_SUM on, each base snapshot includes one more row, with the key "sum" in the
+ * table "promise". Its number is the sum of the hashes of all other rows. Its body is a format byte and the index of
+ * the base snapshot.
+ *
+ * To check a base snapshot, a reader adds up the hashes again, and compares the result with that row. */
 #pragma once
 
 #include <string.h>
@@ -14,10 +19,11 @@
 #define BASE_SUM_KEY "sum"
 #define BASE_SUM_FORMAT 1
 
-/* Begin with zeros, and add all rows in any order. */
+/* The state of one check. Start with zeros, pass every row to base_sum_add in any order, and then call
+ * base_sum_is_right. */
 struct base_sum {
         uint64_t counted;
-        uint64_t stored, index; /* from the row "sum"; 0: it is missing or malformed */
+        uint64_t stored, index; /* as the row "sum" has them; 0 if that row is missing or malformed */
 };
 
 static inline bool base_has_sum(const struct raft_base *base)

@@ -1,15 +1,19 @@
-/* repair.h - consensus while the state of a node is damaged (U5, U6).
+/* repair.h - what Raft does while a node's lock table is damaged (U5, U6).
  *
- * The log, the term and the vote of such a node are sound, so it acknowledges, commits and votes as before.
- * It applies nothing more, and accepts any snapshot that is newer than its state. That snapshot ends the damage.
+ * Only the table of such a node is wrong. Its log, its term and its vote are sound, so it still acknowledges entries
+ * and votes. But it applies no more entries. The leader repairs it by sending a snapshot, and the node accepts any
+ * snapshot that is newer than its table.
  *
- * Its log may be the only one that can win an election. So it campaigns late, as a witness does.
- * As leader, it proposes nothing and sends no snapshot. It replicates its log, and hands over. */
+ * A damaged node should not lead, because it cannot decide requests. But it may have the newest log, and then no other
+ * node can win an election. So it still campaigns, but later than the others. If it wins, it proposes no changes and
+ * sends no snapshot. It only replicates its log, and then hands leadership to another voter. */
 #pragma once
 
 #include "raft/raft.h"
 
+/* Tells Raft that this node's table is damaged. Installing a snapshot ends that state. */
 void raft_mark_damaged(struct raft *raft);
-/* A damaged member needs a snapshot after this index. It repeats that once in an election timeout, or more often.
- * Only a leader acts on it. */
+/* Call this when a member reports that it is damaged. applied is the last entry that it has applied, so it needs a
+ * snapshot with a higher index. The member repeats its report at least once in each election timeout. Only a leader
+ * acts on it. */
 void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied);

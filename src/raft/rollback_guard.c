@@ -1,11 +1,16 @@
+/* rollback_guard.c - the three checks against a voter that was rolled back. rollback_guard.h explains them.
+ *
+ * In the names of fields here, a "promise" is an acked index: by acknowledging an entry, a voter promised to keep
+ * it. */
 #include "raft/rollback_guard.h"
 
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
-/* --- what a leader remembers of the others --- */
+/* --- a leader remembers what the other voters have acknowledged (P10) --- */
 
-/* NULL: the node has none yet, and there is no capacity. */
+/* Returns the record of this voter. If it has none, it gets an unused record, or that of a node that no longer votes.
+ * Returns NULL if all records are in use. */
 static struct voter_memory *memory_of(struct raft *raft, uint64_t node)
 {
         struct voter_memory *all = raft->memories, *place = NULL;
@@ -21,7 +26,8 @@ static struct voter_memory *memory_of(struct raft *raft, uint64_t node)
         return place;
 }
 
-/* Only what is committed counts, because a later leader may replace the rest. */
+/* Updates the acked index of a voter. Only committed entries count, because a later leader may rightly replace the
+ * others. */
 void raft_remember(struct raft *raft, const struct progress *progress)
 {
         uint64_t index = MIN(progress->match, raft->commit), term = 0;
@@ -30,7 +36,7 @@ void raft_remember(struct raft *raft, const struct progress *progress)
 
         if (!memory || index <= memory->promise.index)
                 return;
-        (void)raft_log_term(&raft->log, index, &term); /* it may have left memory */
+        (void)raft_log_term(&raft->log, index, &term); /* if the entry is no longer in memory, the old term stays */
         memory->promise = (struct raft_acked){ .log_term = MAX(term, memory->promise.log_term), .index = index };
 }
 
@@ -58,7 +64,7 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
         raft->memories[place] = (struct voter_memory){ .node = node, .promise = *acked };
 }
 
-/* --- P10: what this node has acknowledged --- */
+/* --- this node hears what it has acknowledged (P10) --- */
 
 static bool covers_acked(const struct raft_acked *acked, uint64_t log_term, uint64_t index)
 {
@@ -79,7 +85,7 @@ uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked)
         return raft->promised_to;
 }
 
-/* --- P11: a copy may have acknowledged what any other voter has --- */
+/* --- this node's database is a copy, so it may have forgotten any entry that another voter has (P11) --- */
 
 void raft_doubt_log(struct raft *raft)
 {
@@ -96,7 +102,8 @@ static bool is_behind(uint64_t log_term, uint64_t index, const struct raft_acked
         return log_term < other->log_term || (log_term == other->log_term && index < other->index);
 }
 
-/* Without a leader, every voter asks for votes sooner or later, and so tells where its log ends. */
+/* Notes where a candidate's log ends. While there is no leader, every voter asks for votes sooner or later, so this
+ * node learns the ends of all logs. */
 void raft_hear_candidate(struct raft *raft, const struct raft_message *message)
 {
         struct voter_memory *memory = raft->doubts_log ? memory_of(raft, message->node) : NULL;
@@ -107,7 +114,8 @@ void raft_hear_candidate(struct raft *raft, const struct raft_message *message)
         memory->log = (struct raft_acked){ .log_term = message->log_term, .index = message->index };
 }
 
-/* A leader that has committed an entry of its term has everything that was committed before. */
+/* Ends the doubt when this node has stored all that the leader has committed. The leader's commit index must be in its
+ * own term, because only then does it cover everything that earlier leaders committed. */
 void raft_hear_commit(struct raft *raft, uint64_t commit)
 {
         uint64_t term;
@@ -117,6 +125,9 @@ void raft_hear_commit(struct raft *raft, uint64_t commit)
                 raft->doubts_log = false;
 }
 
+/* True if this node may vote for a node whose log ends at this position. That node may be this one. The log must reach
+ * this node's acked index. While this node doubts its own log, the log must also be at least as new as that of every
+ * other voter. */
 bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
@@ -134,9 +145,10 @@ bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
         return covers_acked(&raft->promised, log_term, index);
 }
 
-/* --- when it is too late --- */
+/* --- a leader that lacks committed entries was elected all the same --- */
 
-/* Terms never fall in a log. So at or below the commit index, no entry has a later term than the entry there. */
+/* True if the leader's entry with this index and term cannot be the one that this node has committed. Terms never fall
+ * along a log. So up to the commit index, no entry can have a later term than the entry at the commit index. */
 static bool contradicts_commit(const struct raft *raft, uint64_t index, uint64_t term)
 {
         uint64_t own;

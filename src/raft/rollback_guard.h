@@ -1,7 +1,14 @@
-/* rollback_guard.h - a voter that was set back to an older copy of its database (P10, P11).
+/* rollback_guard.h - protects elections from a voter that was rolled back to an older copy of its database.
  *
- * Raft is safe only if a voter keeps what it has acknowledged. A voter that has lost a part of it must not help to
- * elect a leader that lacks the same part. It cannot know of the loss by itself, so the others tell it. */
+ * Raft is safe only if a voter never forgets an entry that it has acknowledged. A voter forgets entries when somebody
+ * restores its host from a disk snapshot or a file backup. It could then help to elect a leader that lacks a committed
+ * entry, and a lock could get two holders. Three checks guard against that:
+ *
+ * - A leader remembers each voter's acked index: the newest committed entry that the voter has acknowledged. It tells
+ *   the voter when they link again. If the voter lacks that entry, it votes only for nodes that have it (P10).
+ * - A node that finds that its database file is a copy doubts its log. It votes for nobody until it has caught up with
+ *   a leader, or knows where the logs of all other voters end (P11).
+ * - If a wrong leader was elected all the same, a node that has committed more notices the contradiction, and stops. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,26 +20,31 @@
 struct raft;
 struct raft_message;
 
-/* The end of a log. */
+/* A position in a log: the term and the index of an entry. */
 struct raft_acked {
         uint64_t log_term, index;
 };
 
-/* The newest committed entry that the voter has acknowledged to this node. NULL: none is known. */
+/* Returns the newest committed entry that this voter has acknowledged to this node, or NULL if none is known. */
 const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node);
-/* The same for all voters. ret_all_acked[i] belongs to ret_nodes[i], which is 0 for an unused place. */
+/* Returns the same for all voters, so that the caller can store it. ret_all_acked[i] belongs to the voter ret_nodes[i],
+ * which is 0 if that element is unused. */
 void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_all_acked[LIMIT_VOTERS]);
-/* Before the first event: restores one place that raft_all_acked returned before a restart. */
+/* After a restart, and before the first event: restores one element that raft_all_acked returned. place is its position
+ * in the arrays. */
 void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked);
-/* Another node reports what this node has acknowledged to it. */
+/* Call this when another node reports what this node has acknowledged to it. If the log lacks that entry, this node was
+ * rolled back. */
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
-/* Returns the last node whose report proved that this node was set back, or 0. ret_acked gets the report. */
+/* Returns the last node whose report proved that this node was rolled back, or 0 if none did. ret_acked gets the
+ * report. */
 uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked);
 
-/* Before the first event: the database is a copy, which may be an older one. */
+/* Call this before the first event if the database file is a copy, and so may be out of date. */
 void raft_doubt_log(struct raft *raft);
-/* True until the node has caught up with a leader, or leads. */
+/* True from raft_doubt_log on, until the node has caught up with a leader or has become the leader. */
 bool raft_doubts_log(const struct raft *raft);
 
-/* The message is from a leader that lacks an entry that this node knows as committed. This node must not follow it. */
+/* True if the message comes from a leader whose log lacks an entry that this node knows to be committed. This node must
+ * not follow such a leader. */
 bool raft_contradicts(const struct raft *raft, const struct raft_message *message);
