@@ -1,4 +1,12 @@
-/* admission.c - which nodes may link to this one, and the keys by which they are known. */
+/* admission.c - decides which nodes may link to this one.
+ *
+ * The configuration lists each member with its public key. A process on another host is accepted as a member only if
+ * its link proves that key (K1). A process on this host needs no key, because the kernel tells who runs it.
+ *
+ * A node that was off for a while has an old configuration, and would refuse the members that have joined since. Two
+ * things prevent that. Members send each other their newest committed configuration when they link, and a node uses
+ * this "heard" configuration until its own log has caught up. And the leader signs the key of each new member, so that
+ * a node that knows the signer can accept the new member without knowing it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +15,8 @@
 
 /* --- who is a member --- */
 
-/* This node's log may end in entries that another leader has replaced since. */
+/* True if this node's log has the entry of the heard configuration. The index alone does not prove that, because the
+ * log may end in uncommitted entries that another leader has replaced since. */
 static bool has_heard_entry(const struct replica *replica)
 {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->heard_members->index);
@@ -61,7 +70,8 @@ bool replica_hear_members(struct replica *replica, uint64_t index, const void *b
         return true;
 }
 
-/* The other node may have been away while members joined, and would refuse them. */
+/* The other node may have been off while members joined. Without the newer configuration, it would refuse their
+ * links. */
 void replica_tell_members(struct replica *replica, uint64_t node)
 {
         const struct raft_configuration *newest = raft_configuration_at(replica->raft, raft_commit(replica->raft));
@@ -82,7 +92,8 @@ void replica_tell_members(struct replica *replica, uint64_t node)
 
 /* --- who may link --- */
 
-/* The other members may all be lost. The leader that let the node in has signed for its key. */
+/* True if a known member that is not a guest has signed the key of the node that wants to link. The leader that
+ * admitted that node made the signature. It lets the two nodes link even if all other members are lost. */
 static bool is_vouched_for(const struct replica *replica, const struct link_proof *proof)
 {
         const struct raft_member *member = replica_next_member(replica, 0);
@@ -94,7 +105,9 @@ static bool is_vouched_for(const struct replica *replica, const struct link_proo
         return member && !member->guest;
 }
 
-/* A member that this node does not know may have joined while it was away. */
+/* Judges a node that claims an id that is not in the configuration. An id is the index of the entry that admitted the
+ * node. If this node has seen that index, the member must have been removed since. Otherwise it may have joined while
+ * this node was off. */
 static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
@@ -106,7 +119,8 @@ static enum replica_verdict judge_stranger(const struct replica *replica, uint64
                                                                                                 : REPLICA_NOT_YET;
 }
 
-/* K1 */
+/* A process on another host must prove the member's key on an encrypted link (K1). A member that joined before there
+ * were keys has none to prove. */
 static enum replica_verdict judge_key(const struct raft_member *member, const struct link_proof *proof)
 {
         if (proof->is_local || digest_is_null(&member->key))
@@ -124,10 +138,10 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
                                  *self = replica_find_member(replica, raft_id(replica->raft));
 
         if (raft_id(replica->raft) == 0 || members->count == 0)
-                return REPLICA_LINK; /* it knows nobody yet */
+                return REPLICA_LINK; /* this node has not joined yet, so it knows no members */
         if (level < members->level)
                 return REPLICA_OUTDATED;
-        if (node == 0) /* it may ask to join */
+        if (node == 0) /* the other node is not a member, and may ask to join */
                 return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN
                                                                                                        : REPLICA_LINK;
         if (!member)
@@ -144,10 +158,10 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key)
 {
         if (raft_role(replica->raft) == RAFT_LEADER)
-                (void)raft_set_key(replica->raft, node, key); /* not now: the member says it again */
+                (void)raft_set_key(replica->raft, node, key); /* if this fails now, the member sends its key again */
 }
 
-/* Repeats this node's key to the leader until the configuration has it. */
+/* Sends this node's key to the leader again and again, until the configuration has it. */
 void replica_tell_key(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);

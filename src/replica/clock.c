@@ -1,4 +1,13 @@
-/* clock.c - how old the cluster is, also after a time without a leader or without any node (T8). */
+/* clock.c - keeps the age of the cluster, also while it has no leader or all its nodes are off (T8).
+ *
+ * Cluster time, the clock in the log, stands still while there is no leader. That is safe for leases, but a daily job
+ * must be due after a day, even if the cluster was off all night. So periods are measured in the age, which is cluster
+ * time plus all time without a leader.
+ *
+ * While a node hears a leader, it takes the age from that leader. Otherwise it counts on with its own monotonic clock.
+ * To bridge a restart, it stores the wall-clock time at which the age was 0, and calls that the birth of the cluster.
+ * In an election, each vote carries the voter's age, and the new leader takes the median. So one wrong clock does not
+ * change the age. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,16 +15,18 @@
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
-/* A restart continues cluster time from the last entry. So a leader that has nothing to do appends an empty one after
- * this time. While a new cluster grants nothing, it does so sooner, because that wait would begin again. */
+/* After a restart of all nodes, cluster time continues from the last entry, and the time since that entry is lost. To
+ * lose little, an idle leader appends an empty entry after IDLE_ENTRY_MS. A restored or recovered cluster first waits
+ * for old leases to expire. During that wait the leader uses QUIET_ENTRY_MS, so that a restart does not make the wait
+ * begin again. */
 #define IDLE_ENTRY_MS (10 * 60 * 1000)
 #define QUIET_ENTRY_MS 10000
 
-/* The row of the table "promise" in which a node keeps when the cluster was born, by its own wall clock. Its label is
- * the id of the node, because snapshots bring the row of their sender. */
+/* A node stores the birth of the cluster, by its own wall clock, in this row of the table "promise". The row's label is
+ * the id of the node. A snapshot brings along the row of its sender, and the label tells the receiver to ignore it. */
 #define BORN_KEY "born"
-#define BORN_BODY "\1" /* only the format; the record's number is the value */
-/* It is written again when it differs by so much: somebody has set the clock. */
+#define BORN_BODY "\1" /* only a format byte; the time is in the row's number */
+/* The row is written again if the birth has moved by this much, which happens when somebody sets the wall clock. */
 #define BORN_DIFFERS_MS 1000
 
 void replica_keep_time(struct replica *replica)
@@ -28,7 +39,8 @@ void replica_keep_time(struct replica *replica)
                 (void)raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
-/* The leader's count is right from its first committed entry on, because that entry includes the time before it. */
+/* True if the leader's age can be trusted. That is so once this node has applied an entry of the leader's term, because
+ * the first entry of a term adds the time without a leader. */
 static bool leader_is_settled(const struct replica *replica)
 {
         return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft) &&
@@ -40,7 +52,8 @@ static uint64_t told_age_ms(const struct replica *replica)
         return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 }
 
-/* A recent age from the leader replaces the node's own count. If the leader is silent, the own clock goes on. */
+/* Returns the leader's age if the leader has sent a new one, and otherwise this node's own count. Just after this host
+ * was suspended, the leader's age may be from before the suspension, so it cannot lower the count then. */
 static uint64_t corrected_age_ms(const struct replica *replica)
 {
         const struct age *age = &replica->age;

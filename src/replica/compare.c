@@ -1,12 +1,15 @@
+/* compare.c - computes, sends and compares the sums of the tables. compare.h explains the mechanism. */
 #include "replica/compare.h"
 
 #include "base/cleanup.h"
 #include "raft/repair.h"
 #include "replica/internal.h"
 
-/* Under load, nodes note their sums at the first entry in each such span of cluster time. All versions must agree. */
+/* Cluster time is divided into spans of this length, and each node computes its sum at the first entry of each span. So
+ * the nodes of a busy cluster pick the same entries. All versions of dlockd must use the same length. */
 #define SPAN_MS 10000
-/* A table is quiet after this time for each member. So a large cluster sends no more reports than a small one. */
+/* A node also computes its sum when no entry has come for this time, multiplied by the number of members. So a node in
+ * a large cluster sends no more reports in a second than one in a small cluster. */
 #define QUIET_MS_PER_MEMBER 200
 
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node)
@@ -58,7 +61,8 @@ static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
         return true;
 }
 
-/* One voter against one learner proves nothing. They are often two voters, one of which has just restarted (M5). */
+/* If there is only one voter, its sum alone does not prove that a learner is wrong. Such a pair is often a cluster of
+ * two voters, one of which has given up its vote for a restart (M5). So a single voter outvotes only guests. */
 static bool can_be_outvoted(const struct replica *replica)
 {
         return replica->comparison.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));
@@ -90,7 +94,8 @@ static void compare_sums(struct replica *replica)
 
 /* --- this node's sum --- */
 
-/* All nodes count the voters of the same index. So the latest majority that outvotes a node is not outvoted itself. */
+/* Computes this node's sum, and remembers who the voters are at this index. All nodes count the same voters for one
+ * index, so only one sum can have a majority there. */
 static void note_sum(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
@@ -181,7 +186,7 @@ void compare_link(struct replica *replica, uint64_t node)
         compare_sums(replica);
 }
 
-/* NULL: there is no place for another member. */
+/* Returns the member's report, and adds an empty one if it has none. Returns NULL if the array is full. */
 static struct table_report *find_place(struct comparison *comparison, uint64_t node)
 {
         for (size_t i = 0; i < comparison->other_count; i++)

@@ -1,45 +1,53 @@
-/* compare.h - the members compare the sums of their tables (U3).
+/* compare.h - the members compare their lock tables, to find a node whose table is wrong (U3).
  *
- * A node notes its sum at entries that all nodes pick alike, and when no entry has come for a moment.
- * It reports the latest one to all linked members. Two sums are compared only if they have the same index.
- * A node is damaged if a majority of the voters of that index has one other sum. So a wrong leader is outvoted, too. */
+ * All nodes apply the same entries, so their tables must be equal at the same index. A bug or bad memory can break
+ * that. To notice it, each node computes the sum of its table, which is a checksum over all records. It sends the
+ * latest sum, with its index, to all linked members.
+ *
+ * Two sums can be compared only if they have the same index. So all nodes compute theirs at the same entries, such as
+ * the first one in every ten seconds, and also when no new entry has come for a moment.
+ *
+ * If a majority of the voters agrees on a sum that differs from a node's own, that node is outvoted, and counts as
+ * damaged (damage.h). This can happen to the leader too. */
 #pragma once
 
 #include "replica/replica.h"
 
-/* One member's latest sum, and the result of its comparison. */
+/* The latest sum that one member has reported, and how it compares with this node's. */
 struct table_report {
         uint64_t node;
-        uint64_t index, sum;        /* index 0: it has noted none */
-        uint64_t equal_index;       /* the last entry at which both sums were equal, or 0. In this node's own report, a
-                                     * majority and all linked voters had the same sum at that entry */
-        uint64_t repaired_until_ms; /* it was repaired, and says so until this time */
+        uint64_t index, sum; /* the sum after the entry at index; index 0: there is no sum yet */
+        /* The last index at which the member's sum was equal to this node's, or 0. In this node's own report, it is the
+         * last index at which a majority of the voters, and all linked voters, had this node's sum. */
+        uint64_t equal_index;
+        uint64_t repaired_until_ms; /* the member was repaired recently, which is shown until this time */
         bool is_damaged;
-        bool differs; /* from this node's, at the last comparison */
+        bool differs; /* its sum differed from this node's at the last comparison */
 };
 
 struct comparison {
         struct table_report own;
-        struct table_report others[LIMIT_MEMBERS]; /* of linked members */
+        struct table_report others[LIMIT_MEMBERS]; /* the reports of the linked members */
         size_t other_count;
-        uint64_t voters[LIMIT_VOTERS]; /* as of own.index */
+        uint64_t voters[LIMIT_VOTERS]; /* the voters at the entry own.index */
         size_t voter_count;
         uint64_t applied_ms;     /* when the table last changed */
-        uint64_t next_report_ms; /* UINT64_MAX: all linked members have the report */
+        uint64_t next_report_ms; /* when to send the own report; UINT64_MAX: it has been sent */
 };
 
-/* NULL: the member has reported nothing on its present link. node may be this node. */
+/* Returns the report of a member, or of this node. Returns NULL if the member has sent none since it linked. */
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node);
-/* The time since the member's last repair, at least 1. 0: it reports none. */
+/* Returns the time since the member was last repaired, which is at least 1. Returns 0 if it reports no recent
+ * repair. */
 uint64_t compare_repaired_ago_ms(const struct replica *replica, const struct table_report *report);
 
 /* --- for the files of replica/ --- */
 
-/* The entry was applied. previous_ms is the cluster time of the entry before it. */
+/* Call this after each entry that is applied. previous_ms is the cluster time of the entry before it. */
 void compare_after_entry(struct replica *replica, const struct raft_entry *entry, uint64_t previous_ms);
-/* The table is damaged, or was replaced. */
+/* Forgets this node's sum. Call it when the table turns out to be damaged, or when a snapshot has replaced it. */
 void compare_reset(struct replica *replica);
 void compare_tick(struct replica *replica);
-/* The link to the member is new, has ended, or has lost messages. */
+/* Call this when the link to a member comes up, ends, or has lost messages. */
 void compare_link(struct replica *replica, uint64_t node);
 void compare_message(struct replica *replica, uint64_t node, const struct node_sum *told);

@@ -1,3 +1,4 @@
+/* damage.c - enters and leaves the damaged state, and checks and writes the sum on disk. damage.h explains both. */
 #include "replica/damage.h"
 
 #include "raft/repair.h"
@@ -34,7 +35,8 @@ void damage_begin(struct replica *replica, enum damage damage)
         replica->must_spoil_sum = damage != DAMAGE_ROWS;
         raft_mark_damaged(replica->raft);
         compare_reset(replica);
-        /* F3: the next leader decides again what this one has not answered. */
+        /* A damaged leader cannot answer the requests that it has begun. They go to the next leader, as if this node
+         * had lost its leadership (F3). */
         if (raft_role(replica->raft) == RAFT_LEADER)
                 questions_leader_changed(replica, true);
 }
@@ -72,7 +74,8 @@ bool replica_has_right_sum(const struct replica *replica)
         return base_sum_is_right(&replica->stored.sum, &replica->base);
 }
 
-/* Below LEVEL_SUM, the leader may be too old to repair this node. */
+/* A bad row can be skipped only if a leader can repair this node. The only voter has no other leader, and below
+ * LEVEL_SUM the leader's version may be too old. */
 bool replica_skip_bad_row(struct replica *replica)
 {
         if (!base_has_sum(&replica->base) || is_only_voter(replica))
@@ -81,7 +84,8 @@ bool replica_skip_bad_row(struct replica *replica)
         return true;
 }
 
-/* Any row may be the wrong one. Addresses stay, because the node must find the leader. */
+/* Drops what was loaded, because any row may be the wrong one. The addresses of the members stay, because the node
+ * needs them to find the leader. */
 static void forget_rows(struct replica *replica)
 {
         lock_table_free(replica->table);
@@ -97,7 +101,8 @@ bool replica_verify_loaded(struct replica *replica)
 
         if (is_well_formed && replica_has_right_sum(replica))
                 return true;
-        /* The index of the base snapshot is old. The same row has the term and the vote, which nobody can repair. */
+        /* The sum belongs to a newer base snapshot than the meta row names, so the meta row is out of date. That row
+         * also holds this node's term and vote, which no other node can restore. */
         if (replica->stored.sum.index > replica->base.index)
                 return false;
         if (!is_well_formed && !replica_skip_bad_row(replica))
@@ -109,6 +114,7 @@ bool replica_verify_loaded(struct replica *replica)
 
 /* --- writing --- */
 
+/* Makes the row "sum" from the table and this node's own two rows. more is added to the result. */
 static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t more, struct raft_record *ret_row)
 {
         struct bytes *body = &replica->sum_body;
@@ -130,7 +136,8 @@ static bool write_sum(struct replica *replica, const struct raft_base *base, uin
         return true;
 }
 
-/* U5: a damaged node stores a wrong sum, so that it is still damaged after a restart. */
+/* The sum includes the rows of the addresses. A node that has just become damaged adds 1 to make the sum wrong, so that
+ * it is still damaged after a restart (U5). */
 bool damage_write_sum(struct replica *replica, struct raft_record *ret_row)
 {
         uint64_t more = replica->must_spoil_sum ? 1 : 0;

@@ -1,52 +1,60 @@
-/* damage.h - a node notices that its table is wrong, and stops using it (U1, U4, U5).
+/* damage.h - a node notices that its lock table is wrong, and stops using it (U1, U4, U5).
  *
- * A damaged node applies nothing, decides nothing, and answers nothing from its table. compare.c tells the leader,
- * which sends a snapshot (raft/repair.h). Requests of clients wait for that. */
+ * A wrong table could grant a lock twice. So a damaged node applies no entries, decides no requests, and answers
+ * nothing from its table. It reports the damage to the other members (compare.c), and the leader repairs it by sending
+ * a snapshot (raft/repair.h). The requests of its clients wait until then.
+ *
+ * The damage must also survive a restart. If the rows on disk do not show it already, the node stores a wrong sum with
+ * them on purpose, so that the next start finds them damaged. */
 #pragma once
 
 #include "raft/base_sum.h"
 #include "replica/replica.h"
 
-/* How the node noticed it. */
+/* How the node noticed the damage. */
 enum damage {
         DAMAGE_NONE,
-        DAMAGE_ROWS,     /* the stored rows are malformed, or do not have their sum */
-        DAMAGE_ENTRY,    /* the next entry does not fit the table */
-        DAMAGE_OUTVOTED, /* a majority of the voters has another table */
+        DAMAGE_ROWS,     /* the stored rows are malformed, or do not match their stored sum */
+        DAMAGE_ENTRY,    /* the next entry does not fit the table (lock/fit.c) */
+        DAMAGE_OUTVOTED, /* a majority of the voters has a different table (compare.h) */
 };
 
 enum damage replica_damage(const struct replica *replica);
-/* A damaged node is the only voter, so nobody can repair it. */
+/* True if this node is damaged and is the only voter, so that no other node can repair it. */
 bool replica_is_beyond_repair(const struct replica *replica);
 /* The number of repairs since this process started. */
 uint64_t replica_repair_count(const struct replica *replica);
-/* The rows on disk turned out to be wrong while the node runs. The only voter goes on with its table in memory. */
+/* Call this if the rows on disk turn out to be wrong while the node runs. The node then counts as damaged, so that a
+ * snapshot replaces them. If it is the only voter, nobody could send one, so it goes on with its table in memory. */
 void replica_distrust_disk(struct replica *replica);
 
 /* --- loading --- */
 
-/* A stored row cannot be loaded. True: loading goes on, and the node will ask for a repair. */
+/* Call this if a stored row cannot be loaded. Returns true if loading may go on, because the node can ask for a repair
+ * later. */
 bool replica_skip_bad_row(struct replica *replica);
-/* Ends the loading of a node that will run, in the place of replica_load_finish. False: it must not start. */
+/* Finishes the loading of a node that is about to run, and checks the sum. Call it instead of replica_load_finish.
+ * Returns false if the node is damaged beyond repair, and must not start. */
 bool replica_verify_loaded(struct replica *replica);
-/* Valid after loading, until the next base snapshot. */
+/* True if the loaded rows match their stored sum. The answer is valid only until the next base snapshot is taken. */
 bool replica_has_right_sum(const struct replica *replica);
-/* After replica_apply_log: the row "sum" of a new cluster, which has this base snapshot and no addresses.
- * False: its feature level has no such row. */
+/* For a restore or a recovery, after replica_apply_log. Makes the row "sum" for the base snapshot of the new cluster,
+ * which has the same table but no addresses of members. Returns false if the feature level of base has no such row. */
 bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row);
 
 /* --- for the files of replica/ --- */
 
-/* The sum and row hashes of a base snapshot. The table and the directory keep the hashes of their own rows. */
+/* The sum of a base snapshot also covers two rows that are neither in the lock table nor in the directory of addresses:
+ * those of clock.c and rollback_guard.c. This struct keeps their hashes. */
 struct stored_rows {
-        struct base_sum sum; /* as they were loaded */
+        struct base_sum sum; /* over the rows that were loaded */
         uint32_t born_hash, acked_hash;
 };
 
 void damage_begin(struct replica *replica, enum damage damage);
-/* A snapshot was installed. */
+/* Call this when a snapshot has replaced the table. */
 void damage_end(struct replica *replica);
-/* Call it with each row that is loaded. */
+/* Call this with each row that is loaded. */
 void damage_count_row(struct stored_rows *stored, const struct raft_record *row);
-/* The row "sum" of the base snapshot that was just taken. False: its feature level has no such row. */
+/* Makes the row "sum" for the base snapshot that was just taken. Returns false if its feature level has no such row. */
 bool damage_write_sum(struct replica *replica, struct raft_record *ret_row);

@@ -1,18 +1,22 @@
 /* evict.c - the leader ends everything that one user has, at an operator's request.
  *
- * It scans sessions, waiters, locks and periods, a batch in each iteration, and proposes an entry for each record of
- * the user. What the user acquires after the start stays. After a change of leader, the operator must ask again.
+ * A user can have millions of records, so an eviction takes many iterations. It has four stages, which scan the
+ * sessions, the waiters, the holds and the periods. Each iteration looks at a batch of records, and proposes one entry
+ * for each that belongs to the user. Anything that the user acquires after the start of the eviction stays.
  *
- * Each stage begins when every entry appended before it is applied. So it sees what the previous stage did not end: a
- * lock that its holder has just kept without a session, or a lock that another client of the user was granted
- * meanwhile. */
+ * A stage begins only when all entries that were appended before it are applied. So it sees what the previous stage has
+ * left: for example, a lock that its holder has just taken out of its session, or a lock that a waiter of the user was
+ * granted in the meantime.
+ *
+ * Only the leader's memory has the progress. If the leader changes, a request that still waits for its answer starts
+ * again on the new leader. If the operator was already told that the eviction goes on, the operator must ask again. */
 #include <string.h>
 
 #include "format/principal.h"
 #include "format/rule.h"
 #include "replica/internal.h"
 
-/* The limits of one iteration. Scanning this many records takes about 1 ms. */
+/* The most work that one iteration does. Looking at 4,096 records takes about 1 ms. */
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
@@ -29,17 +33,20 @@ void replica_evict(const struct replica *replica, const struct admin_request *re
         eviction->until = eviction->from = raft_last(replica->raft);
 }
 
-/* False while the eviction waits, because the awaited event wakes the node. */
+/* Returns false while the eviction waits for entries to be applied. It needs no extra iteration then, because their
+ * commit wakes the node anyway. */
 bool replica_eviction_has_more(const struct replica *replica, const struct eviction *eviction)
 {
         return eviction->stage != COMMIT && replica->applied >= eviction->from && replica_may_decide(replica);
 }
 
-/* One of session, token and name with token is set. */
+/* Proposes the entry that ends one record. Pass session for a session, token for a waiter, and both name and token for
+ * a hold or a period. */
 static void propose_eviction(struct replica *replica, struct eviction *eviction, const char *client, uint64_t session,
                              uint64_t token, const struct lock_name *name)
 {
-        (void)client_id_set(&eviction->change.client, client, strlen(client)); /* well formed, as it is in the table */
+        /* This cannot fail, because the id comes from the table. */
+        (void)client_id_set(&eviction->change.client, client, strlen(client));
         eviction->change.session = session;
         eviction->change.token = token;
         eviction->change.name = name ? *name : (struct lock_name){ .size = 0 };
@@ -48,12 +55,14 @@ static void propose_eviction(struct replica *replica, struct eviction *eviction,
         eviction->proposed++;
 }
 
+/* True if a record belongs to the evicted user, and is older than the eviction. id is the index that created it. */
 static bool is_evicted(const struct eviction *eviction, const char *principal, uint64_t id)
 {
         return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
 }
 
-/* T7: after a session ends, the leader frees its locks with separate entries. */
+/* True if the record's session is ending. The leader then frees the session's locks with entries of its own, and
+ * nothing else may touch them (T7). So the eviction waits for the entries so far, and looks at the record again. */
 static bool is_being_freed(const struct replica *replica, struct eviction *eviction, uint64_t session)
 {
         if (!lock_flight_is_ending(replica->flight, replica->table, session))
@@ -62,7 +71,8 @@ static bool is_being_freed(const struct replica *replica, struct eviction *evict
         return true;
 }
 
-/* Each handles the next record of its stage, and advances unless it must retry. False: no record is left. */
+/* Each look_at_ function handles the next record of its stage. It then moves past that record, unless it has to look at
+ * it again later. It returns false if the stage has no records left. */
 static bool look_at_session(struct replica *replica, struct eviction *eviction)
 {
         struct lock_session_view session;
@@ -76,7 +86,7 @@ static bool look_at_session(struct replica *replica, struct eviction *eviction)
         return true;
 }
 
-/* The user's remaining waiters are in sessions of other users. */
+/* The user's sessions have ended by now, with their waiters. This finds the waiters in sessions of other users. */
 static bool look_at_waiter(struct replica *replica, struct eviction *eviction)
 {
         struct lock_waiter_view waiter;
@@ -93,7 +103,7 @@ static bool look_at_waiter(struct replica *replica, struct eviction *eviction)
         return true;
 }
 
-/* The user's remaining holds have no session, or another user's. */
+/* This finds the user's holds that have no session, or that are in a session of another user. */
 static bool look_at_hold(struct replica *replica, struct eviction *eviction)
 {
         struct lock_view lock;
@@ -103,7 +113,8 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
                              eviction->after, &lock))
                 return false;
         is_target = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
-        /* V11: only "service start" ends the stop of a service. */
+        /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They stay, because only
+         * "dlockctl service start" may start such a service again (V11). */
         is_target = is_target && !(principal_is_root(lock.principal) && lock.name_size > strlen(RULE_STOPPED) &&
                                    memcmp(lock.name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0);
         if (is_target && is_being_freed(replica, eviction, lock.session))
@@ -122,7 +133,8 @@ static bool look_at_period(struct replica *replica, struct eviction *eviction)
 
         if (!lock_table_next_granted(replica->table, &eviction->after_name, &eviction->after_name, &period))
                 return false;
-        /* A lock that is still held was acquired after the beginning. */
+        /* If the hold that began the period still exists, the previous stage has spared it. Then its period stays
+         * too. */
         if (is_evicted(eviction, period.principal, period.token) &&
             !lock_table_find_hold(replica->table, &eviction->after_name, period.token, &lock))
                 propose_eviction(replica, eviction, period.client, 0, period.token, &eviction->after_name);
@@ -137,7 +149,8 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
         eviction->after_name.size = 0;
         eviction->after_name.text[0] = 0;
         if (stage == PERIODS)
-                /* the user's waiters may have been granted some since the beginning */
+                /* A waiter of the user may have got its lock since the eviction began. The period of that grant has a
+                 * later token, and must go too. */
                 eviction->until = eviction->from;
 }
 

@@ -1,7 +1,17 @@
-/* join.c - a node that is not a member asks to become one (K2).
+/* join.c - the leader decides whether a new node may become a member.
  *
- * A node on this host needs no invite, because the kernel vouches for its user. It says its name. An invited node gets
- * its name from the leader. */
+ * The new node, called the candidate, may ask any member. A member that does not lead answers with the leader's
+ * address. The leader lets in three kinds of candidates:
+ *
+ * - A node with the code of an invite. The invite or the leader normally chooses its name.
+ * - A node on the leader's own host, which needs no invite because the kernel vouches for its user. It chooses its own
+ *   name. With allow_insecure, nodes on other hosts may join in this way too.
+ * - The successor of a member, which proves that it has that member's key, and takes over its name.
+ *
+ * If a member already has the name, the candidate may replace it, but never while that member is connected (K6).
+ *
+ * One entry adds the candidate as a learner and counts the use of its invite, so an invite admits no more nodes than it
+ * says (K2). The candidate gets its welcome when that entry is committed. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +20,8 @@
 #include "replica/internal.h"
 #include "replica/users.h"
 
-/* A member that is not heard keeps its name for so many election timeouts. */
+/* A node without an invite can replace a member only after that member has been silent for this many election
+ * timeouts. */
 #define NAME_KEPT_TIMEOUTS 3
 
 /* A request to join that waits for its entry to commit. */
@@ -25,10 +36,10 @@ static const struct question_kind join_kind;
 struct candidate {
         const struct node_message *message;
         const struct link_proof *proof;
-        const struct raft_invite *invite;   /* NULL: it has none */
-        struct raft_member member;          /* what it will be */
-        const struct raft_member *replaced; /* the member whose place it takes; or NULL */
-        bool has_given_name;                /* its invite or its past says which name it gets */
+        const struct raft_invite *invite;   /* NULL: it has no invite */
+        struct raft_member member;          /* the member that it will become */
+        const struct raft_member *replaced; /* the member that it replaces, or NULL */
+        bool has_given_name;                /* its invite, or an earlier node of its host, determines its name */
 };
 
 static void answer_join(struct replica *replica, const struct replica_origin *origin, enum node_message_kind kind,
@@ -42,10 +53,10 @@ static void answer_join(struct replica *replica, const struct replica_origin *or
         answer->join.kind = kind;
         answer->join.cluster = replica->settings.cluster;
         if (kind == NODE_JOIN_REPLY && reply->join > JOIN_CLUSTER_FULL)
-                answer->join.join = JOIN_LATER; /* older programs don't know the reason */
+                answer->join.join = JOIN_LATER; /* older versions do not know these refusals */
 }
 
-/* --- the leader decides. Each returns JOIN_WELCOME, or why not --- */
+/* --- the leader decides. A function with a join_outcome returns JOIN_WELCOME, or the reason for a refusal --- */
 
 static enum join_outcome check_key(const struct raft_configuration *configuration, const struct digest *key)
 {
@@ -74,7 +85,8 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
         return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
 }
 
-/* K7: the host that had this name in the replaced cluster may still come back for it. */
+/* True if a member had this name in the cluster that was restored or recovered into this one. The name is kept for that
+ * member's host, which may still join again (K7). Such former members are recorded without a key. */
 static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
 {
         for (size_t i = 0; i < configuration->revoked_count; i++)
@@ -83,8 +95,10 @@ static bool is_kept_name(const struct raft_configuration *configuration, const c
         return false;
 }
 
-/* The lowest number that neither a member nor another node of the newcomer's host has. G6: the newcomer would inherit
- * the rights of a name in a rule, so such names are skipped, too. False: there is none. */
+/* Chooses the name "STEM-N" or "follower-N" with the lowest free number. It skips the names of members, the names that
+ * are kept for a host, and the numbers of other followers on the candidate's host. It also skips a name that a rule
+ * singles out, because the candidate would get that rule's rights by accident (G6). Returns false if no name is
+ * left. */
 static bool choose_name(const struct replica *replica, const struct candidate *candidate,
                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -114,7 +128,9 @@ static bool have_same_host(const char *first, const struct address *second)
         return first && address_parse(first, 0, &address) && strcmp(address.host, second->host) == 0;
 }
 
-/* K6. The keys of the member were lost with its directory, so only its address tells its host. */
+/* True if the candidate runs on the host of this member, or if the member's address is unknown. A node without an
+ * invite may replace only a member of its own host (K6). The member's key may have been lost with its state directory,
+ * so only the addresses can be compared. */
 static bool is_on_host_of(const struct replica *replica, const struct candidate *candidate, uint64_t member)
 {
         const char *text = replica_address(replica, member);
@@ -128,8 +144,8 @@ static bool is_on_host_of(const struct replica *replica, const struct candidate 
                (candidate->proof->is_local && have_same_host(replica->settings.address, &address));
 }
 
-/* A connected member keeps its name. One that is not connected has lost its disk, or is about to be replaced by the
- * node that was given its name. */
+/* Checks that the candidate can have its name. If a member has that name, the candidate would replace it. That is
+ * allowed only if the member is not connected, as when it has lost its disk. */
 static enum join_outcome take_place(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -140,14 +156,15 @@ static enum join_outcome take_place(struct replica *replica, struct candidate *c
                 return configuration->count < LIMIT_MEMBERS ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         if (is_connected(replica, holder) || (!candidate->invite && !is_on_host_of(replica, candidate, holder->id)))
                 return JOIN_NAME_TAKEN;
-        /* It may only be starting again. An operator who invites a new one knows better. */
+        /* The member may only be restarting, so wait a little. With an invite, an operator has decided to replace
+         * it. */
         if (!candidate->invite &&
             raft_silent_ms(replica->raft, holder->id) < NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
                 return JOIN_LATER;
         return JOIN_WELCOME;
 }
 
-/* The member with this key, unless it is connected. */
+/* Returns the member with this key, or NULL if there is none or it is connected. */
 static const struct raft_member *find_former(const struct replica *replica, const struct digest *key)
 {
         const struct raft_member *member =
@@ -156,9 +173,12 @@ static const struct raft_member *find_former(const struct replica *replica, cons
         return member && !is_connected(replica, member) ? member : NULL;
 }
 
-/* The newest former member of the newcomer's host, if that is known. The first host of a cluster never joined, so only
- * its machine id tells it. Clones share that id, so the name that a host asks for counts more. A guest could
- * claim any id. */
+/* Returns the newest former member that ran on the candidate's host, or NULL if none is known.
+ *
+ * A host that joined with a code is recognized by a secret of that host. The first host of a cluster never joined, so
+ * it is recognized by its machine id instead. That id is weak evidence, so it is ignored in three cases: the candidate
+ * is a guest, which could claim any id; the candidate asks for a name of its own; or former members with different
+ * names share the id, as cloned hosts do. */
 static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
                                                       const struct candidate *candidate)
 {
@@ -179,7 +199,8 @@ static const struct raft_revoked *find_earlier_member(const struct raft_configur
         return has_clones ? NULL : same_machine;
 }
 
-/* K7: rules name hosts by their nodes. So after a rescue, a host gets the name that it had in the replaced cluster. */
+/* After a restore or a recovery, returns the name that the candidate's host had in the old cluster, if that name is
+ * free. Rules name a host by its node, so the host must get the same name to keep its rights (K7). */
 static const char *find_earlier_name(const struct raft_configuration *configuration, const struct candidate *candidate)
 {
         const struct raft_revoked *former = find_earlier_member(configuration, candidate);
@@ -189,8 +210,13 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
         return former->name;
 }
 
-/* A node of its host that has lost its database may have signed for it. A guest cannot choose its name, because that
- * is shown as the host of its users. */
+/* Finds the name of an invited candidate. The first of these that applies gives the name:
+ * - The invite names a member.
+ * - The key of a member that is not connected has signed for the candidate. That member has lost its database.
+ * - The candidate's host had a name before a restore or a recovery.
+ * - The candidate asks for a name, and the invite has no stem. A guest may not ask, because its name is shown as the
+ *   host of its users.
+ * - Otherwise the leader chooses a name. */
 static enum join_outcome name_invited(const struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -241,8 +267,9 @@ static enum join_outcome make_uninvited(struct replica *replica, struct candidat
         return take_place(replica, candidate);
 }
 
-/* K6. A guest needs an invite: it could otherwise push revoked keys out of their list, by one successor after another.
- */
+/* A member can invite its own successor, with a code that names its key and a signature by that key (K6). Returns that
+ * member, or NULL if the candidate has no such code. A guest may not do this: each successor adds a key to the list of
+ * revoked keys, so a guest could push all other keys out of that list. */
 static const struct raft_member *find_predecessor(const struct replica *replica, const struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -253,7 +280,8 @@ static const struct raft_member *find_predecessor(const struct replica *replica,
         return member && !member->guest && invite_code_replaces(candidate->message->secret, signer) ? member : NULL;
 }
 
-/* The former node was stopped a moment ago, so its link may still be open. */
+/* The candidate takes over the name and the role of the former member. That member was stopped only a moment ago, so
+ * its link may still be open. Then the candidate must ask again. */
 static enum join_outcome make_successor(const struct replica *replica, struct candidate *candidate,
                                         const struct raft_member *former)
 {
@@ -264,7 +292,8 @@ static enum join_outcome make_successor(const struct replica *replica, struct ca
         return is_connected(replica, former) ? JOIN_LATER : JOIN_WELCOME;
 }
 
-/* A member whose database was moved away asks with its name and its key. */
+/* True if the candidate is a member that has lost only its database. It then asks without an invite, under its old name
+ * and with its old key. */
 static bool has_lost_database(const struct replica *replica, const struct candidate *candidate)
 {
         const struct raft_member *former = find_former(replica, &candidate->member.key);
@@ -315,7 +344,8 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
                 return 0;
         if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
                 candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
-        /* Members dial this address if they lose this node, even if it has lost its database. */
+        /* First put this node's own address into the log. The members need it to dial this node after they have lost
+         * the link, even if this node has lost its database by then. */
         replica_propose_own_address(replica);
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "",
                        candidate->member.name, candidate->invite ? ", invited" : uninvited);
@@ -323,7 +353,7 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
                                 candidate->invite ? &candidate->invite->secret : NULL, cause);
 }
 
-/* Where to ask instead. */
+/* Tells the candidate to ask the leader instead, if this node knows the leader's address. */
 static void name_leader(const struct replica *replica, struct node_message *reply)
 {
         uint64_t leader = raft_leader(replica->raft);
@@ -349,7 +379,8 @@ static struct node_message describe_member(const struct raft_member *member, enu
         return reply;
 }
 
-/* A process with the key of a connected member may be a copy of it, and can check at this address. */
+/* Adds the member's address to the reply, if the member is connected. The process that asked has the same key, so it
+ * may run on a copy of the member's files. It can find that out by calling the address. */
 static void add_member_address(const struct replica *replica, const struct raft_member *member,
                                struct node_message *reply)
 {
@@ -364,7 +395,8 @@ static bool may_choose_name(const struct candidate *candidate)
                !*candidate->invite->stem;
 }
 
-/* The node has asked before, and is a member already. */
+/* The candidate's database belongs to a member already, so this is a repeated request. It gets the same welcome, unless
+ * it has another key. */
 static enum join_outcome check_same_key(const struct raft_member *member, const struct digest *key)
 {
         return digest_is_null(key) || digest_is_null(&member->key) || digest_equal(key, &member->key) ? JOIN_WELCOME
@@ -428,7 +460,7 @@ static void answer_welcome(struct replica *replica, struct question *question)
         const struct raft_member *member = raft_configuration_find(configuration, ((struct join *)question)->node);
         struct node_message reply = { .join = JOIN_LATER };
 
-        if (member) { /* it may have been removed since */
+        if (member) { /* the new member may have been removed again already */
                 bytes_clear(&replica->join_configuration);
                 raft_configuration_put(&replica->join_configuration, configuration);
                 reply = describe_member(member, JOIN_WELCOME);
@@ -441,7 +473,8 @@ static void answer_welcome(struct replica *replica, struct question *question)
         answer_question(replica, question, &reply);
 }
 
-/* The leader that admitted the node has lost its leadership, or cannot commit the entry. */
+/* Tells the candidate to ask again, because this node has lost its leadership, or could not commit the entry in
+ * time. */
 static void answer_later(struct replica *replica, struct question *question)
 {
         answer_question(replica, question, &(struct node_message){ .join = JOIN_LATER });

@@ -1,17 +1,32 @@
-/* process.c - which process a member is (P9). */
+/* process.c - makes sure that only one process acts as each member (P9).
+ *
+ * If somebody copies a state directory, as by cloning a virtual machine, two processes claim to be the same member.
+ * Together they could vote twice in one term. So each start of dlockd picks a random number, called its run, and this
+ * node accepts only one run for each member at a time.
+ *
+ * When a process with another run appears, it is either the member after a restart, or a copy. This node tells them
+ * apart by the address. A process is "at home" if it is at the address that the log has for the member. Such a process
+ * is accepted as soon as the old link has ended, and it displaces a linked process that is not at home. A process at
+ * another address, called a stray, must wait. It is accepted as a member that has moved only if no process at home
+ * links in the meantime. */
 #include <string.h>
 
 #include "base/parse.h"
 #include "replica/internal.h"
 
-/* A process at another address waits this long. Its member is dialled every second, and links first if it runs. */
+/* A process at another address must wait this long. This node dials the member's known address every second, so a
+ * member that still runs there links first. */
 #define STRAY_MS 3000
-/* The link of a host that vanished is up for so long. Its member may have started again meanwhile. */
+/* If a host vanishes, its link can seem to be up for this long. The member may have restarted in that time, so a new
+ * process at home is told to wait, and is not refused. */
 #define DEAD_LINK_MS 6000
-/* A copy waits for so long after its member was lost, because the member may start again. */
+/* A process that is known to be a copy must wait this long after the member's link has ended, so that the member has
+ * time to restart. */
 #define COPY_MS 60000
 
-/* There is a place for each member. Unused places go first, because a member's link may not be up yet. */
+/* Returns the record of this member. A member without one gets an unused record, or else the record of the member that
+ * has been unlinked longest. Unused records go first, because an accepted member may not have its link up yet. Returns
+ * NULL if all records belong to linked members. */
 static struct member_process *find_process(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;
@@ -39,8 +54,8 @@ void replica_process_gone(struct replica *replica, uint64_t node)
                 process->seen_ms = replica->now;
 }
 
-/* A copy of a database is usually started at another address. A member that stopped may be about to start again at its
- * own. */
+/* A copy of a database is usually started at another address, while a member usually restarts at its own. If the
+ * addresses cannot be compared, the process counts as being at home. */
 bool replica_is_at_home(const struct replica *replica, uint64_t node, const char *says, const char *host)
 {
         const char *known = replica_address(replica, node);
@@ -53,14 +68,16 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
         return !address_parse(known, 0, &address) || !address_is_numeric(&address) || strcmp(address.host, host) == 0;
 }
 
-/* The waiting process asked long before the member's link ended: both ran at the same time. */
+/* True if the waiting process is a copy. It first asked long before the member's link ended, so both ran at the same
+ * time. */
 static bool has_copy(const struct member_process *process)
 {
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several processes may wait to become the member. The first one is next, as long as it asks. A copy gives way to a
- * later process, which may be the member at a new address. */
+/* Several processes may want to become the member, but only one is remembered as the next. Returns true if that is the
+ * process with this run. The first one to ask stays the next while it keeps asking. But it gives way to a process at
+ * home. And a copy gives way to any later process, which may be the real member at a new address. */
 static bool is_next(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
 {
         bool is_silent = replica->now - process->asked_ms >= STRAY_MS || id128_is_null(process->stray);
@@ -89,7 +106,7 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
         next = is_next(replica, process, run, at_home);
         waited = replica->now - process->stray_ms;
         if (raft_is_linked(replica->raft, node) && at_home && !linked_at_home) {
-                process->accepted = false; /* else the other one would be back first */
+                process->accepted = false; /* otherwise the displaced process could link again first */
                 return REPLICA_REPLACE;
         }
         if (raft_is_linked(replica->raft, node))

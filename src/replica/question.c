@@ -1,3 +1,11 @@
+/* question.c - the queues of the questions. question.h explains them.
+ *
+ * Each question is in two trees. One is the queue that it waits in, sorted by number. The other has all questions,
+ * sorted by who asked, so that those of a closed connection are easy to find.
+ *
+ * The queue FOR_LEADER is fair between users (F7). There, the number of a question is its lap. A lap has at most one
+ * question of each user, and the leader takes the laps in order. If one user sends 1,000 requests, they fill the next
+ * 1,000 laps. A request of another user then joins the current lap, and does not wait behind them. */
 #include "replica/question.h"
 
 #include "base/cleanup.h"
@@ -56,7 +64,8 @@ void question_wait(struct replica *replica, struct question *question, enum wait
         (void)RB_INSERT(number_tree, &replica->waiting[waits], question);
 }
 
-/* F7: a lap has one question of each user. So one user's backlog does not delay another user. */
+/* Returns the lap for a new question: the one after its user's previous question, but not earlier than the current lap.
+ * A question without a user gets lap 0, and so goes first. */
 static uint64_t next_lap(struct replica *replica, const struct question *question)
 {
         uint64_t *last = &replica->users[question->user].last_lap;
@@ -74,6 +83,7 @@ uint64_t question_queue(struct replica *replica, struct question *question, enum
         return question->number;
 }
 
+/* Hashes a user to an index of replica->users, which is never 0. Users with the same hash share their turns. */
 static unsigned user_of(const struct replica *replica, const struct principal *principal)
 {
         struct principal account = principal_account(principal);
@@ -189,7 +199,9 @@ void questions_done(struct replica *replica)
                 question_drop(replica, question);
 }
 
-/* F7: whatever is asked next waits until the entries in flight are committed. A user has one of them in each lap. */
+/* True if the leader may decide this question now. Each new entry has to wait for the commit of the entries before it,
+ * so their number is limited, both in total and for each user (F7). A user has at most one entry in each lap. So the
+ * user's limit is kept by going no more than share laps beyond the last committed lap. */
 static bool has_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
@@ -228,13 +240,14 @@ static void wake(struct replica *replica, enum waits_for waits, uint64_t reached
                 question->kind->wake(replica, question);
 }
 
-/* The new holder of a lock is answered first, because others may wait for its release. A question that is woken may
- * begin to wait for something that is further below. */
+/* The order matters. A waiter that has just got its lock waits FOR_INDEX, and is answered first, because others may be
+ * waiting for its release. A woken question may move to a queue that is further down, so FOR_INDEX also comes last. */
 void questions_wake(struct replica *replica)
 {
         bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
 
-        /* U5: only the reply to a renewal is based on no index. */
+        /* A damaged node answers nothing from its table (U5). It passes on only the replies to renewals, which do not
+         * depend on the table, and so wait for index 0. */
         if (replica->damage != DAMAGE_NONE) {
                 wake(replica, FOR_INDEX, 0);
                 return;
@@ -258,7 +271,9 @@ void questions_sweep(struct replica *replica)
         }
 }
 
-/* F3: local questions go to the next leader. Other nodes forward theirs again. Known answers are kept. */
+/* The questions that were asked on this node go to the next leader (F3). If this node was the leader, it drops the
+ * questions that other nodes forwarded, because those nodes forward them again. A question that has the leader's answer
+ * already, and only waits FOR_INDEX, keeps that answer. */
 void questions_leader_changed(struct replica *replica, bool was_leader)
 {
         struct question *question, *next;

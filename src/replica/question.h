@@ -1,8 +1,14 @@
-/* question.h - questions that wait for an answer.
+/* question.h - keeps track of everything that was asked of this node and has no answer yet.
  *
- * Clients ask for changes, for reads, and for news of a waiter or a session. Operators ask for changes of the cluster.
- * New nodes ask to join. Other nodes forward such questions to their leader. Each question has an origin and a
- * deadline, and waits for one thing at a time. A struct question_kind has what is special about a kind of question. */
+ * A question is a client's request for a change or a read, a client's wait for a lock, an operator's command, or a new
+ * node's request to join. It may also have been forwarded by another node, if this node leads.
+ *
+ * Most questions cannot be answered at once. A request for a lock, for example, first waits for a leader, and then for
+ * the commit of its entry. So each question is in exactly one queue, which says what it waits for. Within the queue it
+ * has a number, such as the log index that it needs. In each iteration, replica.c takes the questions whose wait is
+ * over, and calls their functions. These either answer the question, or move it to another queue.
+ *
+ * This file has what all questions share. A struct question_kind has the functions of one kind of question. */
 #pragma once
 
 #include <bsd/sys/tree.h>
@@ -11,83 +17,88 @@
 
 struct question;
 
-/* What a question waits for. Its number says which one, or its place in the order. */
+/* The queues. Each comment names the event that ends the wait, and says what the question's number means there. */
 enum waits_for {
-        /* These depend on who leads. */
-        FOR_LEADER, /* a leader that decides it: this node or another */
-        FOR_CHANGE, /* leader: any entry that is applied. Then it is decided again */
-        FOR_REPLY,  /* the leader has it, under this number */
-        FOR_ROUND,  /* leader: this round proves leadership */
-        FOR_COMMIT, /* leader: this index, which the answer is based on, is applied */
-        /* These do not. */
-        FOR_INDEX, /* this node has applied this index */
-        FOR_START, /* this node has heard the leader since it started or was idle, or this time has come */
-        FOR_NEWS,  /* something happens to this waiter or session */
-        FOR_NAME,  /* this node has looked up the user of this connection */
+        /* A change of the leader affects the questions in these queues. */
+        FOR_LEADER, /* a leader can take the question; the number is its place in line */
+        FOR_CHANGE, /* on the leader: another entry is applied, so the question can be decided again */
+        FOR_REPLY,  /* the leader replies; the question was forwarded under this number */
+        FOR_ROUND,  /* on the leader: a majority answers this round of heartbeats, which proves leadership */
+        FOR_COMMIT, /* on the leader: the entry at this index is committed and applied */
+        /* A change of the leader does not affect these. */
+        FOR_INDEX, /* this node applies the entry at this index */
+        FOR_START, /* this node hears the leader after a start or an idle time; the number is a deadline for that */
+        FOR_NEWS,  /* something happens to the waiter or session with this id */
+        FOR_NAME,  /* this node has looked up the name of the user on this connection */
         FOR_END
 };
 
 struct question_kind {
-        /* The kind of answer for a client, and for a node that forwarded the question. */
+        /* The kind of the answer to a local client, and the kind of the reply to a node that forwarded the question. */
         enum replica_answer_kind answer;
         enum node_message_kind reply;
-        /* This node leads. Called in each iteration while the question waits FOR_LEADER. */
+        /* Called in each iteration while the question waits FOR_LEADER, if this node leads. */
         void (*decide)(struct replica *replica, struct question *question);
-        /* Another node leads, and is linked. */
+        /* Called instead of decide if another node leads, and this node has a link to it. */
         void (*forward)(struct replica *replica, struct question *question);
-        /* What it waited for has come. */
+        /* Called when the index, the round or the time that the question waited for has been reached. */
         void (*wake)(struct replica *replica, struct question *question);
-        /* The deadline is over. */
+        /* Called when the deadline has passed. */
         void (*expire)(struct replica *replica, struct question *question);
-        /* Called 20 times a second until the deadline; may be NULL. */
+        /* Called 20 times a second until the deadline. It may be NULL. */
         void (*sweep)(struct replica *replica, struct question *question);
 };
 
-/* The first member of the struct that a kind has for its questions. */
+/* Each kind of question has a struct of its own, which begins with this one. */
 struct question {
         RB_ENTRY(question) by_origin, by_number;
         const struct question_kind *kind;
-        uint64_t id;   /* rises with every question */
-        uint64_t node; /* that forwarded it. 0: it was asked here. This node's own id: nobody waits for the answer */
+        uint64_t id; /* rises with every question */
+        /* The node that forwarded the question, or 0 if it was asked on this node. This node's own id means that the
+         * question was abandoned, and nobody waits for its answer. */
+        uint64_t node;
         struct replica_origin origin;
         uint64_t deadline;
         enum waits_for waits;
         uint64_t number;
-        unsigned user;     /* for fair queueing at the leader. 0: it waits for no other question */
-        uint64_t retry_at; /* it was sent back, and is forwarded again then */
-        bool goes_on;      /* it continues when nobody waits for the answer */
+        unsigned user;     /* a hash of its user, who takes turns with others; 0: it needs no turn */
+        uint64_t retry_at; /* if the leader sent it back, it is not forwarded again before this time */
+        bool goes_on;      /* its work continues even if nobody waits for the answer */
 };
 
 RB_HEAD(origin_tree, question);
 RB_HEAD(number_tree, question);
 
-/* Adds a question that waits for a leader. Returns size zeroed bytes, which begin with it. */
+/* Adds a question to the queue FOR_LEADER. Returns a zeroed struct of size bytes, which begins with the struct
+ * question. */
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
                    const struct replica_origin *origin, uint64_t deadline);
-/* A question FOR_LEADER that changes the log. The leader has a limited number of such entries in flight, and takes
- * these questions from each user round-robin. */
+/* Call this for a new question that may add an entry to the log. The leader allows only a limited number of such
+ * entries in flight. It takes these questions from each user in turn, so that a busy user cannot make others wait
+ * (F7). */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
-/* True if this user has reached LIMIT_USER_QUESTIONS. */
+/* True if this user already has LIMIT_USER_QUESTIONS such questions waiting. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);
-/* Sets what the question waits for. */
+/* Moves the question to this queue, with this number. */
 void question_wait(struct replica *replica, struct question *question, enum waits_for waits, uint64_t number);
-/* The same, at the end of that queue. Returns its number. */
+/* Moves the question to the end of this queue, and returns the number that it gets. In FOR_LEADER, it goes behind the
+ * earlier questions of its own user. */
 uint64_t question_queue(struct replica *replica, struct question *question, enum waits_for waits);
 /* Sends the answer, and drops the question. */
 void question_answer(struct replica *replica, struct question *question, const struct lock_answer *told);
 void question_drop(struct replica *replica, struct question *question);
-/* Nobody waits for the answer any more. Drops the question, unless it goes on. */
+/* Call this when nobody waits for the answer any more. It drops the question, unless goes_on is set. */
 void question_abandon(struct replica *replica, struct question *question);
 
-/* The first question in this queue with this number or a higher one. NULL: there is none. */
+/* Returns the first question in this queue that has this number or a higher one, or NULL. */
 struct question *question_first(const struct replica *replica, enum waits_for waits, uint64_t number);
-/* The next question in the same queue. NULL: there is none. */
+/* Returns the next question in the same queue, or NULL. */
 struct question *question_next(struct question *question);
-/* The question that was forwarded under this number. NULL: there is none, or no more. */
+/* Returns the question that was forwarded under this number, or NULL if it no longer waits for that reply. */
 struct question *question_forwarded(const struct replica *replica, const struct question_kind *kind, uint64_t number);
-/* Tells the node that sent the message to ask another node, or this one again in a moment. */
+/* Declines a forwarded question. The node that sent it will ask again in a moment, either this node or a new leader. */
 void question_send_back(struct replica *replica, uint64_t node, const struct node_message *message);
-/* The other node sent it back. */
+/* Call this when the leader has sent a question back. The question is forwarded again after a short pause. */
 void question_retry(struct replica *replica, struct question *question);
 size_t question_count(const struct replica *replica, const struct question_kind *kind);
 

@@ -1,10 +1,13 @@
-/* reach.h - voters that run, but are not linked to each other.
+/* reach.h - finds voters that are absent, and voters that run but have no link to each other.
  *
- * The cluster works while its leader reaches them, and so nothing else shows that they could not elect a new one.
- * Each voter tells all members to which voters it is linked. No decision depends on this.
+ * Two followers may be unable to reach each other, for example because of a firewall. That is called a gap. The cluster
+ * works as long as the leader reaches both, so nobody would notice the gap until the leader fails and they cannot elect
+ * a new one. To find gaps early, each voter reports to all members which voters it is linked to.
  *
- * A voter is absent if no voter in sight is linked to it, or if it does not answer the leader. The voters also tell
- * since when, so a node that has just started knows it too (O2). */
+ * A voter is absent if none of the reporting voters has a link to it, or if it does not answer the leader. The reports
+ * also say for how long. So a node that has just started knows how long a voter has been absent (O2).
+ *
+ * All this only serves the status and the list of problems. Elections and locks do not depend on it. */
 #pragma once
 
 #include <stdbool.h>
@@ -18,38 +21,41 @@
 struct replica;
 struct node_message;
 
+/* Two voters that both run, but have no link to each other. */
 struct reach_gap {
         uint64_t one, other;
-        uint64_t from_ms; /* the gap counts from this time on; until then the link may still come up */
+        uint64_t from_ms; /* the gap is reported from this time on; until then the link may still come up */
 };
 
 struct reach_absence {
-        uint64_t node;    /* 0: none */
-        int64_t since_ms; /* it may be before the start of this node's clock */
-        bool was_seen;    /* true: since_ms is the last sighting; false: the start of the search */
+        uint64_t node;    /* the absent voter; 0: this element is unused */
+        int64_t since_ms; /* on this node's clock; negative if that was before the clock began */
+        bool was_seen;    /* true: since_ms is when it was last seen; false: when the search for it began */
 };
 
 struct reach {
         struct reach_report {
-                uint64_t node;                 /* 0: none */
-                uint64_t linked[LIMIT_VOTERS]; /* 0: none */
+                uint64_t node;                 /* the voter that reports; 0: this report is unused */
+                uint64_t linked[LIMIT_VOTERS]; /* the voters that it is linked to; unused elements are 0 */
                 struct reach_absence absent[LIMIT_VOTERS];
         } own, others[2 * LIMIT_VOTERS];
         uint64_t configuration_index, next_look_ms;
         struct reach_gap gaps[REACH_GAPS];
         size_t gap_count;
-        uint64_t present[LIMIT_VOTERS]; /* the voters that were not absent at the last look; 0: none */
+        uint64_t present[LIMIT_VOTERS]; /* the voters that were not absent at the last check, padded with 0 */
 };
 
-/* The gaps that count now. Returns their number. */
+/* Fills ret_gaps with the gaps that have lasted long enough to be reported. Returns their number. */
 size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH_GAPS]);
-/* The age of the oldest gap of this voter, at least 1, also if that gap does not count yet. 0: it has none. */
+/* Returns how long the oldest gap of this voter has lasted, even if it is too young to be reported. The result is at
+ * least 1, or 0 if the voter has no gap. */
 uint64_t reach_apart_ms(const struct replica *replica, uint64_t node);
-/* For how long this voter has been absent, at least 1. 0: it is not absent, or is no voter. */
+/* Returns how long this voter has been absent, which is at least 1. Returns 0 if it is not absent, or is not a
+ * voter. */
 uint64_t reach_absent_ms(const struct replica *replica, uint64_t node);
 
 /* --- for replica.c --- */
 void reach_tick(struct replica *replica);
-/* The link to this node is new, has ended, or has lost messages. */
+/* Call this when the link to a node comes up, ends, or has lost messages. */
 void reach_link(struct replica *replica, uint64_t node);
 void reach_message(struct replica *replica, uint64_t node, const struct node_message *message);

@@ -1,10 +1,17 @@
-/* rollback_guard.c - a leader remembers what the voters have acknowledged, and tells each one that links again
- * (P10). */
+/* rollback_guard.c - stores what the voters have acknowledged, and reminds them of it (P10).
+ *
+ * A voter that was restored from an older copy of its disk has forgotten entries, and does not know that. So a leader
+ * remembers the acked index of each voter: the newest committed entry that the voter has acknowledged. Whenever the
+ * voter links again, it is sent that index, and compares it with its log. raft/rollback_guard.h says what it does then.
+ *
+ * This file sends those messages. It also stores the acked indexes in one row of the base snapshot, so that they
+ * survive a restart of this node. */
 #include <string.h>
 
 #include "replica/internal.h"
 
-/* The row of the table "promise". Its label is the id of the cluster, because a recovery keeps the row. */
+/* The key of that row, in the table "promise". The row's label is the id of the cluster. A recovery copies the row into
+ * a new cluster, where the indexes mean nothing, and the label tells the node to ignore it there. */
 #define KEY "acknowledged"
 #define FORMAT 1
 
@@ -22,7 +29,8 @@ void replica_remind(struct replica *replica, uint64_t node)
         if (raft_level_of(replica->raft, node) >= LEVEL_ACKED_INDEX)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *acked });
         else if (!raft_is_linked(replica->raft, node))
-                replica->promises.is_due = has_acked_level(replica); /* its machine may be set back now */
+                /* The voter has just gone, and its host may now be rolled back. So store its acked index at once. */
+                replica->promises.is_due = has_acked_level(replica);
 }
 
 bool replica_is_acked_row(const struct raft_record *record)

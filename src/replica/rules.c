@@ -1,11 +1,15 @@
-/* rules.c - sets rules, and finds the host that a request comes from. */
+/* rules.c - the replica's part of the rules that say who may acquire a lock. lock/rules.h explains the rules.
+ *
+ * A rule can name hosts, so the leader must know which host a request comes from. This file fills that in. It also
+ * turns an operator's request to set or remove a rule into a log entry. */
 #include "lock/rules.h"
 
 #include <stdio.h>
 
 #include "replica/internal.h"
 
-/* node: the member that forwarded the question, or 0 for this node. */
+/* Returns the name of a member, or "" if it is unknown. node is the member that forwarded a question, or 0 for this
+ * node. */
 static const char *name_of(const struct replica *replica, uint64_t node)
 {
         const struct raft_member *member = replica_find_member(replica, node != 0 ? node : raft_id(replica->raft));
@@ -13,8 +17,9 @@ static const char *name_of(const struct replica *replica, uint64_t node)
         return member ? member->name : "";
 }
 
-/* G2: the link has proved the key of the node, so its name does not depend on what a client says. Below feature level
- * 4, other nodes could not read a refusal, and the entries name no node. */
+/* For the rules, the host of a request is the name of the member that the client asked. That member has proved its
+ * identity on its link, so a client cannot claim another host (G2). Below LEVEL_RULES, both fields stay empty, because
+ * older nodes could read neither a refusal by a rule nor an entry that names a node. */
 void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
 {
         bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
@@ -50,7 +55,8 @@ static uint64_t propose_rule(struct replica *replica, uint64_t node, const struc
         return raft_propose(replica->raft, RAFT_ENTRY_RULE, body->data, body->size);
 }
 
-/* One rule is in flight at a time, so the table tells whether there is capacity. */
+/* The leader calls this in each iteration, until it returns an outcome other than 0. It proposes only one rule at a
+ * time. So no other rule is in flight when it checks the table for the name and for the limit of rules. */
 enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
                                     uint64_t *index)
 {

@@ -1,3 +1,4 @@
+/* users.c - decides what a new member inherits, and which principals belong to one host. users.h explains why. */
 #include "replica/users.h"
 
 #include <stdio.h>
@@ -5,7 +6,7 @@
 
 #include "format/principal.h"
 
-/* --- who inherits: a newcomer gets nothing by its own claim (K4) --- */
+/* --- what a new member inherits. Its own claim is never enough for that, because a guest could lie (K4) --- */
 
 static bool has_guest(const struct raft_configuration *configuration, uint64_t guest, const struct raft_member *except)
 {
@@ -15,6 +16,8 @@ static bool has_guest(const struct raft_configuration *configuration, uint64_t g
         return false;
 }
 
+/* Takes over the guest id and the machine id of an earlier member. Two members must never share a guest id, and the
+ * machine id must be the one that the newcomer reports. */
 static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
                     uint64_t guest, uint32_t machine, struct raft_users *users)
 {
@@ -24,7 +27,7 @@ static void inherit(const struct raft_configuration *configuration, const struct
                 users->machine = machine;
 }
 
-/* The newcomer knows the secret of that host, and has its address. */
+/* True if both joined from the same host. entrance.host is a hash of that host's secret and of its address. */
 static bool is_same_host(const struct raft_revoked *former, const struct raft_member *member)
 {
         return former->entrance.host != 0 && former->entrance.host == member->entrance.host;
@@ -50,12 +53,12 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
                 if (had_place || is_same_host(former, newcomer->member))
                         inherit(configuration, newcomer, former->users.guest, former->users.machine, &users);
                 if (had_place)
-                        place = ""; /* earlier members of that name may be other hosts */
+                        place = ""; /* only the newest member of that name counts; older ones may be other hosts */
         }
         return users;
 }
 
-/* --- whose names these are --- */
+/* --- which member a principal belongs to --- */
 
 static bool is_guest_of(const struct raft_member *member, const char *principal)
 {
@@ -85,7 +88,8 @@ bool users_inherits(const struct raft_configuration *configuration, const char *
 
                 if (!is_user_of(member, principal))
                         continue;
-                /* A guest gains nothing by an address: it could do the same over TCP. */
+                /* The test of the address ignores the user. That gives a guest no new rights, because any of its users
+                 * could use those client ids over TCP anyway. */
                 if ((is_same && is_user_of(member, owner)) || principal_is_from(owner, member->users.address))
                         return true;
         }

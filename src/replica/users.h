@@ -1,25 +1,31 @@
-/* users.h - users keep what they have when their host gets another node (K5).
+/* users.h - lets users keep their client ids and locks when their host gets another node (K5).
  *
- * The name of a user tells its host: by the machine id, by the id of a guest, or by an address. So a user gets another
- * name when its host becomes a guest, or stops being one. The configuration has all names that belong to one host. */
+ * A client id belongs to a principal, which names a user and its host. The host is identified in one of three ways: by
+ * its machine id, by the node id of a guest, or by its address if the client uses TCP. So the same user gets a new
+ * principal when its host becomes a guest or stops being one, and could then no longer release its own locks.
+ *
+ * To prevent that, the configuration records for each member all the ways in which its host has been identified (struct
+ * raft_users). A new member inherits them from the earlier members on its host. The leader then accepts the new
+ * principal in the place of the old one. */
 #pragma once
 
 #include "raft/configuration.h"
 
 struct users_newcomer {
-        const struct raft_member *member;   /* what it will be */
-        const struct raft_member *replaced; /* or NULL */
-        const char *place;                  /* the name that its invite gives it; or "" */
-        uint32_t machine;                   /* as the newcomer reports it */
-        const char *address;                /* what the leader sees; or NULL */
+        const struct raft_member *member;   /* the member that it will become */
+        const struct raft_member *replaced; /* the member that it replaces, or NULL */
+        const char *place;                  /* the name that its invite gives it, or "" */
+        uint32_t machine;                   /* its machine id, as the newcomer itself reports it */
+        const char *address;                /* its address as the leader sees it, or NULL */
 };
 
-/* The names that the users of a new member get, and those that they inherit. */
+/* Returns how the host of a new member is identified, including what it inherits from earlier members. */
 struct raft_users users_of_newcomer(const struct raft_configuration *configuration,
                                     const struct users_newcomer *newcomer);
-/* The principal is the owner under another name of its host, or root of that host. */
+/* True if principal may use a client id that belongs to owner. Both must be on the same host, and principal must be the
+ * same user or root. Any user of a guest may also use the ids that came over TCP from that guest's address. */
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner);
-/* A member on the host of the principal. NULL: none is known. */
+/* Returns a member on the principal's host that is not a witness, or NULL if none is known. */
 const struct raft_member *users_find_member(const struct raft_configuration *configuration, const char *principal);
-/* The principal is a user of a guest, and its host has no node any more. */
+/* True if the principal is a user of a guest, and that guest's host no longer has a member. */
 bool users_is_left_behind(const struct raft_configuration *configuration, const char *principal);
