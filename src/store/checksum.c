@@ -1,3 +1,4 @@
+/* checksum.c - writes and checks the last line of a backup. checksum.h shows that line. */
 #include "store/checksum.h"
 
 #include <errno.h>
@@ -32,7 +33,7 @@ static int read_at(int fd, void *data, size_t size, off_t offset)
         return (size_t)n == size ? 0 : -EIO;
 }
 
-/* The line that belongs behind the first size bytes of the file. */
+/* Computes the checksum line for the first size bytes of the file. */
 static int make_line(int fd, off_t size, char line[LINE_BYTES + 1])
 {
         char digest[SHA256_DIGEST_STRING_LENGTH];
@@ -63,11 +64,13 @@ int checksum_append(int fd)
 
         if (r < 0)
                 return r;
-        errno = ENOSPC; /* for a short write */
+        errno = ENOSPC; /* a short write sets no errno, and means that the disk is full */
         return pwrite(fd, line, LINE_BYTES, size) == (ssize_t)LINE_BYTES ? 0 : -errno;
 }
 
-/* SQLite counts its changes of a file in two places. Damage does not raise both. */
+/* True if the checksum is wrong because somebody changed the backup with SQLite. found is the line in the file, and
+ * wanted is the line that fits its pages. SQLite keeps its change counter in two places of the header, and raises both
+ * when it writes. Random damage would not raise both to the same value. */
 static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
 {
         return number_at(header, HEADER_CHANGE_COUNTER, 4) == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) &&
@@ -75,7 +78,8 @@ static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, co
                memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
 }
 
-/* *ret_size: of the pages. Returns 1 if a line follows them, and otherwise as checksum_look does. */
+/* Reads and checks the header. *ret_size gets the size of the database's pages, without the checksum line. Returns 1 if
+ * such a line follows the pages, and otherwise what checksum_look returns. */
 static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size)
 {
         struct stat status;

@@ -1,18 +1,27 @@
-/* checksum.h - the checksum of a backup. Internal to store/.
+/* checksum.h - the checksum that shows whether a backup file is intact. Internal to store/.
  *
- * It is a line of text behind the last page, where SQLite and older versions of dlockd do not look:
+ * A backup is an SQLite database. Its checksum is one line of text after the last page. SQLite and older versions of
+ * dlockd do not look there, so they can still read the file. The line is:
  *
- *     dlock backup CHANGE-COUNTER sha256 DIGEST-OF-ALL-PAGES */
+ *     dlock backup CHANGE-COUNTER sha256 DIGEST-OF-ALL-PAGES
+ *
+ * SQLite raises the change counter in the file's header whenever it changes the file. So the counter in the line tells
+ * a backup that somebody has edited with SQLite from one that is damaged. */
 #pragma once
 
 #include "store/backup.h"
 
-/* Appends it to a complete backup. 0 or -errno. */
+/* Appends the checksum to a complete backup. Returns 0 or -errno. */
 int checksum_append(int fd);
 
-/* Compares a copy of a backup with its checksum, and cuts that off. A file that is no backup stays as it is.
- * 0; -EBADMSG: it is damaged; or -errno. */
+/* Checks a backup against its checksum, and cuts the checksum off the file. So pass a copy, and not the user's file. A
+ * file without a checksum stays as it is. Returns 0, -EBADMSG if the backup is damaged, or another error as
+ * checksum_look does. */
 int checksum_take(int fd, enum store_checksum *ret_checksum);
-/* Reads only the header and the size of a file. 0: it may be a backup. -EMEDIUMTYPE: it is no SQLite database.
- * -ENOMSG: it is another database. -EBADMSG: it is a backup with a wrong size. Else -errno. */
+/* A quick check that reads only the header and the size of a file. It returns:
+ * - 0 if the file may be a backup;
+ * - -EMEDIUMTYPE if it is not an SQLite database;
+ * - -ENOMSG if it is a database, but not a backup;
+ * - -EBADMSG if it is a backup with the wrong size;
+ * - another -errno if it cannot be read. */
 int checksum_look(int fd);

@@ -1,20 +1,26 @@
-/* files.c - notices that another program has deleted, replaced or overwritten the files of an open store (P13).
+/* files.c - notices when another program deletes, replaces or overwrites the files of a running node (P13).
  *
- * SQLite would go on writing to files without a name, and the next start would lack those changes.
- * A file that is overwritten keeps its inode. But that changes its ctime, as a checkpoint does, and the writer then
- * looks whether the content has become older. */
+ * That happens, for example, when somebody restores a file backup of the host. SQLite would not notice. It would go on
+ * writing to files that no longer have a name, and the next start would lack changes that this node has acknowledged.
+ * So the node checks its three files every second, and ends if it finds such a change.
+ *
+ * A deleted or replaced file is easy to see, because its path no longer leads to the same inode. A file that was
+ * overwritten in place keeps its inode, and only its ctime changes. But the node's own checkpoints change the ctime
+ * too. So after each such change, the writer thread checks whether the content has become older. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 
 #include "store/internal.h"
 
-/* A program that puts three files back may be between two of them at the first look. */
+/* The content is checked this many times after a change. A program that restores the three files may be only half done
+ * at the first check. */
 #define LOOKS_AFTER_CHANGE 2
 
 static const char *const suffixes[STORE_FILE_COUNT] = { "", "-wal", "-shm" };
 
-/* By its path, because the directory may have been replaced too. */
+/* Looks the file up by its full path, and not in the open directory, because the directory may have been replaced
+ * too. */
 static int stat_file(const struct store *store, enum store_file file, struct stat *ret_status)
 {
         char path[PATH_MAX];
@@ -23,7 +29,7 @@ static int stat_file(const struct store *store, enum store_file file, struct sta
         return stat(path, ret_status) < 0 ? -errno : 0;
 }
 
-/* False: the store had failed before. */
+/* Reports the failure that ends the node. Returns false, and reports nothing, if the store had failed already. */
 static bool fail_for_file(struct store *store, enum store_file file, const char *how)
 {
         if (atomic_exchange(&store->failed, true))
@@ -35,8 +41,11 @@ static bool fail_for_file(struct store *store, enum store_file file, const char 
         return true;
 }
 
-/* The index of the base snapshot in the database file alone, which only rises. False: the file has no meta row.
- * A checkpoint that a reader has cut short may leave pages that do not fit together. *index then stays as it is. */
+/* Reads the index of the base snapshot from the database file alone, without the WAL. That index never falls unless the
+ * file was overwritten. Returns false if the file is no longer a database with a meta row.
+ *
+ * Other errors leave *index as it is, and return true. They can be harmless: if a reader kept a checkpoint from
+ * finishing, the pages in the file may not fit together without the WAL. */
 static bool read_base_of_file(const struct store *store, uint64_t *index)
 {
         struct bytes configuration = { 0 };
@@ -97,7 +106,7 @@ int files_check_content(struct store *store)
         if (store->checkpoint_state != CHECKPOINT_RUNNING)
                 is_older = !read_base_of_file(store, &in_file) || in_file < store->files.base_index;
         store->files.base_index = in_file;
-        /* The WAL and its index may be old too. */
+        /* Also check the database as SQLite sees it, because the WAL and its index may have been overwritten too. */
         if (row_read_bounds(&writer->database, &bounds) == SQLITE_OK && bounds.base < writer->base_index)
                 is_older = true;
         if (!is_older)

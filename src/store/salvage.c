@@ -1,3 +1,10 @@
+/* salvage.c - copies a damaged database table by table. salvage.h says why.
+ *
+ * How much damage is tolerated depends on the table. The meta row, with the term and the vote, must be sound. The log
+ * must be sound from the base snapshot to its end, except in a recovery. The tables of the base snapshot may lose rows
+ * if a sum will reveal that. The tables of the history may be lost completely.
+ *
+ * In this file, SQLITE_CORRUPT means that the source is damaged. */
 #include "store/salvage.h"
 
 #include <errno.h>
@@ -12,7 +19,7 @@
 
 #define SQL_BYTES 128
 
-/* Copies the rows of one table. Its functions return SQLITE_CORRUPT for damage of the source. */
+/* The two statements that copy a table: row reads from the source, and insert writes to the target. */
 struct table_copy {
         sqlite3_stmt *row, *insert;
 };
@@ -30,7 +37,8 @@ static bool is_damage(int rc)
 
 /* --- rows --- */
 
-/* The log of an older dlockd lacks the last columns, which then stay NULL. */
+/* Prepares both statements. The INSERT has as many columns as the target. The log of an older dlockd lacks the last
+ * columns, so those stay NULL. */
 static int begin_table(struct salvage *salvage, struct database *target, const char *table, const char *condition,
                        struct table_copy *copy)
 {
@@ -63,7 +71,7 @@ static int insert_row(const struct table_copy *copy)
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-/* The rows before the damage stay in the target. */
+/* Copies a whole table. If it meets damage, the rows that it has copied so far stay in the target. */
 static int copy_table(struct salvage *salvage, struct database *target, const char *table)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -74,7 +82,8 @@ static int copy_table(struct salvage *salvage, struct database *target, const ch
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-/* A damaged page can hide rows without an error. False also for a table that does not exist. */
+/* Lets SQLite check the pages of a table, because a damaged page can hide rows from a SELECT without any error. Also
+ * returns false if the table does not exist. */
 static bool has_sound_pages(struct salvage *salvage, const char *table)
 {
         _cleanup_(table_copy_done) struct table_copy check = { 0 };
@@ -88,7 +97,8 @@ static bool has_sound_pages(struct salvage *salvage, const char *table)
 
 /* --- the log --- */
 
-/* Steps to the next row, and checks it alone. *ret_term is that of its entry. */
+/* Reads the next row of the log, and checks it without comparing it with its neighbours. *ret_term gets the term of its
+ * entry. */
 static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_chain *ret_link, uint64_t *ret_term)
 {
         _cleanup_free_ struct raft_entry *entry = NULL;
@@ -105,8 +115,10 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_c
         return SQLITE_OK;
 }
 
-/* A log has no gaps. So this goes back from its end, and stops at the first damage.
- * SQLITE_CORRUPT: that damage is after the base snapshot, or hides where the log ends. */
+/* Copies the log from its last entry backwards, and stops at the first damage, because a log must have no gaps. Returns
+ * SQLITE_CORRUPT if that damage is after the base snapshot, or if it is not certain where the log ends.
+ *
+ * In the loop, link is the row that was just read, first is the oldest row copied so far, and last is the newest. */
 static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -119,7 +131,8 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
 
                 if (first.index != 0 && link.index != first.index - 1)
                         break;
-                /* U2: either row may be the wrong one, and the next one may be needed. */
+                /* Each row names the term of the next one (U2). If the two disagree, either row may be wrong. That is
+                 * fatal if the next row is after the base snapshot. */
                 if (disowns_next && link.index >= base)
                         return SQLITE_CORRUPT;
                 if (disowns_next)
@@ -142,7 +155,7 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
         return last.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
-/* A recovery uses the entries between the base snapshot and the damage. */
+/* For a recovery, when the end of the log is damaged: copies the entries from the base snapshot up to the damage. */
 static int copy_log_after_base(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -165,7 +178,8 @@ static int copy_log_after_base(struct salvage *salvage, struct database *target,
 
 /* --- the other tables --- */
 
-/* The sum reveals lost rows, and the leader then repairs the map (U1). Without a sum, nobody would miss them. */
+/* Copies one table of the base snapshot. If the base snapshot has a sum, rows may be lost here: the sum reveals that,
+ * and the leader then repairs this node (U1). Without a sum, nobody would notice the loss, so any damage is fatal. */
 static int copy_state(struct salvage *salvage, struct database *target, const char *table, const struct raft_base *base)
 {
         int rc = copy_table(salvage, target, table);
@@ -175,8 +189,9 @@ static int copy_state(struct salvage *salvage, struct database *target, const ch
         return rc == SQLITE_OK && !has_sound_pages(salvage, table) ? SQLITE_CORRUPT : rc;
 }
 
-/* If audit_span is lost, the next write empties the table of the operators' entries. The table displaced is not copied,
- * because a gap would lie between it and the log. */
+/* Copies the tables of the history, up to the first damaged one. audit_span comes last: if it is missing, the store
+ * later empties audit, which may be incomplete. The table displaced is not copied, because the lost part of the log
+ * would leave a gap after it. */
 static int copy_history(struct salvage *salvage, struct database *target)
 {
         static const char *const tables[] = { "granted", "audit", "audit_span" };
@@ -203,7 +218,7 @@ static int copy_rows(struct salvage *salvage, struct database *target, const str
 
 /* --- the file --- */
 
-/* The same version of the schema as the source has, with all tables and columns. */
+/* Creates all tables and columns in the target, and gives it the schema version of the source. */
 static int begin_target(struct salvage *salvage, struct database *target, const char *path)
 {
         _cleanup_(table_copy_done) struct table_copy version = { 0 };
@@ -246,7 +261,7 @@ static int fill_target(struct salvage *salvage, struct database *target, const c
 
 int salvage_copy(struct salvage *salvage, const char *path, char error[512])
 {
-        /* SQLite would let others read the file. */
+        /* Create the file here, because SQLite would make it readable for other users. */
         int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600), rc;
         struct database target = { 0 };
 

@@ -1,22 +1,25 @@
-/* salvage.h - a new database from the sound parts of a damaged one (U7). Internal to store/.
+/* salvage.h - copies the sound parts of a damaged database into a new file (U7). Internal to store/.
  *
- * Most of a database is the log before the base snapshot, which only the history needs. SQLite cannot delete rows from
- * a damaged page, so all other rows move to a new file. */
+ * Most of a database is old log entries from before the base snapshot, so that is where a bad disk usually hits. Only
+ * the history needs those entries, and the node can run without them. But SQLite cannot delete rows from a damaged
+ * page. So the rows that are still needed are copied to a new file, and the damaged ones are left behind. */
 #pragma once
 
 #include "store/database.h"
 #include "store/store.h"
 
 struct salvage {
-        struct database source; /* the caller opens and closes it */
+        struct database source; /* the damaged database; the caller opens and closes it */
         const char *source_path;
         store_describe describe;
-        bool rescues; /* go on although entries after the base snapshot are lost */
-        /* The result. */
-        bool is_end_lost; /* only if it rescues */
+        bool rescues; /* for a recovery: go on even if entries after the base snapshot are lost */
+        /* salvage_copy sets these: */
+        bool is_end_lost; /* entries after the base snapshot may be lost; only with rescues */
         uint64_t log_last;
 };
 
-/* Creates the file at path, without a WAL, and does not sync it. The caller must still load it, because only the sum
- * tells whether the map is whole. 0, or -errno and words. -EBADMSG: a part that a node needs is damaged. */
+/* Creates the new database at path. The file has no WAL, and is not synced. The caller must still load it, because only
+ * the sum shows whether the rows of the lock table are complete.
+ *
+ * Returns 0, or -errno with a message in error. -EBADMSG means that the damage is in a part that a node needs. */
 int salvage_copy(struct salvage *salvage, const char *path, char error[512]);

@@ -1,7 +1,12 @@
-/* space.c - the free space of the disk, and a reserve for the time when another program has filled it (P12).
+/* space.c - watches the free space of the disk, and keeps a reserve in case another program fills it (P12).
  *
- * The reserve is blocks of the WAL beyond its end. The length of the file stays, so SQLite sees no change. A file
- * system that copies on write gives no reserve. On btrfs, the files of a directory with NOCOW are exempt from that. */
+ * A failed write ends the node, so a full disk would stop it at once. To gain time, the store allocates 16 MiB for the
+ * WAL in advance. These blocks lie beyond the end of the file and do not change its length, so SQLite does not notice
+ * them. When the disk is full, commits still fit into the WAL. A checkpoint might need to grow the database, so
+ * checkpoints are put off until the reserve is nearly used up.
+ *
+ * This does not work on a file system that copies on write, because there every write needs a new block. On btrfs, the
+ * store avoids that by setting the flag NOCOW on its directory. */
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
@@ -11,14 +16,15 @@
 
 #define MIB (UINT64_C(1024) * 1024)
 #define RESERVE_BYTES (16 * MIB)
-/* The rest of the reserve is for the commits during the last checkpoint. */
+/* A checkpoint is put off until the WAL has this many frames. The last MiB is for the commits during that
+ * checkpoint. */
 #define RESERVE_FRAMES ((RESERVE_BYTES - MIB) / DATABASE_PAGE_BYTES)
-/* The reserve leaves so much for the database. */
+/* The reserve is made only if this much space stays free for the database itself. */
 #define SPARE_BYTES (8 * MIB)
-/* A large disk is not nearly full while it has so much. */
+/* A disk with this much free space never counts as nearly full, however large it is. */
 #define PLENTY_BYTES (2048 * MIB)
 
-/* UINT64_MAX: the file system does not tell. */
+/* Returns the free bytes of the disk, or UINT64_MAX if the file system does not report them. */
 static uint64_t read_free_bytes(const struct store *store, uint64_t *ret_total_bytes)
 {
         struct statvfs disk;
@@ -30,8 +36,9 @@ static uint64_t read_free_bytes(const struct store *store, uint64_t *ret_total_b
         return (uint64_t)disk.f_bavail * disk.f_frsize;
 }
 
-/* Without the flag, even a write to the mapped -shm needs a free block on btrfs, or raises SIGBUS.
- * Other file systems refuse it. */
+/* Sets NOCOW on the directory, so that new files in it inherit the flag. Without it, even a write to the memory-mapped
+ * -shm file needs a free block on btrfs, and raises SIGBUS if there is none. Other file systems refuse the flag, which
+ * does no harm. */
 void store_prepare_directory(const char *directory)
 {
         _cleanup_close_ int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -49,12 +56,14 @@ void space_reserve(struct store *store)
 
         if (store->writer.has_reserve || read_free_bytes(store, NULL) < RESERVE_BYTES + SPARE_BYTES)
                 return;
-        /* SQLite has no locks on this file, so closing it drops none. */
+        /* Closing a file drops all POSIX locks that the process has on it. That is safe here, because SQLite takes no
+         * locks on the WAL file. */
         fd = openat(store->directory_fd, "dlock.db-wal", O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
         store->writer.has_reserve = fd >= 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, RESERVE_BYTES) == 0;
 }
 
-/* At the end of the reserve, a checkpoint is the last chance. It succeeds if the database need not grow. */
+/* When the reserve is nearly used up, the checkpoint is tried even on a full disk. It succeeds if the database does not
+ * have to grow. */
 bool space_delays_checkpoint(const struct store *store)
 {
         uint64_t frames = store->writer.wal_frames;
@@ -68,7 +77,8 @@ bool store_is_nearly_full(const struct store *store, bool was_nearly_full)
         uint64_t total_bytes = 0, free_bytes = read_free_bytes(store, &total_bytes);
         uint64_t least_bytes = MIN(total_bytes / 10, PLENTY_BYTES);
 
-        /* A disk at the limit must not raise one alarm after another. */
+        /* Require more free space to end the warning, so that a disk near the limit does not raise it again and
+         * again. */
         if (was_nearly_full)
                 least_bytes += least_bytes / 4;
         return free_bytes < least_bytes;

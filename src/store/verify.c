@@ -1,3 +1,4 @@
+/* verify.c - computes and compares the checksums of the meta row and of the log. verify.h explains them. */
 #include "store/verify.h"
 
 #include <inttypes.h>
@@ -5,7 +6,7 @@
 
 #include "base/hash.h"
 
-/* Positions in "SELECT *". */
+/* The positions of these columns in the result of "SELECT *". A database of an older dlockd lacks them. */
 enum { META_CHECKSUM = 12, LOG_CHECKSUM = 9, LOG_NEXT_TERM = 10 };
 
 static bool has_value(sqlite3_stmt *statement, int column)

@@ -1,14 +1,20 @@
-/* verify.h - whether the meta row and the rows of the log are those that were written (U2). Internal to store/.
+/* verify.h - checks that the meta row and the rows of the log are the ones that were written (U2). Internal to store/.
  *
- * Each has a column "checksum". A row of the log also has "next_term": the term of the next row, or 0 at the end.
- * That reveals a lost last row, and an old row that a truncation had removed.
- * Rows of an older dlockd have no checksum, and are accepted. */
+ * SQLite does not notice if a bad disk changes the contents of a row. So the meta row, which has the node's identity,
+ * term and vote, and each row of the log have a column "checksum".
+ *
+ * A checksum cannot show that a whole row is missing or out of date. So a row of the log also has the column
+ * "next_term", which is the term of the next row, or 0 in the last row. That reveals a lost row at the end of the log,
+ * and an old row that has come back after a truncation.
+ *
+ * Rows that an older dlockd wrote have no checksum, and are accepted. */
 #pragma once
 
 #include "store/row.h"
 
-/* The three parts of the meta row are written apart. The writer remembers their hashes, because a part that it read
- * back might be damaged. */
+/* The checksum of the meta row is the sum of the hashes of its three parts, which are updated separately. The writer
+ * keeps the hashes in memory. If it read the unchanged parts back from disk instead, it could give damaged data a valid
+ * checksum. */
 struct meta_hashes {
         uint32_t identity, hard, base;
 };
@@ -18,20 +24,22 @@ uint32_t verify_hash_hard_state(const struct raft_hard_state *hard);
 uint32_t verify_hash_base(const struct raft_base *base);
 struct meta_hashes verify_hash_meta(const struct row_meta *meta);
 uint64_t verify_meta_checksum(const struct meta_hashes *hashes);
-/* meta was read in the open transaction. */
+/* True if meta matches the stored checksum. The caller must have read meta in the transaction that is still open. */
 bool verify_meta(struct database *database, const struct row_meta *meta);
 
 uint32_t verify_hash_entry(const struct raft_entry *entry);
-/* The entry was read from the statement's row. False: reason says what is wrong, as in the functions below. */
+/* Checks an entry against the checksum in the statement's current row, from which it was read. This function and those
+ * below return false if something is wrong, and then describe it in reason. */
 bool verify_row(sqlite3_stmt *statement, const struct raft_entry *entry, char reason[ROW_REASON_BYTES]);
 
-/* The previous row of the log. Begin with zeros. */
+/* What verify_next_row remembers of the previous row. Set it to zeros before the first row. */
 struct log_chain {
         uint64_t index, next_term;
         bool has_checksum;
 };
 
-/* The same for consecutive rows. */
+/* Like verify_row, for rows that are read in order. It also checks that the row follows the previous one. */
 bool verify_next_row(struct log_chain *chain, sqlite3_stmt *statement, const struct raft_entry *entry,
                      char reason[ROW_REASON_BYTES]);
+/* Call this after the last row. It checks that this row does not announce another one. */
 bool verify_log_end(const struct log_chain *chain, char reason[ROW_REASON_BYTES]);
