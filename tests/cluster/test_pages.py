@@ -8,6 +8,7 @@ from nodes import ROOT
 
 MAN = ROOT / "packaging/man"
 MARKDOWN = sorted(MAN.glob("*.md"))
+MACRO = re.compile(r"^\.\w+| (?:Ar|Cm|Dv|Ev|Fa|Fl|Ns|Op|Pa|Ql|Sy|Ta)(?= |$)")
 LINK = re.compile(r"\[([^]\n]*)\]\(([^)\s]*)\)")
 
 
@@ -75,9 +76,14 @@ def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
 
 
 def words_of_prose(path):
-    """Examples and their output do not count, so that a page never has to choose between showing and explaining."""
+    """Examples and their output do not count, so that a page never has to choose between showing and explaining.
+    Nor does markup: the bars of tables, and the macro names of mdoc."""
     text = path.read_text(encoding="utf-8")
-    return len(re.sub(r"^```.*?^```$|^<!--.*?-->$|^\.Bd -literal.*?^\.Ed$", "", text, flags=re.M | re.S).split())
+    text = re.sub(r"^```.*?^```$|^<!--.*?-->$|^\.Bd -literal.*?^\.Ed$", "", text, flags=re.M | re.S)
+    if path.suffix == ".md":
+        return sum(not re.fullmatch(r"\|[-|]*", word) for word in text.split())
+    text = re.sub(r"^\..*", lambda line: MACRO.sub("", line[0]), text, flags=re.M)
+    return len(text.split())
 
 
 def test_the_manual_and_the_readme_stay_short():
