@@ -35,7 +35,8 @@ uint64_t bus_now_us(void)
         return clock_monotonic_ns() / 1000;
 }
 
-/* sd_bus_call() alone would ignore its timeout until the bus accepts the connection. */
+/* This waits until the bus has accepted the connection. sd_bus_call() would wait for that too, but without obeying its
+ * timeout. */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
 {
         sd_bus *bus = NULL;

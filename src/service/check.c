@@ -1,7 +1,7 @@
-/* check.c - a child gives up all rights, runs the command, and writes the result into a pipe.
+/* check.c - forks a child that gives up all rights, runs the command, and writes the result into a pipe.
  *
- * The command has the same user as that child, and can stop or kill it. So the parent has its own limit of time, and
- * trusts nothing in the pipe. */
+ * The command has the same user as that child, so it could stop or kill the child. The parent therefore enforces its
+ * own time limit, and treats the text from the pipe as untrusted. */
 #include "check.h"
 
 #include <errno.h>
@@ -23,7 +23,7 @@
 #include "systemd.h"
 
 #define GROUPS_MAX 256
-/* The child gets this much extra time to kill a late command. */
+/* The parent waits this much longer than the limit, so that the child has time to kill a late command. */
 #define SPARE_MS 3000
 #define RESULT_FD 3
 #define PASSED "passed"
@@ -63,7 +63,8 @@ static int change_user(const struct check_user *user)
         return 0;
 }
 
-/* With no_new_privs, not even a check of root gets capabilities back from exec. */
+/* Changes the user, and drops all capabilities. A program of root would normally regain them at exec, but no_new_privs
+ * prevents that. */
 static int drop_privileges(const struct check_user *user)
 {
         struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
@@ -106,7 +107,8 @@ void check_start(struct check *check, const char *command, uint64_t limit_ms, co
         *check = (struct check){ .end_ms = clock_monotonic_ms() + limit_ms + SPARE_MS };
         check->pid = pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 ? -1 : fork();
         if (check->pid == 0) {
-                /* Above all, the connection to systemd must be closed: it has the rights of root. */
+                /* Close all other descriptors. Above all, the check must not inherit the connection to systemd, which
+                 * has root's rights. */
                 if (dup2(ends[1], RESULT_FD) < 0 || fcntl(RESULT_FD, F_SETFD, FD_CLOEXEC) < 0)
                         _exit(EXIT_FAILURE);
                 closefrom(RESULT_FD + 1);

@@ -1,4 +1,7 @@
-/* check.h - runs the check of a service in the background, without the rights of the supervisor (V7). */
+/* check.h - runs the check of a service in the background.
+ *
+ * The check is the administrator's shell command that tests whether the service works. The supervisor runs as root, so
+ * the check gets neither its capabilities nor its descriptors (V7). */
 #pragma once
 
 #include <stdbool.h>
@@ -7,18 +10,21 @@
 
 #define CHECK_RESULT_BYTES 512
 
-/* As User=, Group= and SupplementaryGroups= of a unit: names or numbers. groups has one on each line. */
+/* The user of the check, as in User=, Group= and SupplementaryGroups= of a unit. Each is a name or a number. "groups"
+ * has one group on each line. */
 struct check_user {
         const char *user, *group, *groups;
 };
 
 struct check {
-        pid_t pid;  /* 0: none runs */
+        pid_t pid;  /* 0: no check is running */
         int result; /* a pipe, which becomes readable when the check has ended */
         uint64_t end_ms;
 };
 
-/* Starts a shell command that may take limit_ms. Only root changes to the user. Nobody keeps a capability. */
+/* Starts a shell command that may run for limit_ms. If the caller is root, the command runs as the given user. In any
+ * case it has no capabilities. */
 void check_start(struct check *check, const char *command, uint64_t limit_ms, const struct check_user *user);
-/* Does not wait. True: the check has ended, and result is "" if it passed, or else says why not. */
+/* Returns true if the check has ended, and does not wait for that. result is then "" if the check passed, and otherwise
+ * has the reason. */
 bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES]);

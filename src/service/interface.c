@@ -72,7 +72,8 @@ int interface_add(const struct floating *floating, uint32_t seconds)
         request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
         if (floating->family == AF_INET6) {
                 append_attribute(&request, IFA_FLAGS, &flags, sizeof(flags));
-                /* Else outgoing connections, also those of dlock, would use it and break when it moves. */
+                /* Mark the address as deprecated. Otherwise outgoing connections, including dlock's own, would use it
+                 * as their source, and break when it moves. */
                 times.ifa_prefered = 0;
         }
         append_attribute(&request, IFA_CACHEINFO, &times, sizeof(times));
@@ -102,13 +103,14 @@ bool interface_lost_address(int watch)
 
         while (recv(watch, &header, sizeof(header), 0) > 0)
                 lost = lost || header.nlmsg_type == RTM_DELADDR;
-        /* ENOBUFS: the kernel dropped messages. */
+        /* ENOBUFS means that the kernel has dropped messages, and one of them may have reported a deletion. */
         return lost || errno == ENOBUFS;
 }
 
 /* --- announcements --- */
 
-/* RFC 5227, sections 2.1 and 2.3. A probe has no sender's address, so it changes no neighbour's cache. */
+/* Sends an ARP probe or announcement (RFC 5227, sections 2.1 and 2.3). A probe has no sender address, so it changes no
+ * neighbour's cache. */
 static int send_arp(int fd, const struct floating *floating, const void *mac, bool is_probe)
 {
         struct sockaddr_ll all = { .sll_family = AF_PACKET,
@@ -129,7 +131,8 @@ static int send_arp(int fd, const struct floating *floating, const void *mac, bo
         return sendto(fd, &arp, sizeof(arp), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
 }
 
-/* RFC 4861, sections 7.2.2 and 7.2.6. A solicitation has the layout of an advertisement. */
+/* Sends an IPv6 neighbour solicitation as a probe, or an advertisement as an announcement (RFC 4861, sections 7.2.2 and
+ * 7.2.6). Both have the same layout, so one struct serves for both. */
 static int send_discovery(int fd, const struct floating *floating, const void *mac, bool is_probe)
 {
         struct sockaddr_in6 to = { .sin6_family = AF_INET6,
@@ -151,7 +154,8 @@ static int send_discovery(int fd, const struct floating *floating, const void *m
         memcpy(&packet.message.nd_na_target, floating->bytes, floating->size);
         memcpy(packet.mac, mac, ETH_ALEN);
         source.sin6_addr = packet.message.nd_na_target;
-        /* An announcement goes to all nodes, and a probe only to those whose address has the same end. */
+        /* An announcement goes to all nodes. A probe goes to the solicited-node multicast address, which is made from
+         * the last three bytes of the address. */
         if (is_probe)
                 memcpy(to.sin6_addr.s6_addr + 11,
                        (uint8_t[]){ 1, 0xff, floating->bytes[13], floating->bytes[14], floating->bytes[15] }, 5);
@@ -168,7 +172,8 @@ static int open_socket(const struct floating *floating)
         return socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 }
 
-/* 1 or -errno. 0: the interface has no neighbours, like a tunnel. */
+/* Gets the interface's Ethernet address, and returns 1. Returns 0 if the interface has no Ethernet neighbours, as with
+ * a tunnel, or -errno. */
 static int find_mac(int fd, const struct floating *floating, unsigned char ret_mac[ETH_ALEN])
 {
         struct ifreq link = { 0 };
@@ -203,7 +208,7 @@ static int probe_by_arp(int fd, const struct floating *floating, const void *mac
         return bind(fd, (struct sockaddr *)&link, sizeof(link)) < 0 ? -errno : send_arp(fd, floating, mac, true);
 }
 
-/* Reads one packet. True: its sender has the address. */
+/* Reads one packet, and returns true if it shows that its sender has the address. */
 static bool receive_claim(int fd, const struct floating *floating)
 {
         struct nd_neighbor_advert advert;

@@ -1,4 +1,8 @@
-/* interface.h - puts a floating address on its interface. The functions need CAP_NET_ADMIN and CAP_NET_RAW. */
+/* interface.h - puts a floating address on a network interface of this host, and tells the neighbours.
+ *
+ * A floating address is an IP address that moves from host to host with a service. The neighbours are the other
+ * machines on that network. They cache which host has an address, and are updated with ARP (IPv4) or neighbour
+ * discovery (IPv6). The functions need CAP_NET_ADMIN and CAP_NET_RAW. */
 #pragma once
 
 #include <stdbool.h>
@@ -6,17 +10,19 @@
 
 #include "base/floating.h"
 
-/* Adds the address, or sets its lifetime. The kernel deletes it after seconds, or somewhat later. Programs can
- * bind to it at once. 0 or -errno. */
+/* Adds the address, or renews its lifetime. The kernel deletes it after this many seconds, or somewhat later. Programs
+ * can bind to it at once. Returns 0 or -errno. */
 int interface_add(const struct floating *floating, uint32_t seconds);
-/* 0, also if the address was not there. Else -errno. */
+/* Deletes the address. Returns 0, even if the address was not there, or -errno. */
 int interface_delete(const struct floating *floating);
 /* Tells the neighbours that this host has the address now. 0 or -errno. */
 int interface_announce(const struct floating *floating);
-/* Asks the neighbours for up to a second. 1: another machine has the address. 0: none has answered. Else -errno. */
+/* Asks the neighbours whether the address is in use, which takes up to a second. Returns 1 if another machine has it, 0
+ * if none has answered, or -errno. */
 int interface_probe(const struct floating *floating);
 
-/* A socket for interface_lost_address, or -errno. */
+/* Returns a socket on which the kernel reports changes of addresses, for interface_lost_address. Returns -errno after a
+ * failure. */
 int interface_watch(void);
 /* True if any address of this host was deleted since the last call. Never waits. */
 bool interface_lost_address(int watch);

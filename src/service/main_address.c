@@ -1,13 +1,14 @@
-/* dlock-address - keeps IP addresses on this host while dlock-hold@ holds its lock.
+/* dlock-address - keeps floating IP addresses on this host while the hold, dlock-hold@, has its lock.
  *
- * The record of the hold has the deadline of the lease. Each address gets a lifetime that ends before the deadline.
- * So the kernel deletes it in time, even if all processes hang. With a lease of 10 s:
+ * The hold writes the deadline of its lease into a file, its record. This program gives each address a lifetime that
+ * ends before that deadline. So the kernel deletes the address in time, even if all processes hang. With a lease of 10
+ * s:
  *
- *    0.0 s   the hold sends a renewal, which moves the deadline to 9.9 s
- *    0.2 s   this program reads the record, and sets a lifetime of 8 s
- *    7.8 s   without another renewal, it sets a last lifetime of 1 s
- *    8.8 s   the kernel deletes the address, up to a second late
- *   12.0 s   after the lock-delay, another host gets the lock */
+ *    0.0 s  the hold sends a renewal, which moves the deadline to 9.9 s
+ *    0.2 s  this program reads the record, and sets a lifetime of 8 s
+ *    7.8 s  without another renewal, it sets a last lifetime of 1 s
+ *    8.8 s  the kernel deletes the address, up to a second late
+ *   12.0 s  after the lock-delay, another host gets the lock */
 #include <signal.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>
@@ -18,8 +19,8 @@
 #include "interface.h"
 #include "record.h"
 
-#define LOOK_MS 200    /* between two looks at the record and for deleted addresses */
-#define KERNEL_MS 1000 /* the kernel looks at lifetimes at most this often */
+#define LOOK_MS 200    /* how often it reads the record, and checks for deleted addresses */
+#define KERNEL_MS 1000 /* the kernel may notice the end of a lifetime this much too late */
 #define EXIT_USAGE 2
 
 struct addresses {
@@ -27,7 +28,7 @@ struct addresses {
         size_t count;
 };
 
-/* 0: the lock is not held. */
+/* Returns the deadline of the lease, or 0 if the lock is not held. */
 static uint64_t read_deadline_ms(const char *record)
 {
         uint64_t deadline_ms;
@@ -38,7 +39,8 @@ static uint64_t read_deadline_ms(const char *record)
         return deadline_ms;
 }
 
-/* The longest lifetime, in seconds, that an address can get now. A timer of the kernel can be an eighth too late. */
+/* Returns the longest lifetime, in seconds, that an address can get now. It leaves a reserve, because a kernel timer
+ * can be late by an eighth of its time, or by KERNEL_MS. */
 static uint32_t lifetime_until(uint64_t deadline_ms)
 {
         uint64_t now_ms = clock_boottime_ms(), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
@@ -47,7 +49,9 @@ static uint32_t lifetime_until(uint64_t deadline_ms)
         return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
 }
 
-/* Lifetimes are whole seconds. A last one uses the fraction that is left, which is much of a short lease. */
+/* Lifetimes are whole seconds, so rounding down loses up to a second, which is much for a short lease. To use that
+ * rest, the address gets a last lifetime of one second at the latest safe moment. Returns true if that moment has
+ * come. */
 static bool is_last_lifetime_due(uint64_t deadline_ms)
 {
         uint64_t end_ms = clock_boottime_ms() + 1000 + KERNEL_MS + LOOK_MS / 4;
@@ -60,14 +64,16 @@ static int follow_deadline(const struct floating *floating, uint64_t deadline_ms
         uint32_t seconds;
         int r;
 
-        /* If this process stood still before the call, the lifetime is too long. */
+        /* If this process is paused between computing the lifetime and setting it, the lifetime ends too late. So
+         * compute it again afterwards, and repeat if it has shrunk. */
         do {
                 seconds = lifetime_until(deadline_ms);
                 r = seconds > 0 ? interface_add(floating, seconds) : interface_delete(floating);
         } while (r == 0 && lifetime_until(deadline_ms) < seconds);
         if (r < 0 || seconds == 0)
                 return r;
-        /* Each renewal announces it again: packets get lost, and a paused host can mislead the neighbours. */
+        /* Announce the address after each renewal. An earlier announcement may have been lost, and a former holder that
+         * was paused may have misled the neighbours since. */
         r = interface_announce(floating);
         if (r < 0)
                 diag_warning("cannot announce %s: %s", floating->text, strerror(-r));
@@ -88,7 +94,8 @@ static bool follow_all(const struct addresses *addresses, uint64_t deadline_ms)
         return done;
 }
 
-/* True: a signal ended it. False: it failed, after a message. */
+/* Keeps the addresses until a signal stops the program, and then returns true. After a failure, it logs the reason and
+ * returns false. */
 static bool keep_addresses(const struct addresses *addresses, const char *record)
 {
         const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
@@ -107,12 +114,14 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
         do {
                 uint64_t deadline_ms = read_deadline_ms(record);
 
-                /* Lifetimes stand still while the host is suspended, but the deadline does not. */
+                /* While the host is suspended, the kernel's lifetimes stand still, but the lease runs on. So delete the
+                 * addresses if the deadline has passed. */
                 if (deadline_ms <= clock_boottime_ms())
                         deadline_ms = 0;
                 if (!interface_lost_address(watch) && deadline_ms == followed_ms && !is_last_lifetime_due(deadline_ms))
                         continue;
-                /* Otherwise the service would start without its address. */
+                /* Fail if the first lifetime would be 0. Otherwise this unit would report that it is ready, and the
+                 * service would start without its address. */
                 if (followed_ms == UINT64_MAX && deadline_ms != 0 && lifetime_until(deadline_ms) == 0) {
                         diag_error("the lease ends too soon for an address: expected a --ttl of 4s or more");
                         return false;

@@ -13,14 +13,15 @@
 
 #define DEPTH_MAX 16
 #define LISTED_MAX 4096
-/* One pass opens a descriptor for so many processes of a cgroup. */
+/* One pass signals at most this many processes of a cgroup, because it needs a descriptor for each. */
 #define BATCH_MAX 256
 #define PASSES_MAX 32
 
-/* Returns how many processes of one cgroup it has found. */
+/* A function that handles one cgroup, and returns how many processes it has found there. */
 typedef size_t (*visitor)(int directory, int argument);
 
-/* With cgroups version 1, the hierarchy of systemd is one of several. -1: there is no such cgroup. */
+/* Opens the directory of a cgroup, or returns -1 if there is none. It tries several roots, because with cgroups version
+ * 1, systemd's hierarchy is in a subdirectory. */
 static int open_cgroup(const char *cgroup)
 {
         static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };
@@ -44,7 +45,7 @@ static int compare_pids(const void *one, const void *two)
         return (*a > *b) - (*a < *b);
 }
 
-/* Returns how many it has written, in ascending order. */
+/* Reads the pids of one cgroup, sorts them, and returns their number. */
 static size_t list_processes(int directory, pid_t *pids, size_t capacity)
 {
         int fd = openat(directory, "cgroup.procs", O_RDONLY | O_CLOEXEC);
@@ -56,7 +57,7 @@ static size_t list_processes(int directory, pid_t *pids, size_t capacity)
                 cleanup_close(&fd);
         while (file && count < capacity && fgets(line, sizeof(line), file)) {
                 pids[count] = (pid_t)strtol(line, NULL, 10);
-                /* A process of another pid namespace has the number 0. */
+                /* The kernel lists a process of another pid namespace as 0. Skip that, and process 1. */
                 if (pids[count] > 1)
                         count++;
         }
@@ -64,7 +65,8 @@ static size_t list_processes(int directory, pid_t *pids, size_t capacity)
         return count;
 }
 
-/* A number that is listed before and after its pidfd was opened still belongs to the same process. */
+/* Signals the processes of one cgroup. A process may end, and an unrelated one may get its pid. So this opens a pidfd
+ * for each pid, lists the cgroup again, and signals only the pids that are still in it. */
 static size_t signal_here(int directory, int number)
 {
         pid_t pids[BATCH_MAX], again[LISTED_MAX];
@@ -82,7 +84,8 @@ static size_t signal_here(int directory, int number)
         return count;
 }
 
-/* A command that has just begun may not have its session yet. */
+/* Counts the processes of one cgroup that are outside the given session. The process whose pid is the session's id is
+ * left out too, because a command that has just been forked may not have created its session yet. */
 static size_t count_here(int directory, int except_session)
 {
         pid_t pids[LISTED_MAX];

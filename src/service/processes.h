@@ -1,14 +1,15 @@
-/* processes.h - the processes of a unit, from its cgroup and all below it. This works even if systemd hangs.
+/* processes.h - finds and signals the processes of a unit, through its cgroup and all cgroups below that.
  *
- * cgroup is a path below the root of cgroups. It may be NULL, or not exist. */
+ * The functions read /sys/fs/cgroup, so they work even if systemd hangs. The parameter cgroup is a path such as
+ * "/system.slice/nginx.service". If it is NULL or does not exist, there are no processes. */
 #pragma once
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Processes of this session do not count. 0: all count. */
+/* Returns true if the cgroup has a process outside the session except_session. If that is 0, all processes count. */
 bool processes_exist(const char *cgroup, pid_t except_session);
-/* Sends the signal once. */
+/* Sends the signal once to the processes of the cgroup. */
 void processes_signal(const char *cgroup, int number);
-/* Sends SIGKILL, also to processes that appear meanwhile. */
+/* Sends SIGKILL to the processes of the cgroup. It repeats that, to catch processes that are forked meanwhile. */
 void processes_kill(const char *cgroup);

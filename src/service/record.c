@@ -9,10 +9,12 @@
 #include "base/os/clock.h"
 #include "base/text.h"
 
-/* More than the files of all holds, so that a hold which deletes its own does not make the host look healthy. */
+/* A file system with fewer free blocks or inodes counts as full. This is more than the files of all holds need.
+ * Otherwise a hold that deletes its own file would make the file system look usable again. */
 #define FREE_BLOCKS_MIN 64
 
-/* The directory belongs to the user of the hold. So this follows no link, and waits for no pipe. */
+/* The hold's user owns the directory, and could put a link or a pipe there. The caller may be root, so this follows no
+ * link, and does not block on a pipe. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
 {
         int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -28,7 +30,7 @@ FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
         return TAKE_POINTER(file);
 }
 
-/* This follows no link either. */
+/* It uses lstat, because root should follow no link that the hold's user has made. */
 bool record_has_gate(const char *path, const char *gate)
 {
         struct stat status;
@@ -44,7 +46,8 @@ bool record_lacks_space(const char *path)
                                              (disk.f_files > 0 && disk.f_favail < FREE_BLOCKS_MIN));
 }
 
-/* The clock is read first. Otherwise a pause of this process would make a good record look expired. */
+/* The clock is read before the record. In the other order, a pause of this process in between would make a renewed
+ * lease look expired. */
 FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
 {
         uint64_t now_ms = clock_boottime_ms();
@@ -62,7 +65,8 @@ FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
         return TAKE_POINTER(record);
 }
 
-/* A stop command is spared (V9), and the kernel deletes the addresses. */
+/* Two kinds of unit are skipped. A unit without a daemon may be running its stop command, which must not be killed
+ * (V9). dlock-address need not be killed, because the kernel deletes its addresses in time. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])
 {
         struct hold_record_unit unit;

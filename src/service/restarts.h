@@ -1,18 +1,19 @@
-/* restarts.h - tells which of the restarts by systemd are failures (V5).
+/* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service (V5).
  *
- * A crash is one. A clean exit is none, because a deployment ends workers that way, unless the unit keeps exiting. */
+ * A restart after a crash is a failure. A restart after a clean exit is not, because deployments often restart workers
+ * that way. But if the unit keeps exiting soon after its start, each of these exits is a failure too. */
 #pragma once
 
 #include "systemd.h"
 
-/* The facts about one unit. They begin zeroed. */
+/* What is known about the restarts of one unit. Zero it before the first call. */
 struct restarts {
         char unit[UNIT_NAME_BYTES];
-        uint64_t count;      /* NRestarts= */
-        uint64_t started_ms; /* when that last changed */
-        uint64_t ended_ms;   /* when the unit had ended before that */
-        unsigned short_runs; /* in a row */
-        bool is_clean;       /* its last exit was clean, and it does not loop */
+        uint64_t count;      /* the unit's NRestarts= at the last call */
+        uint64_t started_ms; /* when that count last rose */
+        uint64_t ended_ms;   /* when the run before that restart ended */
+        unsigned short_runs; /* the number of short runs in a row */
+        bool is_clean;       /* its last exit was clean, and it is not in a restart loop */
 };
 
 /* Returns the number of failures since the last call for this unit. */

@@ -1,4 +1,4 @@
-/* unit.c - short forms of the questions in systemd.h. */
+/* unit.c - common questions about one unit, built on systemd_get. systemd.h declares them. */
 #include <string.h>
 
 #include "base/parse.h"
@@ -61,10 +61,12 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
 {
         if (!unit_has(systemd, unit, "ActiveState", "failed") || !unit_stops_by_command(systemd, unit))
                 return false;
-        /* Its start has failed. */
+        /* The unit has not become active since its last start began. So it was the start that failed, and not the
+         * stop. */
         if (unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") <
             unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
                 return false;
-        /* Other types are active while their main process can still fail. */
+        /* A unit of another type than oneshot is active while its main process still runs. If that process has failed,
+         * the failure is not one of the stop command. */
         return unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0;
 }

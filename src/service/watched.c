@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* A unit that crashes again and again is active for less than this. */
+/* A unit counts as steady when it has been active for this long. A unit that keeps crashing is active for less. */
 #define STEADY_MS 3000
 
 static bool has_unit(const struct units *units, const char *name)
@@ -30,7 +30,8 @@ void watched_read_group(const struct supervisor *supervisor, struct units *ret_g
         systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
 }
 
-/* A mount that fails shows in the unit that needs it. */
+/* Adds the members of the group that this unit pulls in. Mounts are left out, because a failed mount also stops the
+ * unit that needs it. */
 static void add_dependencies(struct systemd *systemd, const struct units *group, const char *unit,
                              struct units *watched)
 {
@@ -59,7 +60,7 @@ void watched_read(const struct supervisor *supervisor, const struct units *group
                 if (!has_unit(ret_watched, member->name) &&
                     unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
                         add_unit(ret_watched, member->name);
-        /* Most groups have only the hold and the service. */
+        /* Skip these questions to systemd if the group has only the hold and the service, as most do. */
         for (size_t i = 0; group->count > 2 && i < ret_watched->count; i++)
                 add_dependencies(systemd, group, ret_watched->all[i].name, ret_watched);
         systemd_get_units(systemd, ret_watched->all, ret_watched->count);
@@ -71,7 +72,7 @@ static bool is_steady(struct systemd *systemd, const struct unit *unit, uint64_t
                now_ms >= unit_get_number(systemd, unit->name, "ActiveEnterTimestampMonotonic") / 1000 + STEADY_MS;
 }
 
-/* An umbrella such as openvpn.service only pulls its parts in. */
+/* Returns false for a unit that only pulls in its parts, such as openvpn.service. */
 static bool does_work(struct systemd *systemd, const char *unit)
 {
         return unit_is_kind(unit, ".service") &&

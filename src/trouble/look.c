@@ -15,15 +15,18 @@
 #include "service/bus.h"
 #include "trouble/report.h"
 
-/* A person waits for the look of dlockctl. */
+/* How long trouble_look waits for systemd. It is short, because a person is waiting for dlockctl. */
 #define ONE_LOOK_MS 2000
-/* A reload of systemd takes less. */
+/* A systemd that does not answer is reported after this time. It is also silent during a reload, but for less time. */
 #define SILENT_MS 60000
-/* The supervisor resets a unit that has failed because its lease was lost. */
+/* A failed unit is reported after this time. If a unit failed only because a lease was lost, the supervisor resets it
+ * sooner. */
 #define FAILED_MS 5000
-/* An upgrade or a join stops sockets for a moment. */
+/* An enabled unit that is stopped is reported after this time, because an upgrade or a join stops sockets for a
+ * moment. */
 #define DEAD_MS 30000
-/* A service is in a loop if so many looks have found a new restart, and no look between them has found it running. */
+/* A service is in a restart loop if this many looks have each found a new restart, and no look in between has found it
+ * running. */
 #define LOOP_LOOKS 4
 
 struct restarts {
@@ -34,8 +37,9 @@ struct restarts {
 
 /* --- reports --- */
 
-/* O5: the kernel ends a lock with its process. A test for a read lock finds only write locks, and those need a file
- * that is open for writing. */
+/* A report counts only while its process holds a write lock on the file. The kernel drops that lock when the process
+ * ends, and so the report ends too (O5). Other users cannot fake the lock, because a write lock needs the file open for
+ * writing. The file begins with the time from which the report is shown. */
 static void read_report(const char *path, struct bytes *list)
 {
         _cleanup_close_ int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
@@ -65,7 +69,8 @@ void trouble_look_at_reports(struct bytes *list)
 
 /* --- units --- */
 
-/* systemd opens a socket only while its service is stopped, so "systemctl start" alone would do nothing. */
+/* Writes the command that starts the unit. systemd opens a socket only while its service is stopped. So if the socket
+ * or its service is active, the command stops both first. */
 static void advise_start(struct systemd *systemd, const char *unit, char command[TROUBLE_COMMAND_BYTES])
 {
         _cleanup_free_ char *service = unit_is_kind(unit, ".socket") ? systemd_get(systemd, unit, "Triggers") : NULL;
@@ -78,7 +83,8 @@ static void advise_start(struct systemd *systemd, const char *unit, char command
                 (void)trouble_command("systemctl start", unit, command);
 }
 
-/* verb NULL: the advice is to start the unit. The kind tells these reports from those of version 1.4.0. */
+/* Appends a trouble about a unit. The advised command is verb and the unit's name, or starts the unit if verb is NULL.
+ * The kind is set explicitly, so that readers can tell these reports from those of version 1.4.0. */
 static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
 {
         struct trouble trouble = { .kind = "host-trouble" };
@@ -94,7 +100,8 @@ static void put_unit(struct systemd *systemd, const char *unit, const char *verb
         trouble_put(list, &trouble);
 }
 
-/* "systemctl enable" reloads systemd. So a unit that has never run counts from the last reload. */
+/* Returns true if the unit has been off for this long. A unit that has never run has no stop time. It counts from the
+ * last reload of systemd, because "systemctl enable" causes a reload. */
 static bool is_off_for(struct systemd *systemd, const char *unit, uint64_t time_ms)
 {
         uint64_t since_us = unit_get_number(systemd, unit, "InactiveEnterTimestampMonotonic");
@@ -104,7 +111,8 @@ static bool is_off_for(struct systemd *systemd, const char *unit, uint64_t time_
         return clock_monotonic_ms() >= since_us / 1000 + time_ms;
 }
 
-/* Nobody enables a static or indirect unit, but an enabled one starts it. */
+/* Returns true if the unit is enabled. With also_by_others, static and indirect units count too: nobody enables those,
+ * but an enabled unit starts them. */
 static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_others)
 {
         _cleanup_free_ char *state = systemd_get(systemd, unit, "UnitFileState");
@@ -113,8 +121,10 @@ static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_ot
                (also_by_others && (strcmp(state, "static") == 0 || strcmp(state, "indirect") == 0));
 }
 
-/* The unit of a job never fails, and keeps its status until the next start. So the advice shows the cause, and then
- * starts the unit again. That runs the job only if it is due. */
+/* Reports a job that could not be started on this host. systemd never marks the unit of a job as failed, because the
+ * unit tells it to ignore the exit status. But systemd keeps that status until the next start, so this function reads
+ * it. The advised command shows the cause, and then starts the unit again, which replaces the status. That start is
+ * harmless, because it runs the job only if the job is due. */
 static void judge_job(struct systemd *systemd, const char *unit, struct bytes *list)
 {
         uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
@@ -143,7 +153,8 @@ static void judge_off(struct systemd *systemd, const struct unit *unit, struct b
         }
 }
 
-/* The units have no start limit, so one that crashes at each start never fails. */
+/* Reports a service that is in a restart loop. dlock's units have no start limit. So systemd restarts a crashing unit
+ * for ever, and never marks it as failed. */
 static void judge_restarts(struct trouble_units *units, const struct unit *unit, struct restarts *now,
                            struct bytes *list)
 {
@@ -159,8 +170,9 @@ static void judge_restarts(struct trouble_units *units, const struct unit *unit,
                 put_unit(&units->systemd, unit->name, "journalctl -n 20 -u", "restarts again and again", list);
 }
 
-/* systemd calls a socket active even if its file is gone. A directory that this user cannot enter proves nothing, and
- * the sandbox of a node hides the places outside /run. */
+/* Returns true if the file of a Unix socket is missing. systemd still calls such a socket active. Only paths below /run
+ * are judged, because the sandbox of a node hides other places. A directory that this user cannot enter proves nothing
+ * either. */
 static bool is_socket_gone(const char *path)
 {
         struct stat status;
@@ -175,7 +187,8 @@ static void judge_socket(struct systemd *systemd, const char *unit, struct bytes
         _cleanup_free_ char *addresses = systemd_get(systemd, unit, "Socket.Listen");
         char words[256] = "";
 
-        /* The unit may have stopped since it was listed. */
+        /* The unit may have stopped since it was listed, which also removes its file. So if the file is gone, check
+         * that the unit is still active, and then check the file again. */
         FOREACH_LINE(path, addresses)
                 if (!*words && is_socket_gone(path) && unit_has(systemd, unit, "ActiveState", "active") &&
                     is_socket_gone(path))
@@ -194,14 +207,15 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
         struct bytes list = {};
         size_t count;
 
-        /* Tests have their own directory, and must not see the units of the machine. */
+        /* Tests set this variable. They must not see the real units of the machine. */
         if (getenv("DLOCK_TROUBLE_DIRECTORY"))
                 return;
         systemd_retry(systemd);
         systemd->patience_ms = patience_ms;
         systemd->end_us = bus_now_us() + patience_ms * UINT64_C(1000);
         count = systemd_list_units(systemd, "dlock-*", &all);
-        /* A systemd that is too slow for a whole look still works. */
+        /* systemd counts as alive if it has listed its units, even if it is too slow for the rest of the look. If it
+         * has never answered, the first timeout starts the clock for SILENT_MS. */
         if (!systemd->error || (units->answered_ms == 0 && systemd->error == -ETIMEDOUT))
                 units->answered_ms = clock_monotonic_ms();
         seen = alloc_zeroed(count + 1, sizeof(*seen));

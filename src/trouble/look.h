@@ -1,24 +1,26 @@
 /* look.h - finds the troubles of this host: the reports of its programs, and the units of dlock that are down.
  *
- * Both functions append to a list of format/trouble.h. Any user may call them. */
+ * A "look" is one such search. The results are lists in the form of format/trouble.h. Any user may look. */
 #pragma once
 
 #include "format/trouble.h"
 #include "service/systemd.h"
 
-/* The state between two looks at the units. It begins as all zero. */
+/* What one look at the units keeps for the next. Zero it before the first look. */
 struct trouble_units {
         struct systemd systemd;
-        struct bytes found;    /* by the last look that systemd answered */
+        struct bytes found;    /* the troubles from the last look that systemd answered */
         uint64_t answered_ms;  /* when systemd last listed its units; 0: this host may have no system bus */
-        struct restarts *seen; /* of each service */
+        struct restarts *seen; /* the restart count of each service at the last look */
         size_t seen_count;
 };
 
+/* Appends the reports that running programs have written to files (report.h). */
 void trouble_look_at_reports(struct bytes *list);
-/* Replaces units->found. It waits up to patience_ms for systemd, and finds nothing without the system bus. */
+/* Asks systemd about dlock's units, and puts their troubles into units->found. It waits up to patience_ms for systemd.
+ * On a host without a system bus, it finds nothing. */
 void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms);
 void trouble_units_done(struct trouble_units *units);
 
-/* Both, for a program that looks once. The caller frees the text. */
+/* Looks at the reports and at the units, for a program that looks only once. The caller frees the returned list. */
 char *trouble_look(void);

@@ -17,8 +17,9 @@
 struct entry {
         LIST_ENTRY(entry) link;
         struct trouble trouble;
-        uint64_t begun_ms, due_ms; /* CLOCK_MONOTONIC. due_ms is 0 once the report is due */
-        int fd;                    /* of its file, which this process has locked; -1: it has none */
+        /* Both are on CLOCK_MONOTONIC. due_ms is the time from which the report is shown, and 0 once that has come. */
+        uint64_t begun_ms, due_ms;
+        int fd; /* its file, which this process has locked; -1: it has no file */
 };
 
 static LIST_HEAD(, entry) entries;
@@ -51,8 +52,11 @@ static void close_file(struct entry *entry)
         entry->fd = -1;
 }
 
-/* O6: only the owner can open the new file until it is locked, so no reader can keep the lock from it. If the write
- * fails, the old file loses its lock: a full /run must not look like a program that hangs. */
+/* Writes the report to a new file, locks that, and renames it into place. Only the owner can open the file until it is
+ * locked. Otherwise another user could take a read lock first, and so suppress the report (O6).
+ *
+ * The old file loses its lock even if the write fails. If /run is full, an old report of trouble_prove_life would
+ * otherwise become due, and a healthy program would seem to hang. */
 static void write_file(struct entry *entry)
 {
         char path[PATH_MAX], unfinished[PATH_MAX];
@@ -124,7 +128,8 @@ void trouble_report(struct trouble_report report, const char *format, ...)
                 write_file(entry);
 }
 
-/* The file stays, because another process may have replaced it. Without its lock, it means nothing. */
+/* The file is not deleted, because another process may have replaced it with its own report. Closing it drops the lock,
+ * and readers ignore a file without a lock. */
 void trouble_end(const char *key)
 {
         struct entry *entry = find_entry(key);

@@ -359,8 +359,8 @@ static bool find_joined(struct work *work)
 }
 
 /* An earlier node of this host may have the new node's address in its settings. If somebody started it by hand, its
- * socket would keep the new node from starting. So its address is reset to the default on loopback. That happens only
- * if it has the settings file that a join writes. */
+ * socket would keep the new node from starting. So the address in its own ini file is reset to the default on loopback.
+ * edit_write does not change that key in a follower's file that somebody else has made. */
 static void take_address_from_others(const struct join *join, const struct edit *edit)
 {
         char loopback[LIMIT_ADDRESS_BYTES + 16], error[512];
