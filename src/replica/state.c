@@ -13,8 +13,9 @@
 #define FLUSH_ENTRIES 4096
 #define FLUSH_MS 1000
 
-/* Rows of the log are deleted only when there are at least this many. */
-#define TRIM_ROWS 128
+/* Each deletion changes several pages, however few rows it removes. So a transaction that adds entries deletes old rows
+ * only when there are at least this many. */
+#define TRIM_ROWS 512
 
 /* First byte of an address record. From LEVEL_1_1 on, that of a node that has moved says when it did. */
 #define ADDRESS_FORMAT 1

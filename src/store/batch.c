@@ -93,6 +93,16 @@ static int prepare_entry(struct store *store, const struct raft_entry *entry, st
 }
 
 /* Appends whole groups, and then the rest one by one. */
+/* SQLite numbers the later rows of a group itself, and continues after the highest index in the table. If another
+ * program has added a row beyond the end of the log, these numbers are wrong, and the batch must not be committed. */
+static int check_last_row(struct writer *writer)
+{
+        if ((uint64_t)sqlite3_last_insert_rowid(writer->database.handle) == writer->log_last)
+                return SQLITE_OK;
+        (void)snprintf(writer->words, sizeof(writer->words), "the table 'log' has a row that dlockd did not write");
+        return SQLITE_CONSTRAINT;
+}
+
 static int append_entries(struct store *store, const struct raft_entry *const *entries, size_t left)
 {
         int rc = SQLITE_OK;
@@ -108,6 +118,8 @@ static int append_entries(struct store *store, const struct raft_entry *const *e
                                                 count < left ? entries[count]->term : 0);
                 entries += count;
                 left -= count;
+                if (rc == SQLITE_OK)
+                        rc = check_last_row(&store->writer);
         }
         return rc;
 }
@@ -149,7 +161,7 @@ static int trim_log(struct writer *writer, uint64_t to, uint64_t rows_max)
         rc = history_keep_displaced(writer, to, rows_max);
         if (rc != SQLITE_OK)
                 return rc;
-        return database_run_with(&writer->database, STATEMENT_LOG_TRIM, SQL_WITH(SQL_NUMBER(to), SQL_NUMBER(rows_max)));
+        return database_run_with(&writer->database, STATEMENT_LOG_TRIM, SQL_WITH(SQL_NUMBER(to)));
 }
 
 static int apply_records(struct writer *writer, const struct store_batch *batch)

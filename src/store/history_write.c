@@ -112,7 +112,7 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
                 return rc;
         if (last_key == 0)
                 return clear_displaced(writer);
-        rc = database_run_with(database, STATEMENT_DISPLACED_COPY, SQL_WITH(SQL_NUMBER(to), SQL_NUMBER(rows_max)));
+        rc = database_run_with(database, STATEMENT_DISPLACED_COPY, SQL_WITH(SQL_NUMBER(to)));
         if (rc != SQLITE_OK)
                 return rc;
         writer->displaced_count += (uint64_t)sqlite3_changes(database->handle);

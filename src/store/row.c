@@ -41,9 +41,9 @@ int row_append_entries(struct database *database, const struct raft_entry *const
         for (size_t i = 0; i < count; i++) {
                 const struct raft_entry *entry = entries[i];
                 const struct store_columns *readable = &columns[i];
-                const struct parameter token = SQL_NUMBER(readable->token), null = SQL_TEXT(NULL);
+                const struct parameter index = SQL_NUMBER(entry->index), token = SQL_NUMBER(readable->token), null = SQL_TEXT(NULL);
                 const struct parameter row[LOG_COLUMN_COUNT] = {
-                        SQL_NUMBER(entry->index),
+                        i == 0 ? index : null,       /* NULL appends the row with the next index, without a search */
                         SQL_NUMBER(entry->term),
                         SQL_TEXT(readable->kind),
                         SQL_TEXT(*readable->lock ? readable->lock : NULL),

@@ -136,16 +136,13 @@ TEST(base_moves_with_its_records_and_deletions)
         store_close(store);
 }
 
-TEST(log_is_trimmed_a_bounded_number_of_rows_at_a_time)
+TEST(log_is_trimmed_up_to_the_given_index)
 {
         struct raft_base base = base_of(3000, 1);
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
 
         append(store, 1, 1, 3010, &(struct store_batch){ .base = &base });
-        (void)store_write(store, &(struct store_batch){ .trim_to = 2900 });
-        flush_and_load(store, &loaded);
-        ck_assert_uint_eq(loaded.content.log_first, LIMIT_TRIM_PER_BATCH + 1);
         (void)store_write(store, &(struct store_batch){ .trim_to = 2900 });
         flush_and_load(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, 2900);
@@ -154,17 +151,19 @@ TEST(log_is_trimmed_a_bounded_number_of_rows_at_a_time)
         store_close(store);
 }
 
-TEST(as_many_rows_are_deleted_as_are_added)
+TEST(foreign_row_beyond_the_log_gives_no_entry_a_wrong_index)
 {
-        struct raft_base base = base_of(3000, 1);
-        struct loaded loaded = {};
-        struct store *store = open_and_load(&loaded);
+        static struct seen seen;
+        struct store *store = open_store();
 
-        append(store, 1, 1, 3010, &(struct store_batch){ .base = &base });
-        append(store, 1, 3011, 5910, &(struct store_batch){ .trim_to = 2900 });
-        flush_and_load(store, &loaded);
-        ck_assert_uint_eq(loaded.content.log_first, 2900);
+        append(store, 1, 1, 10, NULL);
+        ck_assert_int_eq(store_flush(store), 0);
+        run_sql("INSERT INTO log (idx, term, kind, cluster_ms, wall_ms, body) VALUES (1000, 1, 'noop', 0, 0, x'')");
+        append(store, 1, 11, 30, NULL);
+        wait_for(store, &seen, &seen.failed, 1);
+        ck_assert_ptr_nonnull(strstr(seen.text, "a row that dlockd did not write"));
         store_close(store);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM log"), 11);
 }
 
 TEST(log_may_be_trimmed_to_nothing)

@@ -41,8 +41,7 @@ static void apply(struct store *store, uint64_t first, uint64_t last, enum raft_
                 (void)store_write(store, &(struct store_batch){ .entries = &one, .entry_count = 1 });
                 free(entry);
         }
-        for (uint64_t rows = 0; rows < first; rows += LIMIT_TRIM_PER_BATCH)
-                (void)store_write(store, &(struct store_batch){ .trim_to = first });
+        (void)store_write(store, &(struct store_batch){ .trim_to = first });
         (void)store_write(store, &(struct store_batch){ .base = &base });
         ck_assert_int_eq(store_flush(store), 0);
 }
