@@ -4,7 +4,7 @@ import os
 import subprocess
 
 import programs
-from builds import dlockd_of_level_5, programs_of_level_3, programs_of_level_4, released
+from builds import last_dlockd, programs_of_level, released
 from commands import tool, variables_of
 from kinds import needs_history, takes_long
 from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster
@@ -108,15 +108,15 @@ def test_refusals_have_causes():
 
 @needs_history
 def test_refusals_of_the_last_release_have_causes():
-    check_causes(dlockd_of_level_5())
+    check_causes(last_dlockd())
 
 
 @takes_long
 def test_refusals_of_earlier_releases_have_causes():
     # At feature level 1, only a refusal shows that a restored cluster waits.
     check_causes(released(), tells_of_wait=False)
-    check_causes(programs_of_level_3() / "dlockd")
-    check_causes(programs_of_level_4() / "dlockd")
+    for level in 3, 4, 5:
+        check_causes(programs_of_level(level) / "dlockd")
 
 
 def test_refusals_over_http_have_causes():

@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from builds import programs_of_level_4
+from builds import programs_of_level
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, wait_until
 from rescues import backup, recover, restore, wait_for_base
@@ -169,7 +169,7 @@ def upgrade(node):
 
 @takes_long
 def test_fixed_leases_wait_for_the_last_upgrade_and_old_clients_see_them():
-    old, cluster = programs_of_level_4(), Cluster(followers=1)
+    old, cluster = programs_of_level(4), Cluster(followers=1)
     for node in cluster.nodes:
         node.program = old / "dlockd"
     with cluster:
@@ -205,7 +205,7 @@ def check_too_new(node, old, file):
 
 @takes_long
 def test_the_dlockd_of_1_1_0_says_that_a_newer_version_wrote_a_database_of_level_5():
-    old, cluster = programs_of_level_4(), Cluster(followers=0)
+    old, cluster = programs_of_level(4), Cluster(followers=0)
     node = cluster.leader
     node.program = old / "dlockd"
     with cluster:

@@ -1,7 +1,6 @@
 """dlockctl run for jobs: how a run ends, what the cluster remembers of it, and who stands in."""
 import concurrent.futures
 import contextlib
-import fcntl
 import json
 import os
 import re
@@ -13,11 +12,11 @@ import threading
 import time
 
 import wire
-from builds import make
+from builds import programs_of_level
 from commands import tool
 from job_runs import DONE, EVERY, SKIPPED, journal_of, running, start_majority, stop_majority
 from kinds import takes_long
-from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
+from nodes import DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
 from rescues import restore
 from runs import HELD, LOST, NOT_FOUND, UNKNOWN, UNREACHABLE, USAGE, Run, environment_of, one_line, run, waiters
 
@@ -294,17 +293,9 @@ def test_all_of_20000_jobs_are_listed_and_a_further_one_says_that_nobody_watches
         assert (status, out) == (USAGE, "") and f"at most {most} jobs" in error, (status, out, error)
 
 
-def programs_of_level_3():
-    """The directory with dlockd and dlockctl of the last release."""
-    with open(BUILD / "released.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        make("released-3-programs")
-    return BUILD / "released-3/build"
-
-
 @takes_long
 def test_an_upgrade_loses_no_run_and_doubles_none():
-    old, stop, rounds = programs_of_level_3(), threading.Event(), []
+    old, stop, rounds = programs_of_level(3), threading.Event(), []
     cluster = Cluster()
     for node in cluster.nodes:
         node.program = old / "dlockd"

@@ -3,7 +3,7 @@ import json
 import subprocess
 import time
 
-from builds import programs_of_level_4
+from builds import programs_of_level
 from commands import tool
 from job_runs import jobs, skip_to
 from kinds import takes_long
@@ -39,7 +39,7 @@ def read_as_old(cluster, program):
 
 @takes_long
 def test_no_run_is_lost_or_doubled_and_old_readers_see_the_alarm_of_a_schedule():
-    old, cluster = programs_of_level_4(), Cluster()
+    old, cluster = programs_of_level(4), Cluster()
     nightly = ("--at", f"0 {(time.localtime().tm_hour + 22) % 24} * * *")
     for node in cluster.nodes:
         node.program = old / "dlockd"

@@ -2,7 +2,7 @@
 import threading
 
 import wire
-from builds import dlockd_of_level_5, own_level, programs_of_level_3, programs_of_level_4, programs_of_level_6, programs_of_level_7, released
+from builds import last_dlockd, last_level, own_level, programs_of_level, released
 from kinds import needs_history, takes_long
 from nodes import DLOCKD, STEADY, Cluster, wait_until
 from workers import check_history, finish, run_load
@@ -79,24 +79,24 @@ def test_a_cluster_of_1_0_0_at_level_1_is_upgraded_under_load():
 
 @takes_long
 def test_a_cluster_of_1_0_0_at_level_3_is_upgraded_under_load():
-    upgrade_under_load(programs_of_level_3() / "dlockd", 3)
+    upgrade_under_load(programs_of_level(3) / "dlockd", 3)
 
 
 @takes_long
 def test_a_cluster_of_1_1_0_is_upgraded_under_load():
-    upgrade_under_load(programs_of_level_4() / "dlockd", 4)
+    upgrade_under_load(programs_of_level(4) / "dlockd", 4)
 
 
-@needs_history
+@takes_long
 def test_a_cluster_of_1_2_0_is_upgraded_under_load():
-    upgrade_under_load(dlockd_of_level_5(), 5)
+    upgrade_under_load(programs_of_level(5) / "dlockd", 5)
 
 
 @takes_long
 def test_a_cluster_of_1_3_0_is_upgraded_under_load():
-    upgrade_under_load(programs_of_level_6() / "dlockd", 6)
+    upgrade_under_load(programs_of_level(6) / "dlockd", 6)
 
 
-@takes_long
-def test_a_cluster_of_1_4_0_is_upgraded_under_load():
-    upgrade_under_load(programs_of_level_7() / "dlockd", 7)
+@needs_history
+def test_a_cluster_of_the_last_release_is_upgraded_under_load():
+    upgrade_under_load(last_dlockd(), last_level())

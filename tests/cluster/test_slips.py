@@ -9,7 +9,7 @@ import subprocess
 import programs
 import wire
 from asking import Waiter, history, shown, take
-from builds import programs_of_level_3, programs_of_level_4
+from builds import programs_of_level
 from commands import tool, variables_of
 from hosts import Hosts
 from job_runs import jobs
@@ -263,7 +263,7 @@ def test_a_client_cannot_say_that_its_host_was_removed():
 def test_a_node_of_the_first_release_survives_a_forged_holder():
     cluster = Cluster(followers=1, settings=STEADY)
     for node in cluster.nodes:
-        node.program = programs_of_level_3() / "dlockd"
+        node.program = programs_of_level(3) / "dlockd"
     with cluster:
         cluster.leader.stop()
         cluster.leader.program = DLOCKD
@@ -277,7 +277,7 @@ def test_a_node_of_the_first_release_survives_a_forged_holder():
 @takes_long
 def test_beside_an_older_node_no_rule_covers_all_names_and_no_forged_holder_is_believed():
     cluster = Cluster(followers=1, settings=STEADY)
-    cluster.leader.program = programs_of_level_4() / "dlockd"
+    cluster.leader.program = programs_of_level(4) / "dlockd"
     with cluster, cluster.leader.client("alice") as alice:
         status, _, error = tool(cluster, "allow", "*", "root")
         assert status == 2 and "older version" in error and rules(cluster) == [], error

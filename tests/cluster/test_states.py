@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from builds import programs_of_level_4
+from builds import programs_of_level
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, wait_until
 from rescues import backup, restore, wait_for_base
@@ -102,7 +102,7 @@ def check_mixed_cluster(cluster, leader, token):
 
 @takes_long
 def test_a_hold_gets_its_state_when_the_last_node_is_upgraded_and_old_clients_go_on():
-    old, cluster = programs_of_level_4(), Cluster()
+    old, cluster = programs_of_level(4), Cluster()
     for node in cluster.nodes:
         node.program = old / "dlockd"
     with cluster:
