@@ -14,6 +14,18 @@ struct rescue_options {
         bool yes;
 };
 
+/* The output of "dlockd --facts" about a database or a backup. Each field has the name of its line. A missing line
+ * gives 0 or "", because an older dlockd prints fewer. */
+struct rescue_facts {
+        const char *cluster; /* "": there is no database that can be read */
+        const char *name;    /* of the node that wrote the data */
+        /* Each names a member that runs without a majority, works with one, is in a new cluster, or has newer data. */
+        const char *runs, *works, *succeeded, *newer;
+        const char *silent; /* the members that gave no answer */
+        uint64_t term, entry, wall_ms, locks, tokens_above, grants_after_ms, members, guests_and_witnesses;
+        bool node_runs, needed, damaged, unchecked, waits, was_rescued, enough_voters, has_trusted_key;
+};
+
 struct rescue {
         const struct tool *tool;
         const char *backup;  /* NULL: a recovery */
@@ -22,15 +34,13 @@ struct rescue {
         struct node_settings node; /* that begins the new cluster */
         bool ends[UNITS_NODES];    /* the other nodes that have a database or can start */
         struct address peers;      /* where it will listen */
-        const char *facts;         /* what "dlockd --facts" says about the source of the new cluster */
-        const char *own_facts;     /* the same for the present database of the node; "": it has none that can be read */
+        struct rescue_facts facts; /* about the source of the new cluster */
+        struct rescue_facts own;   /* about the present database of the node */
         uint64_t tokens_above;
         bool is_made;      /* an earlier attempt has made the new cluster */
         bool changes_wait; /* that cluster still grants nothing, and gets the time of --grants-after */
 };
 
-/* A number in the facts. 0: there is none. */
-uint64_t rescue_fact(const char *facts, const char *name);
 /* Names the backup by its cluster and its last entry. */
 const char *rescue_name_backup(const struct rescue *rescue);
 /* Runs dlockd for the node with the options of the command, as program_run does. backup may be NULL.

@@ -8,16 +8,33 @@
 
 #define HOUR_MS 3600000
 
-uint64_t rescue_fact(const char *facts, const char *name)
+static uint64_t read_number(const char *text, const char *name)
 {
         uint64_t number;
 
-        return parse_u64(fields_get(facts, name), &number) ? number : 0;
+        return parse_u64(fields_get(text, name), &number) ? number : 0;
+}
+
+/* The key of a line is the name of its field, so a misspelt key does not compile. */
+#define TEXT(key) .key = fields_get(output, #key)
+#define NUMBER(key) .key = read_number(output, #key)
+
+static struct rescue_facts read_facts(const char *output)
+{
+        /* clang-format off */
+        return (struct rescue_facts){
+                TEXT(cluster), TEXT(name), TEXT(runs), TEXT(works), TEXT(succeeded), TEXT(newer), TEXT(silent),
+                NUMBER(term), NUMBER(entry), NUMBER(wall_ms), NUMBER(locks), NUMBER(tokens_above),
+                NUMBER(grants_after_ms), NUMBER(members), NUMBER(guests_and_witnesses), NUMBER(node_runs),
+                NUMBER(needed), NUMBER(damaged), NUMBER(unchecked), NUMBER(waits), NUMBER(was_rescued),
+                NUMBER(enough_voters), NUMBER(has_trusted_key),
+        };
+        /* clang-format on */
 }
 
 const char *rescue_name_backup(const struct rescue *rescue)
 {
-        return phrase("%s/%s", fields_get(rescue->facts, "cluster"), fields_get(rescue->facts, "entry"));
+        return phrase("%s/%" PRIu64, rescue->facts.cluster, rescue->facts.entry);
 }
 
 int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
@@ -36,42 +53,34 @@ int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *
 
 /* --- the node --- */
 
-static bool is_newer(const char *facts, const char *other)
+static bool is_newer(const struct rescue_facts *facts, const struct rescue_facts *other)
 {
-        const char *name = rescue_fact(facts, "term") == rescue_fact(other, "term") ? "entry" : "term";
-
-        return rescue_fact(facts, name) > rescue_fact(other, name);
-}
-
-static bool are_of_one_cluster(const char *facts, const char *other)
-{
-        return strcmp(fields_get(facts, "cluster"), fields_get(other, "cluster")) == 0;
+        return facts->term == other->term ? facts->entry > other->entry : facts->term > other->term;
 }
 
 /* If the nodes are in different clusters, one that is in use wins. If their databases are equal, a running one wins. */
-static bool is_better(const char *facts, const struct rescue *rescue)
+static bool is_better(const struct rescue_facts *facts, const struct rescue *rescue)
 {
-        if (!*rescue->own_facts)
-                return true;
-        if (!are_of_one_cluster(facts, rescue->own_facts))
-                return !units_is_in_use(rescue->node.number);
-        return is_newer(facts, rescue->own_facts) ||
-               (!is_newer(rescue->own_facts, facts) &&
-                rescue_fact(facts, "node_runs") > rescue_fact(rescue->own_facts, "node_runs"));
+        const struct rescue_facts *own = &rescue->own;
+
+        if (strcmp(facts->cluster, own->cluster) != 0)
+                return !*own->cluster || !units_is_in_use(rescue->node.number);
+        return is_newer(facts, own) || (!is_newer(own, facts) && facts->node_runs && !own->node_runs);
 }
 
 /* A host that has lost its database keeps the name of its node, because rules have such names.
  * dlockd says why it cannot read a database. */
 static void choose_node(struct rescue *rescue)
 {
-        const char *facts;
-
         for (struct node_settings node = { 0 }; node_next(&node);) {
+                const char *output;
+                bool is_read = node.database && rescue_run_dlockd(rescue, node.number, NULL, "--facts", &output) == 0;
+                const struct rescue_facts facts = read_facts(is_read ? output : "");
+
                 rescue->ends[node.number] = node.database || units_is_in_use(node.number);
-                if (node.database && rescue_run_dlockd(rescue, node.number, NULL, "--facts", &facts) == 0 &&
-                    is_better(facts, rescue)) {
+                if (is_read && is_better(&facts, rescue)) {
                         rescue->node = node;
-                        rescue->own_facts = facts;
+                        rescue->own = facts;
                 } else if (!rescue->node.peers && rescue->ends[node.number] && *node.socket) {
                         rescue->node = node;
                 }
@@ -101,31 +110,30 @@ static void choose_address(struct rescue *rescue, bool had_node)
 
 static void plan_recovery(struct rescue *rescue)
 {
-        if (!*rescue->own_facts)
+        if (!*rescue->own.cluster)
                 tool_die(EXIT_USAGE,
                          "this host has no database to recover from: run this command on a surviving host, "
                          "or \"dlockctl restore FILE\" with a backup");
-        rescue->facts = rescue->own_facts;
-        rescue->is_made = !rescue_fact(rescue->facts, "needed") && rescue_fact(rescue->facts, "was_rescued") &&
-                          rescue_fact(rescue->facts, "members") == 1;
+        rescue->facts = rescue->own;
+        rescue->is_made = !rescue->facts.needed && rescue->facts.was_rescued && rescue->facts.members == 1;
 }
 
 /* B3: the tokens are above all that this host knows of. Returns false if the host never had a node. */
 static bool plan_restore(struct rescue *rescue)
 {
         const struct rescue_options *options = rescue->tool->options;
-        const char *note = node_read_file(RESCUE_NOTE), *own = rescue->own_facts;
-        uint64_t noted = rescue_fact(note, "tokens_above"), entry = rescue_fact(own, "entry");
+        const char *note = node_read_file(RESCUE_NOTE), *output;
+        uint64_t noted = read_number(note, "tokens_above"), entry = rescue->own.entry;
         bool had_node = rescue->node.peers || *note;
 
         if (!rescue->node.peers)
-                rescue->node = node_read_settings((unsigned)rescue_fact(note, "number"));
+                rescue->node = node_read_settings((unsigned)read_number(note, "number"));
         rescue->tokens_above = MAX(noted, entry);
         rescue->tokens_above = MAX(rescue->tokens_above, options->tokens_above);
-        node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &rescue->facts));
+        node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &output));
+        rescue->facts = read_facts(output);
         rescue->is_made = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0 && entry >= noted &&
-                          entry >= options->tokens_above && !rescue_fact(own, "needed") &&
-                          rescue_fact(own, "members") == 1;
+                          entry >= options->tokens_above && !rescue->own.needed && rescue->own.members == 1;
         return had_node;
 }
 
@@ -143,37 +151,37 @@ static bool has_working_cluster(const struct tool *tool)
 }
 
 /* B1 */
-static void refuse_living_cluster(const char *facts)
+static void refuse_living_cluster(const struct rescue_facts *facts)
 {
-        if (fields_find(facts, "works"))
+        if (*facts->works)
                 tool_die(EXIT_USAGE,
                          "a majority of the cluster still works, with %s: to give this host a new node, run "
                          "\"dlockctl invite\" there; to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts",
-                         fields_get(facts, "works"));
-        if (fields_find(facts, "succeeded"))
+                         facts->works);
+        if (*facts->succeeded)
                 tool_die(EXIT_USAGE,
                          "%s is in a new cluster already: run \"dlockctl invite\" there, and the printed command here",
-                         fields_get(facts, "succeeded"));
+                         facts->succeeded);
 }
 
 static void refuse_needless_rescue(const struct rescue *rescue)
 {
-        const char *own = rescue->own_facts, *unit = units_of(rescue->node.number).service;
+        const struct rescue_facts *own = &rescue->own;
         /* The only voter always has a majority, also if it is damaged or has repeated tokens. */
-        bool is_alone_and_unsound = rescue_fact(own, "members") == 1 && rescue_fact(own, "needed");
+        bool is_alone_and_unsound = own->members == 1 && own->needed;
 
-        refuse_living_cluster(rescue->facts);
+        refuse_living_cluster(&rescue->facts);
         refuse_living_cluster(own);
         if (!is_alone_and_unsound && has_working_cluster(rescue->tool))
                 tool_die(EXIT_USAGE,
                          "a majority of this host's cluster still works: \"dlockctl invite\" adds hosts to it; "
                          "to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts");
-        if (rescue->backup || rescue_fact(own, "node_runs"))
+        if (rescue->backup || own->node_runs)
                 return;
-        if (!rescue_fact(own, "needed") ||
-            (fields_find(own, "runs") && rescue_fact(own, "enough_voters") && !rescue_fact(own, "damaged")))
+        if (!own->needed || (*own->runs && own->enough_voters && !own->damaged))
                 tool_die(EXIT_USAGE,
-                         "the cluster has a majority with the node of this host: run \"systemctl start %s\"", unit);
+                         "the cluster has a majority with the node of this host: run \"systemctl start %s\"",
+                         units_of(rescue->node.number).service);
 }
 
 void rescue_make_plan(struct rescue *rescue)
@@ -181,7 +189,7 @@ void rescue_make_plan(struct rescue *rescue)
         const struct rescue_options *options = rescue->tool->options;
         bool had_node = true;
 
-        *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .own_facts = "" };
+        *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .own = read_facts("") };
         choose_node(rescue);
         if (rescue->backup)
                 had_node = plan_restore(rescue);
@@ -193,8 +201,7 @@ void rescue_make_plan(struct rescue *rescue)
                          units_settings_file(rescue->node.number));
         if (!rescue->is_made)
                 refuse_needless_rescue(rescue);
-        rescue->changes_wait =
-                rescue->is_made && options->grants_after_ms >= 0 && rescue_fact(rescue->own_facts, "waits");
+        rescue->changes_wait = rescue->is_made && options->grants_after_ms >= 0 && rescue->own.waits;
         choose_address(rescue, had_node);
 }
 
@@ -202,20 +209,19 @@ void rescue_make_plan(struct rescue *rescue)
 
 static void show_source(const struct rescue *rescue)
 {
-        const char *facts = rescue->facts;
-        uint64_t wall_ms = rescue_fact(facts, "wall_ms"), now_ms = clock_wall_ms();
+        const struct rescue_facts *facts = &rescue->facts;
+        uint64_t wall_ms = facts->wall_ms, now_ms = clock_wall_ms();
 
         tool_say("This makes a new cluster on this host, from %s.",
-                 rescue->backup ? phrase("the backup %s", rescue->backup)
-                                : phrase("its node %s", fields_get(facts, "name")));
-        tool_say("It keeps the rules, the jobs and the held locks (%s), up to entry %s%s.", fields_get(facts, "locks"),
-                 fields_get(facts, "entry"),
+                 rescue->backup ? phrase("the backup %s", rescue->backup) : phrase("its node %s", facts->name));
+        tool_say("It keeps the rules, the jobs and the held locks (%" PRIu64 "), up to entry %" PRIu64 "%s.",
+                 facts->locks, facts->entry,
                  wall_ms ? phrase(" of %s, %s ago", words_time(wall_ms), words_duration(now_ms - MIN(now_ms, wall_ms)))
                          : "");
         tool_say("Later changes are lost. So a job may run again, and a lock in use may be granted again.");
-        if (rescue_fact(facts, "damaged"))
+        if (facts->damaged)
                 tool_say("The data is damaged, so a lock may be missing or wrong. Prefer another node or backup.");
-        if (rescue_fact(facts, "unchecked"))
+        if (facts->unchecked)
                 tool_say("The backup has no checksum that can be compared, so damage may go unnoticed.");
         if (rescue->backup && rescue->tokens_above == 0 && now_ms < wall_ms)
                 tool_say(
@@ -226,10 +232,10 @@ static void show_source(const struct rescue *rescue)
 /* NULL: no node is known to have more than the source. */
 static const char *find_newer(const struct rescue *rescue)
 {
-        if (fields_find(rescue->facts, "newer"))
-                return fields_get(rescue->facts, "newer");
-        if (are_of_one_cluster(rescue->facts, rescue->own_facts) && is_newer(rescue->own_facts, rescue->facts))
-                return phrase("%s on %s", fields_get(rescue->own_facts, "name"), host_own_name());
+        if (*rescue->facts.newer)
+                return rescue->facts.newer;
+        if (strcmp(rescue->facts.cluster, rescue->own.cluster) == 0 && is_newer(&rescue->own, &rescue->facts))
+                return phrase("%s on %s", rescue->own.name, host_own_name());
         return NULL;
 }
 
@@ -241,10 +247,10 @@ bool rescue_moves_node(const struct rescue *rescue)
 /* B5: the old nodes believe only a member that proves its key at the address that they know. */
 static void show_silent_hosts(const struct rescue *rescue)
 {
-        if (!*fields_get(rescue->facts, "silent"))
+        if (!*rescue->facts.silent)
                 return;
-        tool_say("No answer came from %s.", fields_get(rescue->facts, "silent"));
-        if (rescue_fact(rescue->facts, "has_trusted_key") && !rescue_moves_node(rescue))
+        tool_say("No answer came from %s.", rescue->facts.silent);
+        if (rescue->facts.has_trusted_key && !rescue_moves_node(rescue))
                 tool_say(
                         "If such a host still runs or comes back, its node ends as soon as it reaches this host. "
                         "Its services then stop until it joins the new cluster.");
@@ -261,8 +267,8 @@ static void show_new_cluster(const struct rescue *rescue)
         show_source(rescue);
         if (newer)
                 tool_say("%s has newer data. To lose less, run \"dlockctl recover\" there instead.", newer);
-        else if (fields_find(rescue->facts, "runs"))
-                tool_say("%s still runs, without a majority.", fields_get(rescue->facts, "runs"));
+        else if (*rescue->facts.runs)
+                tool_say("%s still runs, without a majority.", rescue->facts.runs);
         show_silent_hosts(rescue);
         if (rescue->node.database)
                 tool_say("The present database of %s is kept under another name.",
@@ -278,7 +284,7 @@ static const char *format_wait(uint64_t ms)
 static void show_wait(const struct rescue *rescue)
 {
         const struct rescue_options *options = rescue->tool->options;
-        uint64_t wait_ms = rescue_fact(rescue->facts, "grants_after_ms");
+        uint64_t wait_ms = rescue->facts.grants_after_ms;
         const char *time = format_wait(wait_ms);
 
         if (wait_ms == 0)
@@ -292,16 +298,14 @@ static void show_wait(const struct rescue *rescue)
 
 void rescue_show_plan(const struct rescue *rescue)
 {
-        const char *facts = rescue->facts;
+        const struct rescue_facts *facts = &rescue->facts;
 
         if (rescue->tool->json) {
-                tool_put_json(JSON_OBJECT(
-                        JSON_STRING("unit", units_of(rescue->node.number).service),
-                        JSON_BOOL("repeated", rescue->is_made), JSON_NUMBER("index", rescue_fact(facts, "entry")),
-                        JSON_NUMBER("locks", rescue_fact(facts, "locks")),
-                        JSON_BOOL("damaged", rescue_fact(facts, "damaged") != 0),
-                        JSON_TEXT("newer", find_newer(rescue)), JSON_TEXT("silent", fields_get(facts, "silent")),
-                        JSON_NUMBER("grants_after_ms", rescue_fact(facts, "grants_after_ms"))));
+                tool_put_json(JSON_OBJECT(JSON_STRING("unit", units_of(rescue->node.number).service),
+                                          JSON_BOOL("repeated", rescue->is_made), JSON_NUMBER("index", facts->entry),
+                                          JSON_NUMBER("locks", facts->locks), JSON_BOOL("damaged", facts->damaged),
+                                          JSON_TEXT("newer", find_newer(rescue)), JSON_TEXT("silent", facts->silent),
+                                          JSON_NUMBER("grants_after_ms", facts->grants_after_ms)));
                 return;
         }
         if (rescue->is_made)
