@@ -18,7 +18,7 @@ void hub_schedule_redial(struct peer_hub *hub, struct member *member)
 }
 
 /* Returns NULL on failure. *ret_reason then says why, or is NULL while the lookup of the host name runs.
- * While the name has no address, this dials last_host, which may be NULL. */
+ * While the name has no address, this dials last_host. That is NULL for the join address. */
 static struct peer_link *dial(struct peer_hub *hub, const char *text, const char *last_host, const char **ret_reason)
 {
         struct address address;
@@ -30,10 +30,12 @@ static struct peer_link *dial(struct peer_hub *hub, const char *text, const char
                 return NULL;
         }
         r = stream_connect(&hub->resolver, &address, &fd, ret_reason);
-        if ((r == -EAGAIN || r == -EHOSTUNREACH) && last_host && *last_host) {
+        if ((r == -EAGAIN || r == -ENXIO || r == -EHOSTUNREACH) && last_host && *last_host) {
                 (void)snprintf(address.host, sizeof(address.host), "%s", last_host);
                 r = stream_connect(&hub->resolver, &address, &fd, ret_reason);
         }
+        if (!last_host)
+                hub->join_error = -r;
         if (r == -EAGAIN)
                 *ret_reason = NULL;
         if (r < 0)
@@ -86,8 +88,14 @@ void peer_hub_join(struct peer_hub *hub, const char *address, const struct peer_
         hub->join_pin = pin ? *pin : (struct peer_pin){ .size = 0 };
         hub->join_wants_tls = hub->join_pin.always_encrypts;
         hub->join_due = address != NULL;
+        hub->join_error = 0;
         if (address)
                 dial_join(hub);
+}
+
+int peer_hub_join_error(const struct peer_hub *hub)
+{
+        return hub->join_error;
 }
 
 void peer_hub_set_urgent(struct peer_hub *hub, uint64_t node)

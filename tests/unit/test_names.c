@@ -67,7 +67,7 @@ TEST(a_name_is_looked_up_while_the_caller_goes_on)
         ck_assert_uint_eq(ntohs(((struct sockaddr_in *)&found.items[0])->sin_port), 7401);
         while ((r = find(&resolver, "missing.test", &found)) == -EAGAIN)
                 pause_briefly();
-        ck_assert_int_eq(r, -EHOSTUNREACH);
+        ck_assert_int_eq(r, -ENXIO);
         resolver_done(&resolver);
 }
 

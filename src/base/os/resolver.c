@@ -166,7 +166,7 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
         name = find_name(resolver, address);
         if (!name) {
                 *ret_problem = gai_strerror(EAI_MEMORY);
-                return -EHOSTUNREACH;
+                return -ENXIO;
         }
         take_result(name, now);
         if (!name->lookup && (name->ended_ms == 0 || now - name->ended_ms >= NEW_MS))
@@ -178,7 +178,7 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
         if (name->lookup)
                 return -EAGAIN;
         *ret_problem = gai_strerror(name->error);
-        return -EHOSTUNREACH;
+        return -ENXIO;
 }
 
 void resolver_prepare(struct resolver *resolver, const struct address *address)

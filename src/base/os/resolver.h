@@ -25,7 +25,7 @@ struct resolver {
         size_t count;
 };
 
-/* 0: it found addresses. -EAGAIN: none are known yet, ask again soon. -EHOSTUNREACH: there are none, and *ret_problem
+/* 0: it found addresses. -EAGAIN: none are known yet, ask again soon. -ENXIO: there are none, and *ret_problem
  * says why. address: of kind TCP. */
 int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found,
                   const char **ret_problem);

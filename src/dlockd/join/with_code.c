@@ -65,15 +65,11 @@ static struct address dialled_address(const struct attempt *attempt)
         return address;
 }
 
-/* The hub gives a text for people. These texts mean that the host or port does not answer. */
-static bool is_silence(const char *reason)
+/* The host or its port does not answer. */
+static bool is_silence(int error, const char *reason)
 {
-        static const int errors[] = { ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, ETIMEDOUT };
-
-        for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
-                if (strcmp(reason, strerror(errors[i])) == 0)
-                        return true;
-        return strcmp(reason, PEER_REASON_SILENT) == 0;
+        return error == ECONNREFUSED || error == EHOSTUNREACH || error == ENETUNREACH || error == ETIMEDOUT ||
+               strcmp(reason, PEER_REASON_SILENT) == 0;
 }
 
 static void on_failed(void *context, const char *reason, bool is_permanent)
@@ -84,7 +80,7 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
         const struct address at = dialled_address(attempt);
         char text[sizeof(attempt->waits_for)];
 
-        if (is_silence(reason))
+        if (is_silence(peer_hub_join_error(attempt->hub), reason))
                 (void)snprintf(text, sizeof(text),
                                "%s does not answer on port %u; "
                                "check that its node runs and its firewall allows the port",
@@ -116,12 +112,6 @@ static void on_timer(void *context, _unused_ uint32_t events)
 }
 
 /* --- what comes back --- */
-
-static const char *accept_hello(_unused_ void *context, _unused_ const struct peer_hello *hello,
-                                _unused_ const struct link_proof *proof)
-{
-        return NULL;
-}
 
 /* The new node listens where this host has reached the member. A node on the same host has the loopback address of its
  * number instead. False: it cannot listen there. */
@@ -292,11 +282,9 @@ static struct id128 incarnation_of(const struct tls_key *key)
 
 static int start_attempt(struct attempt *attempt)
 {
-        const struct peer_handler handler = { .context = attempt,
-                                              .judge = accept_hello,
-                                              .join_up = on_join_up,
-                                              .join_message = on_join_message,
-                                              .join_down = on_join_down };
+        const struct peer_handler handler = {
+                .context = attempt, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
+        };
         /* A node that runs may be asked about its own key, and would refuse a hello with its incarnation. */
         const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
         const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
