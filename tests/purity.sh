@@ -69,6 +69,8 @@ echo "$symbols" | LAYERS=$layers awk -v upwards="$upwards" '
                 exit status
         }' || failed=$((failed + 1))
 
+BUILD=$build python3 tests/reach.py || failed=$((failed + 1))
+
 while read -r header place; do
         for file in $(grep -rl "include <$header" src); do
                 case $file in
