@@ -1,4 +1,12 @@
-/* Fills the tables granted, audit, audit_span, displaced and last_key, inside the writer's transaction. */
+/* history_write.c - fills the tables that history.h describes. The SQL here runs inside the writer's transaction.
+ *
+ * - granted has the grants to waiters.
+ * - audit has copies of the operators' entries. They are copied when the base snapshot moves past them, which is before
+ *   the log can lose them.
+ * - audit_span has one row, which says since when and up to which index audit is complete.
+ * - displaced has entries that were trimmed from the log while it contained keys of dlock-redis. Such keys can fill the
+ *   log within minutes, and must not push the history of other locks out (O3).
+ * - last_key has one row, with the index of the newest entry for such a key. */
 
 #include "store/history.h"
 #include "store/internal.h"
@@ -42,7 +50,7 @@ int history_write_grants(struct database *database, const void *data, size_t siz
         return rc;
 }
 
-/* Copies the entries of operators that are not in the table yet. */
+/* Copies the operators' entries that the base snapshot has passed since the last call into the table audit. */
 static int copy_entries(struct store *store, size_t *ret_count)
 {
         struct writer *writer = &store->writer;
@@ -67,7 +75,8 @@ static int copy_entries(struct store *store, size_t *ret_count)
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-/* An eviction has an entry for each lock of the user. So these are counted apart, and push out no other entries. */
+/* Trims the table audit to its limit: either the entries of evictions, or all others. The two kinds have separate
+ * limits, because one eviction makes an entry for each lock of a user, and could push all other entries out. */
 static int drop_oldest(struct writer *writer, bool evictions)
 {
         const struct parameter *surplus = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
@@ -87,7 +96,7 @@ static int clear_displaced(struct writer *writer)
         return database_run(&writer->database, STATEMENT_DISPLACED_CLEAR);
 }
 
-/* The table has at most as many rows as the log. */
+/* Deletes the oldest rows of displaced while it has more rows than the log, but no more than rows_max in one call. */
 static int trim_displaced(struct writer *writer, uint64_t rows_max)
 {
         struct row_bounds bounds;
@@ -101,7 +110,8 @@ static int trim_displaced(struct writer *writer, uint64_t rows_max)
         return database_run_with(&writer->database, STATEMENT_DISPLACED_TRIM, SQL_WITH(SQL_NUMBER(surplus)));
 }
 
-/* O3: a log without keys has the whole history, and needs no copies. */
+/* Copies the entries that are about to be trimmed into displaced, except those of keys. If the log has no entry of a
+ * key, nothing has shortened the history, and displaced is emptied instead. */
 int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max)
 {
         struct database *database = &writer->database;
@@ -119,7 +129,7 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
         return trim_displaced(writer, 2 * rows_max);
 }
 
-/* A grant stays as long as its entry: in the log, or in the tables audit or displaced. */
+/* Deletes the grants whose entry is gone. An entry is gone when it is neither in the log, nor in audit or displaced. */
 static int trim_grants(struct writer *writer)
 {
         struct row_bounds bounds;
@@ -171,7 +181,9 @@ int history_begin_after(struct writer *writer, uint64_t index)
         return rc;
 }
 
-/* An older dlockd does not fill the tables. The log closes that gap if it still can. */
+/* Finds the index up to which audit is complete. An older dlockd may have run in between, and it does not fill the
+ * table. If the log still has all entries since that index, the caller copies them. Otherwise audit starts again,
+ * empty. */
 static int find_end(struct writer *writer)
 {
         struct audit_span span;
