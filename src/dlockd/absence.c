@@ -1,3 +1,4 @@
+/* absence.c - every two seconds, checks which members are absent, and remembers since when. See absence.h. */
 #include "dlockd/absence.h"
 
 #include "dlockd/gossip.h"

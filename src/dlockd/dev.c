@@ -1,3 +1,7 @@
+/* dev.c - runs "dlockd --dev", a single node for tests and development.
+ *
+ * It builds the settings in memory, creates the directories and the socket, and then runs the ordinary daemon. When the
+ * node leads and is ready, it prints the path of its socket. A temporary directory is removed at the end. */
 #include "dlockd/dev.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* progress.c - notices a hung disk or a stalled log. Each tick checks whether the newest durable write and the applied
+ * index have advanced, if they should have. progress.h says what the result is for. */
 #include "dlockd/progress.h"
 
 #include <inttypes.h>

@@ -1,3 +1,5 @@
+/* replaced.c - disables this host's other nodes of a rescued cluster. The parent finds these nodes, and a child that is
+ * still root ends them. See replaced.h. */
 #include "dlockd/replaced.h"
 
 #include <err.h>

@@ -1,3 +1,5 @@
+/* salvage.c - replaces a database whose history is damaged by a copy of its sound rows, and reports that. See
+ * salvage.h. */
 #include "dlockd/salvage.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* turn_away.c - accepts clients on the sockets from systemd, and sends each a refusal with the reason. See
+ * turn_away.h. */
 #include "dlockd/turn_away.h"
 
 #include <poll.h>

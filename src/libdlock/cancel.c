@@ -1,3 +1,7 @@
+/* cancel.c - cancels a preempt whose outcome is unknown. cancel.h says when that is needed.
+ *
+ * The library already cancels requests that a caller has given up. So dlock_cancel builds a request in that state, and
+ * gives it the request id of the doubted preempt. */
 #include "libdlock/cancel.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* heap.c - a binary heap in an array. The children of item i are 2i + 1 and 2i + 2. Each item knows its index, so it
+ * can be moved or removed without a search. */
 #include "libdlock/heap.h"
 
 #include <stdlib.h>

@@ -1,3 +1,4 @@
+/* system.c - the real versions of the functions in system.h. The simulator links its own instead. */
 #include "libdlock/system.h"
 
 #include <errno.h>
@@ -13,6 +14,7 @@
 #include "base/name.h"
 #include "base/os/unit.h"
 
+/* Sends small requests without delay, and lets TCP notice a dead peer after 30 seconds of silence. */
 static void tune(int fd)
 {
         static const int one = 1, idle_s = 15, interval_s = 5, count = 3;

@@ -1,3 +1,7 @@
+/* tunnel.c - starts and ends the ssh process of a tunnel. tunnel.h shows the processes.
+ *
+ * The library keeps one end of a socket pair, and ssh gets the other end as its standard input and output. The standard
+ * error of ssh goes to a file in memory. When the tunnel ends, that text and the exit status tell why it failed. */
 #include "libdlock/tunnel.h"
 
 #include <errno.h>

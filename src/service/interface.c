@@ -1,3 +1,5 @@
+/* interface.c - adds and deletes floating addresses through rtnetlink, and sends the ARP and IPv6 packets that announce
+ * or probe them. See interface.h. */
 #include "interface.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* record.c - reads the file in which a hold notes the deadline of its lease and its units. See record.h. */
 #include "record.h"
 
 #include <fcntl.h>

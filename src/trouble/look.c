@@ -1,3 +1,8 @@
+/* look.c - finds the troubles of this host. One search is called a "look".
+ *
+ * It has two sources. The first is the files in which running programs report their troubles (report.h). The second is
+ * systemd, for faults that no program can report about itself: a unit of dlock has failed, is stopped, keeps
+ * restarting, or has lost its socket file. */
 #include "trouble/look.h"
 
 #include <errno.h>

@@ -1,3 +1,5 @@
+/* report.c - keeps the reports of this process in a list. After trouble_open, each report also has a file, which counts
+ * only while this process holds a write lock on it. So a report ends with its process, and nobody has to clean up. */
 #include "trouble/report.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+/* invite.c - checks a request for an invite, makes its code, and lists the open invites. See invite.h. */
 #include "dlockd/clients/invite.h"
 
 #include <arpa/inet.h>

@@ -1,3 +1,4 @@
+/* outcome.c - turns the replica's answers to changes and to operators' requests into results for clients. */
 #include "dlockd/clients/outcome.h"
 
 #include <inttypes.h>

@@ -1,3 +1,4 @@
+/* uid_lookup.c - a small cache of user names, which short-lived threads fill. See uid_lookup.h. */
 #include "dlockd/clients/uid_lookup.h"
 
 #include <assert.h>

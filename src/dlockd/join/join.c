@@ -1,3 +1,10 @@
+/* join.c - "dlockd --join", which makes this host a member with an invite code, before the new node runs.
+ *
+ * It creates a key in the directory "joining", shows the code to the cluster, and writes the node's first database
+ * there. Then it writes the node's settings, and moves the files to its state directory. Each step can be repeated, so
+ * the operator can run the command again after an interruption.
+ *
+ * Root runs only the steps that need it. The others run in a child process, as the user of the nodes (as_owner). */
 #include "dlockd/join/join.h"
 
 #include <err.h>

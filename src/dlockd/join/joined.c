@@ -1,3 +1,4 @@
+/* joined.c - writes and reads the files "joined" and "members". joined.h describes them. */
 #include "dlockd/join/joined.h"
 
 #include <errno.h>

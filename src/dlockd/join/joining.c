@@ -1,3 +1,5 @@
+/* joining.c - the attempts of a node to reach the leader and be admitted. joining.h describes how they follow each
+ * other. */
 #include "dlockd/join/joining.h"
 
 #include <stdio.h>

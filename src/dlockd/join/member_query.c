@@ -1,3 +1,7 @@
+/* member_query.c - "dlockd --known", which finds the "standing" of an existing node of this host in a cluster.
+ *
+ * It reads the node's files, and asks the cluster about the node's key. From both, it judges whether the node is still
+ * a member, was removed or replaced, has moved to another address, or is a copy of another host's node. */
 #include "dlockd/join/member_query.h"
 
 #include <err.h>

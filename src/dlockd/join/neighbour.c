@@ -1,3 +1,5 @@
+/* neighbour.c - examines the nodes of this host. Most functions try each node number in turn, load the settings of that
+ * node, and look into its database. See neighbour.h. */
 #include "dlockd/join/neighbour.h"
 
 #include <errno.h>

@@ -1,3 +1,6 @@
+/* saved_peers.c - reads and writes the file with the addresses of the other members. saved_peers.h says why it exists.
+ *
+ * The file has one address on each line. It also has the line "bootstrap = now" if that was set when it was written. */
 #include "dlockd/join/saved_peers.h"
 
 #include <errno.h>

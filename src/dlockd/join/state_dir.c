@@ -1,3 +1,4 @@
+/* state_dir.c - checks the state directory before a join uses up its code, and fills it afterwards. See state_dir.h. */
 #include "dlockd/join/state_dir.h"
 
 #include <err.h>

@@ -1,3 +1,4 @@
+/* ended.c - writes the file that keeps a replaced node from starting, and checks it at each start. See ended.h. */
 #include "dlockd/rival/ended.h"
 
 #include <errno.h>

@@ -1,3 +1,7 @@
+/* rival.c - detects a rival, which is the cluster that this one has replaced, or one that has replaced this one.
+ *
+ * rival.h describes the mechanism. This file has both sides: the calls of a rescued node to the old voters, and the
+ * call with which an old node checks that it has been replaced. */
 #include "dlockd/rival/rival.h"
 
 #include <stdio.h>
