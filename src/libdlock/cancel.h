@@ -1,7 +1,7 @@
 /* cancel.h - functions for gateways, which send requests in the name of their own clients.
  *
  * A preempt that ends with DLOCK_UNKNOWN may still be granted, and nobody would release that lock. Such a request is
- * called a doubt. The gateway gets its id from dlock_get_doubt, and passes it to dlock_cancel until the outcome is
+ * called a doubt. The gateway gets the doubt from dlock_get_doubt, and passes it to dlock_cancel until the outcome is
  * known.
  *
  * The shared library does not export these functions. */

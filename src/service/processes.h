@@ -9,7 +9,7 @@
 
 /* Returns true if the cgroup has a process outside the session except_session. If that is 0, all processes count. */
 bool processes_exist(const char *cgroup, pid_t except_session);
-/* Sends the signal once to the processes of the cgroup. */
+/* Sends the signal once to the processes, but to at most 256 of each cgroup. */
 void processes_signal(const char *cgroup, int number);
 /* Sends SIGKILL to the processes of the cgroup. It repeats that, to catch processes that are forked meanwhile. */
 void processes_kill(const char *cgroup);

@@ -30,8 +30,8 @@ void watched_read_group(const struct supervisor *supervisor, struct units *ret_g
         systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
 }
 
-/* Adds the members of the group that this unit pulls in. Mounts are left out, because a failed mount also stops the
- * unit that needs it. */
+/* Adds the members of the group that this unit pulls in. Mounts are left out, because a failed mount already shows in
+ * the unit that needs it. */
 static void add_dependencies(struct systemd *systemd, const struct units *group, const char *unit,
                              struct units *watched)
 {

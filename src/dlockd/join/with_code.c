@@ -15,11 +15,12 @@
 #include "dlockd/join/neighbour.h"
 #include "net/loop.h"
 
-/* How long to retry: while the cluster has no leader or loses it, and while the host has never answered. */
+/* How long to keep trying. PATIENCE_MS applies once a node has answered, because the cluster may need time to elect a
+ * leader. SILENCE_MS applies while no node has ever answered. */
 #define PATIENCE_MS 30000
 #define SILENCE_MS 10000
 #define TICK_MS 50
-/* A shorter wait prints no message. */
+/* The reason for a wait is printed only after this time. */
 #define QUIET_MS 1000
 
 struct attempt {
@@ -46,7 +47,8 @@ static void end_attempt(struct attempt *attempt, enum with_code_outcome outcome)
 
 /* --- one node after the other --- */
 
-/* Each attempt begins with the node that made the code: the leader may be another one by then. */
+/* Each attempt begins again with the node that made the code, because the leader may have changed since the last
+ * one. */
 static bool choose_code_node(void *context)
 {
         struct attempt *attempt = context;
@@ -113,8 +115,9 @@ static void on_timer(void *context, _unused_ uint32_t events)
 
 /* --- what comes back --- */
 
-/* The new node listens where this host has reached the member. A node on the same host has the loopback address of its
- * number instead. False: it cannot listen there. */
+/* Chooses the address on which the new node will listen: the local address of the connection to the member. If the
+ * member is on this host, the address stays empty, and the node later gets the loopback address of its number. Returns
+ * false, and ends the attempt, if the address is in use. */
 static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
@@ -134,7 +137,8 @@ static bool choose_address(struct attempt *attempt, const char *local_host, cons
         return true;
 }
 
-/* Identifies this host, whatever key its node has. Clones with one machine id differ by their address. */
+/* Returns a number that identifies this host, even if its node gets a new key. It includes the host's address, so that
+ * clones with the same machine id get different numbers. */
 static uint64_t hash_host(const char *local_host)
 {
         static const sd_id128_t application =
@@ -176,7 +180,8 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                 request->host = hash_host(local_host);
                 request->machine = host_machine();
                 request->wants_offer = options->accepts != NULL;
-                /* K7: the cluster cannot recognize a host that had joined without a code. */
+                /* After a rescue, each host gets its old name back (K7). The cluster cannot recognize a host that had
+                 * joined without a code, so the host asks for the name of its old node. */
                 request->wants_name =
                         options->accepts && neighbour_earlier_name(options->join, welcome->cluster, request->name);
                 if (options->former)
@@ -187,7 +192,9 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         joining_ask(attempt->hub, request);
 }
 
-/* Only a node that proves the leader's key may learn the secret. */
+/* The member has redirected this node to the leader. Only a node that proves the leader's key may learn the secret, so
+ * the leader is not dialled unless the member has told that key. This also fails if the leader listens only on the
+ * loopback address of another host. */
 static void check_leader(struct attempt *attempt, const struct address *member)
 {
         struct address leader = dialled_address(attempt);
@@ -247,7 +254,7 @@ static void on_join_message(void *context, const void *data, size_t size)
                 take_answer(attempt, &reply);
                 take_offer(attempt);
         } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0] && attempt->request.wants_offer) {
-                /* Another host has the earlier name of this one by now, so any name will do. */
+                /* This host has asked for its old name, but another host has it by now. Ask again for any name. */
                 attempt->request.wants_name = false;
                 attempt->request.name[0] = 0;
                 joining_ask(attempt->hub, &attempt->request);
@@ -267,9 +274,10 @@ static void on_join_down(void *context, const char *reason)
         joining_is_down(&attempt->joining, reason);
 }
 
-/* --- life --- */
+/* --- starting and running an attempt --- */
 
-/* A repeated attempt has the same key, and so the same incarnation. */
+/* Derives the node's incarnation, the id of its database, from its key. A repeated attempt has the same key, so the
+ * cluster recognizes it as the same node. */
 static struct id128 incarnation_of(const struct tls_key *key)
 {
         struct id128 incarnation;
@@ -285,7 +293,8 @@ static int start_attempt(struct attempt *attempt)
         const struct peer_handler handler = {
                 .context = attempt, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
         };
-        /* A node that runs may be asked about its own key, and would refuse a hello with its incarnation. */
+        /* A query may reach the running node that it is about. That node would refuse a hello with its own incarnation,
+         * so the hello gets a random one. */
         const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
         const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,
