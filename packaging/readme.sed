@@ -13,9 +13,10 @@ s/^From here on, be root .* Then start/As root, start/
 /^    cd build/d
 s/ Copy the packages from .*/ Install the packages on each./
 /^!\[/d
+s/^Each row names .*/Each command needs the packages in parentheses./
 # A table would break its commands into several lines.
 /^| for |/,/^|-/d
-s/^| \([A-Za-z]*\) | `\([^`]*\)` | \(.*\) |$/**\u\1:** \3.\n\n    \2\n/
+s/^| \([A-Za-z]*\) | `\([^`]*\)` | \(.*\) | \(.*\) |$/**\u\1** (\4): \3.\n\n    \2\n/
 /^\[The manual/,$d
 s/: see \[the [a-z]*\]([^)]*)//
 s/^## More$/## See also/

@@ -135,11 +135,11 @@ echo '   Both answers are "no", as they must be.'
 
 tell 'The three SQLite files have the same entries, and the nodes have equal maps.'
 await_equal_logs
-show 0 '' "query=\"SELECT idx, kind, lock, client FROM log WHERE lock = 'db'\""
+show 0 '' "query=\"SELECT idx, kind, lock, client FROM log WHERE lock = 'db'
+  AND kind IN ('preempt', 'release')\""
 for node in leader follower-1 follower-2; do
         show 0 "$token|preempt|db|alice*" "sqlite3 -readonly $node/dlock.db \"\$query\""
 done
-echo '   With "keep", alice confirmed the grant, so it lasts until she releases it.'
 await 0 '*' 'dlockctl -s $leader status --verbose |
         grep "equal at entry $(sqlite3 -readonly leader/dlock.db "SELECT max(idx) FROM log") on 3 of 3"'
 show 0 'maps     equal at entry * on 3 of 3 nodes' 'dlockctl -s $leader status --verbose | grep ^maps'

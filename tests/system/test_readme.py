@@ -13,6 +13,8 @@ from guides import prints, readme
 TEXT = (ROOT / "README.md").read_text(encoding="utf-8")
 ONE_HOST, THREE_HOSTS = readme("One host with systemd"), readme("Three hosts")
 TABLE = dict(re.findall(r"^\| (\w+) \| `([^`]*)` \|", TEXT, re.M))
+PACKAGES = {row: re.findall(r"`(.*?)`", cell) for row, cell in re.findall(r"^\| (\w+) \| `.* \| (`.*`) \|$", TEXT, re.M)}
+(INSTALL_WEB,) = re.findall(r"`(apt-get install .*?)`", TEXT)
 PROMPT = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", re.M)
 APP = "[Service]\nExecStart=sleep infinity\n"
 WITH_REDIS = 'import redis; db = redis.Redis(port=7479).lock("db", 30); print(db.acquire()); db.release()'
@@ -61,16 +63,24 @@ def follow_one_host(host):
         type_in(host, f"systemctl {verb} dlock-leader && dlockctl status --check")
 
 
+def follow_row(host, row):
+    """With the packages that the row names. The mail goes to a user of this host."""
+    for package in PACKAGES[row]:
+        is_ours = package.startswith("dlock")
+        type_in(host, INSTALL_WEB.replace("dlock-web", package) if is_ours else f"apt-get install -y {package}")
+    return type_in(host, TABLE[row].replace("ops@example.org", "alice@localhost"))
+
+
 def follow_table(host):
     host.write("/etc/systemd/system/app.service", APP)
-    said = {row: type_in(host, command) for row, command in TABLE.items()}
+    said = {row: follow_row(host, row) for row in TABLE}
     assert said.pop("locks") == "deploying\n"
     assert "not enabled" not in said.pop("jobs") + said.pop("services")
     assert host.is_active("app.service", "dlock-job-backup.timer") and host.ok("dlockctl check app")
     assert said.pop("problems") == "No problems.\n"
     assert host.out(["python3", "-c", WITH_REDIS]) == "True"
     assert set(said) == {"alarms", "Redis", "monitoring"}, f"nobody looks at {said}"
-    wait_until(lambda: host.ok("grep -r 'Test of the alarm on web1' /var/mail"), "the mail")
+    wait_until(lambda: host.ok("grep 'Test of the alarm on web1' /var/mail/alice"), "the mail")
     for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"app"')):
         assert words in host.out(f"wget -qO- http://127.0.0.1:7480/{path}")
 
