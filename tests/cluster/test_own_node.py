@@ -141,7 +141,7 @@ def test_join_offers_to_end_a_trial():
     with Machines(2) as (a, b):
         a.lead()
         b.lead(is_trial=True)
-        assert "End it, with all its locks? [y/N]" in b.at_terminal("y", *a.invite())
+        assert "End it, with all its locks and rules? [y/N]" in b.at_terminal("y", *a.invite())
         assert b.enabled() == b.running() == [FOLLOWER_1] and b.directories() == ["follower-1", "leader.before"]
 
 
