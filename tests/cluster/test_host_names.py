@@ -72,13 +72,10 @@ def test_the_first_rule_of_the_guide_admits_its_hosts_and_a_pattern_is_explained
         def admitted():
             return [cluster.type(node, "dlockctl allow --test deploy/shop", WWW_DATA)[0] == 0 for node in cluster.nodes]
 
-        assert cluster.type(cluster.leader, example)[0] == 0 and admitted() == [True, True, False]
-        pattern = "dlockctl allow deploy/ '@web*'"
-        said = cluster.type(cluster.leader, pattern)[1]
-        assert "a pattern matches the names of nodes, not those of hosts, so web* leaves out leader on web1, follower-1 on web2" in said, said
+        said = cluster.type(cluster.leader, "dlockctl allow deploy/ '@web*'")[1]
+        assert "a pattern matches only the names of nodes, not those of hosts, so write @HOST for each host" in said, said
         assert admitted() == [False, False, False]
-        said = cluster.type(cluster.leader, pattern + re.search("add:(.*)", said)[1])[1]
-        assert admitted() == [True, True, False] and "leaves out" not in said, said
+        assert cluster.type(cluster.leader, example)[0] == 0 and admitted() == [True, True, False]
 
 
 @needs_root
