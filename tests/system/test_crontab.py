@@ -131,7 +131,7 @@ def follow_the_guide(host):
         host.run(f"dlockctl job add row @yearly {words} && dlockctl job run row")
     host.run(["sh", "-ec", *section("dlock-jobs", "BACKGROUND TASKS")])
     wait_until(inside(host, "/out/task").exists, "the task of the scheduler to end", 180)
-    assert host.out("cat /out/task") == "www-data" and "killed_processes" not in jobs(host)["app"]
+    assert host.out("cat /out/task") == "www-data" and "killed_processes" not in jobs(host)["laravel"]
     said = host.run("dlockctl job add db/x @yearly --user ann -- 'A=b printenv HIDDEN'").stderr
     host.write(re.search("into (/etc/default/.*), with mode 600", said)[1], "HIDDEN=found\n", 0o600)
     host.run("dlockctl job run db/x")
