@@ -95,6 +95,28 @@ def test_jobs_services_and_reboots_are_listed_worst_first_until_they_are_repaire
         expect(cluster)
 
 
+def test_a_move_does_not_renew_the_time_of_a_service_that_does_not_run_also_in_a_busy_cluster():
+    def since():
+        (problem,) = expect(cluster, ("service-nowhere", "app"))
+        return problem["since_wall_ms"]
+
+    with Cluster(followers=0) as cluster:
+        for holder in ("one", "two"):
+            ask_as_hold(cluster.leader, holder, "app", "dlock-hold@app.service")
+        for state in ("running", "stopping"):
+            set_state(cluster, "one", "app", state)
+        stopped = since()
+        assert tool(cluster, "break", "--now", "--reason=hangs", "app")[0] == 0
+        set_state(cluster, "two", "app", "starting")
+        assert since() == stopped
+        while cluster.leader.status()["commit"] < 11000:
+            assert tool(cluster, "bench", "--clients=64", "--seconds=500ms")[0] == 0
+        assert since() == stopped
+        for state in ("running", "stopping"):
+            set_state(cluster, "two", "app", state)
+        assert since() > stopped
+
+
 def test_a_job_with_a_schedule_that_misses_its_time_fails_or_hangs():
     def kinds():
         return [(each["kind"], each["may_heal"]) for each in json.loads(days.ctl("--problems", "-j")[1])["problems"]]
