@@ -66,7 +66,7 @@ groups:
           summary: "{{ $labels.node }} on {{ $labels.instance }} is connected to just enough voters: if one more fails, no lock can be acquired"
           action: "Start the nodes that are down, and look for a disk that hangs: dlockctl status"
 
-      # Problem: voters-apart, voter-away or member-away, and host-trouble for a learner that misses a voter.
+      # Problem: voters-apart, voter-away or member-away. A node without a vote needs only its link to the leader.
       - alert: DlockPeerDisconnected
         expr: dlock_peer_connected == 0 and dlock_peer_stopped == 0
         for: 10m

@@ -7,12 +7,11 @@
 #include "format/principal.h"
 #include "net/listen.h"
 #include "replica/damage.h"
-#include "replica/reach.h"
 #include "trouble/report.h"
 
 /* Too many connections are reported after this time, so that a short burst of clients causes no report. */
 #define FULL_MS 10000
-/* The other faults are reported after this time. They also appear briefly while another host reboots, or while this
+/* The other faults are reported after this time. They also appear briefly while the network starts, or while this
  * node receives a snapshot. */
 #define LASTING_MS 60000
 
@@ -69,25 +68,6 @@ static void check_log(const struct daemon *daemon)
                          : "");
 }
 
-/* Reports a learner that has no link to a running voter. Any voter may lead next, and the learner's clients would then
- * get no lock. The voters report missing links among themselves (replica/reach.h), but not those to learners. */
-static void check_links(const struct daemon *daemon)
-{
-        const struct raft *raft = replica_raft(daemon->replica);
-        const struct raft_configuration *members = raft_configuration(raft);
-        bool learns = raft_has_quorum(raft) && !raft_configuration_votes(members, raft_id(raft));
-        char text[TEXT_BYTES] = "";
-
-        for (const struct raft_member *member = members->members;
-             learns && !*text && member < members->members + members->count; member++)
-                if (member->standing == RAFT_VOTER && !raft_is_linked(raft, member->id) &&
-                    reach_absent_ms(daemon->replica, member->id) == 0)
-                        (void)text_add(text, sizeof(text),
-                                       "does not reach the voter %s, which may lead next: check the firewalls",
-                                       member->name);
-        report(daemon, "links", LASTING_MS, "dlockctl members", text);
-}
-
 /* Reports a node that listens on an address that its host does not have. A socket unit allows that without an error. No
  * other node can then reach this one, so it has only the links that it dials itself. */
 static void check_address(const struct daemon *daemon)
@@ -105,6 +85,5 @@ void health_check(const struct daemon *daemon)
 {
         check_connections(daemon);
         check_log(daemon);
-        check_links(daemon);
         check_address(daemon);
 }

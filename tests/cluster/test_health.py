@@ -99,15 +99,16 @@ def test_a_missing_link_is_a_problem_on_all_nodes():
     with cluster:
         voters, learner = split(cluster)
         one, other = (cluster.nodes.index(node) + 1 for node in voters[1:3])
-        for hosts, words in (((one, other), "cannot reach each other: open TCP port 7402"),
-                             ((one, cluster.nodes.index(learner) + 1), f"{learner.name} does not reach the voter {voters[1].name}")):
-            cluster.network.begin("firewall", cluster.network.between(hosts[:1], hosts[1:]), loss=CUT)
-            wait_for_lists(cluster, cluster.nodes, words, step=lambda: skip(skipped, 1))
-            # A voter that misses the learner does not call it away, because the leader has it.
-            for _ in range(160):
-                wait_for_lists(cluster, voters[1:2], words, step=lambda: skip(skipped, 2))
-            cluster.network.end("firewall")
-            wait_for_lists(cluster, cluster.nodes)
+        cluster.network.begin("firewall", cluster.network.between([one], [other, cluster.nodes.index(learner) + 1]), loss=CUT)
+        words = "cannot reach each other: open TCP port 7402"
+        wait_for_lists(cluster, cluster.nodes, words, step=lambda: skip(skipped, 1))
+        # The voter that misses the learner does not call it away, because the leader has it.
+        wait_until(lambda: tool(cluster, "members", server=voters[1].address)[1].count("not connected") == 2, "both links to end",
+                   3 * PATIENCE)
+        for _ in range(160):
+            wait_for_lists(cluster, voters[1:2], words, step=lambda: skip(skipped, 2))
+        cluster.network.end("firewall")
+        wait_for_lists(cluster, cluster.nodes)
 
 
 @takes_long
