@@ -4,15 +4,29 @@ A fault is one row. truth.py has the canaries, and explains the columns. ONLY=WO
 A name such as "etcd-io/etcd#3068" is the public bug report that gave the idea, before anybody looked at the kinds of problems.
 """
 import errno
+import re
 import subprocess
 import time
 
 import layer
-from dlock import BUILD, debs
+from dlock import BUILD, ROOT, debs, set_ini
 from lab import wait_until
 from test_jobs import inside
 from test_reboot import come_back, is_down
-from truth import ADDRESS, ALL_PACKAGES, ALLOW_REBOOTS, KEEP_REBOOTS, Fault, Site, act, is_chosen, names_of, play, wait_for_line
+from truth import (
+    ADDRESS,
+    ALL_PACKAGES,
+    ALLOW_REBOOTS,
+    KEEP_REBOOTS,
+    STATED_S,
+    Fault,
+    Site,
+    act,
+    is_chosen,
+    names_of,
+    play,
+    wait_for_line,
+)
 
 # --- disks and nodes -------------------------------------------------------------------------------------------------
 
@@ -61,6 +75,11 @@ DISKS = (
           "sed -i /tiemout/d /etc/dlock/follower.ini", "tiemout", **NODE_IS_LOST),
     Fault("the socket file of a node is deleted", "rm /run/dlock/$NAME.sock", cuts_off=True),
     Fault("the socket of a running node is stopped", "systemctl stop $NODE.socket", cuts_off=True),
+    Fault("a node is full of leaked connections",
+          "drop_in $NODE.service [Service] LimitNOFILE=128; systemctl restart $NODE\n"
+          "systemd-run -u leak --collect sh -c 'for _ in $(seq 70); do dlockctl watch leak >/dev/null & done; wait'",
+          "systemctl stop leak; drop_in $NODE.service; systemctl restart $NODE", '"dlockctl",pid=', says="turns clients away",
+          **NODE_IS_LOST),
     Fault("all voters are damaged", damage_all_maps, "", "damaged", "dlockctl on host1", "host1 host2 host3",
           says="map of .* is damaged", is_last=True),
 )
@@ -127,11 +146,47 @@ def die_as_a_witness(site, host):
     host.kill()
 
 
+def die_without_a_vote(site, host):
+    """As the sixth host would."""
+    for each in site.hosts:
+        set_ini(each, "leader.ini" if each is site.host1 else "follower.ini", cluster__max_voters=3)
+        act(site, each, "systemctl reload $NODE")
+    site.join(host)
+    assert " learner " in host.out("dlockctl members") and host.ok("dlockctl run proof true")
+    host.kill()
+
+
+def passes_large_packets(site, host):
+    """By the command of the page on troubleshooting."""
+    (command,) = re.findall(r"`(ping [^`]*)`", (ROOT / "packaging/man/dlock-troubleshooting.7.md").read_text())
+    assert host.ok(f"ping -c 1 {site.host1.address}")
+    return host.ok(command.replace("HOST", site.host1.address))
+
+
+def drop_large_packets(site, host):
+    """The node has missed some entries, which do not fit into a small packet."""
+    assert passes_large_packets(site, host)
+    act(site, host, "systemctl stop $ALL")
+    site.host1.run("for _ in $(seq 20); do dlockctl run --note $(seq -s . 70) large true; done")
+    firewall(("input", "iifname host0 meta length > 1400 drop"))(site, host)
+    act(site, host, "systemctl start --no-block $ALL")
+    assert not passes_large_packets(site, host)
+
+
+def listen_on(address):
+    return f"sed -i 's/^peers = .*/peers = {address}:7402/' /etc/dlock/$NAME.ini; systemctl daemon-reload; " + restart_after(":")
+
+
 NETWORKS = (
     Fault("etcd-io/etcd#9563: a firewall drops the port of the links",
           firewall(("input", "tcp dport 7402 drop"), ("output", "tcp dport 7402 drop")), firewall(), "not connected", **NODE_IS_LOST),
     Fault("etcd-io/etcd#3677: a host sends, but receives nothing", firewall(("input", "iifname host0 drop")), firewall(),
           "not connected", **NODE_IS_LOST),
+    Fault("the port of the links is open on one host only", firewall(("input", "tcp dport 7402 drop")), firewall(),
+          "open TCP port 7402", hosts="host2 host3", says="cannot reach each other", must_alarm=True),
+    Fault("a host drops large packets", drop_large_packets, firewall(), "100% packet loss", **NODE_IS_LOST),
+    Fault("a node listens on an address that its host lacks", f"sysctl -q net.ipv4.ip_nonlocal_bind=1; {listen_on('10.77.0.22')}",
+          listen_on("10.77.0.2"), "set peers in", says="cannot be reached at"),
     Fault("the leader is cut off", lambda site, host: site.lab.cut(host), lambda site, _: site.lab.heal(), "not connected",
           "dlockctl on host1", "host1", cuts_off=True),
     Fault("hashicorp/consul#457: a host gets another address", change_address(2, 22), change_address(22, 2), heals=True),
@@ -149,6 +204,7 @@ NETWORKS = (
     Fault("the only host of a job leaves", leave_with_a_job, hosts="host4", says="invoices"),
     Fault("a witness dies", die_as_a_witness, Site.remove, "not connected", hosts="host4"),
 )
+LEARNERS = (Fault("a host that does not vote dies", die_without_a_vote, Site.remove, "not connected", hosts="host4"),)
 
 # --- gateways --------------------------------------------------------------------------------------------------------
 
@@ -248,14 +304,50 @@ def keep_process_alive(site, host):
     wait_until(lambda: site.host3.is_active("stuck"), "the next host to run it")
 
 
+# The job is not due, so only this start can tell of the fault.
+BREAK_LEDGER = """install /bin/true /usr/local/bin/ledger; dlockctl job add ledger @yearly /usr/local/bin/ledger
+systemctl stop dlock-job-ledger; chmod -x /usr/local/bin/ledger; systemctl start dlock-job-ledger
+while systemctl -q is-active dlock-job-ledger; do sleep 0.1; done
+"""
+
+
+def hide_behind_a_user(site, host):
+    act(site, host, BREAK_LEDGER + "loginctl enable-linger ann; systemctl start user@$(id -u ann)")
+    host.run("XDG_RUNTIME_DIR=/run/user/$(id -u) systemd-run --user -u dlock-job-ledger --wait dlockctl run --at @daily decoy false; "
+             "dlockctl job pause decoy", user="ann")
+    assert "dlock-job-ledger.service" in host.out("dlockctl --json jobs decoy")
+
+
+def hang_on_each_host(site, _):
+    """Four minutes after it last ran, the service has its third hold."""
+    host = site.host2
+    for each in (host, site.host3):
+        each.write("/etc/systemd/system/slow.service", "[Service]\nExecStartPre=sh -c 'while test -e /run/hang; do sleep 1; done'\n"
+                   "ExecStart=sleep infinity\nTimeoutStartSec=infinity\n")
+        each.run("systemctl daemon-reload && dlockctl service add slow", bound=180)
+    site.wait_until_well()
+    site.lab.each(lambda each: each.run("touch /run/hang"))
+    begin = time.time()
+    for minutes, each in ((0, site.host3), (2, host), (4, site.host3)):
+        time.sleep(max(begin + 60 * minutes - time.time(), 0))
+        assert all(problem["may_heal"] for problem in site.problems(host)), site.describe()
+        each.run(f"timeout 10 dlockctl service move slow {each.name}", check=False)
+        wait_for_line(each, "dlockctl status --problems", f"starting on {each.name}")
+    host.run("rm /run/hang")  # so the advised move helps
+
+
 WORK = (
     Fault("spacetelescope/jwql#1084: the script of a job is not executable", f"chmod -x /usr/local/bin/backup; {fail_job('backup')}",
-          f"chmod +x /usr/local/bin/backup; {prove_job('backup')}", "status 126|Permission denied"),
+          f"chmod +x /usr/local/bin/backup; {prove_job('backup')}", "Permission denied"),
     Fault("Security-Onion-Solutions/securityonion#7557: a user cannot enter its home", f"chmod 0 /home/ann; {fail_job('report')}",
-          f"chmod 755 /home/ann; {prove_job('report')}", "status 126|Permission denied"),
+          f"chmod 755 /home/ann; {prove_job('report')}", "Permission denied"),
     Fault("TIGRLab/admin#817: the files of a job have a wrong mode",
           "chmod 666 /etc/systemd/system/dlock-job-backup.*; systemctl daemon-reload; " + prove_job("backup"),
           "chmod 644 /etc/systemd/system/dlock-job-backup.*", heals=True),
+    Fault("the script of a job was repaired after a failed start", BREAK_LEDGER + "chmod +x /usr/local/bin/ledger",
+          says="could not start its job"),
+    Fault("a user fails a unit with the name of root's job", hide_behind_a_user, "dlockctl job remove ledger; dlockctl job remove decoy",
+          "Permission denied", says="could not start its job"),
     Fault("the user of a job does not exist", "sed -i s/^ann:/gone:/ /etc/passwd; systemctl start dlock-job-report || true",
           "sed -i s/^gone:/ann:/ /etc/passwd; systemctl start dlock-job-report", "user"),
     Fault("systemd/systemd#7907: the unit of a job may not fork",
@@ -273,6 +365,7 @@ WORK = (
     Fault("the settings of dlock-reboot have a typing error",
           "echo 'widnow = always' >>/etc/dlock/reboot.ini; systemctl restart dlock-reboot",
           "sed -i /widnow/d /etc/dlock/reboot.ini", "widnow", "reboot", "host3"),
+    Fault("a service hangs on one host after another", hang_on_each_host, hosts="host3", says="slow runs nowhere", must_alarm=True),
     Fault("a host cannot end a process of a service that another host runs by now", keep_process_alive,
           "systemctl stop tracer; systemctl reset-failed", "sleep", says="stuck"),
 )
@@ -291,6 +384,11 @@ def test_faults_of_networks_and_lost_hosts(labs):
 
 
 @layer.needs("redis")
+def test_faults_of_a_host_that_does_not_vote(labs):
+    play(Site(labs, 4), LEARNERS)
+
+
+@layer.needs("redis")
 def test_faults_of_gateways(labs):
     play(Site(labs), GATEWAYS)
 
@@ -304,6 +402,7 @@ def test_faults_of_jobs_services_and_reboots(labs):
 
 # The alarm looks every few seconds instead of every five minutes, with its real patience.
 TIMER = "[Timer]\nOnBootSec=\nOnActiveSec=1s\nOnUnitActiveSec=4s\nAccuracySec=1s\n"
+LAST_RELEASE = BUILD / "released-7/build"
 RECORD = '#!/bin/sh\necho "$DLOCK_TEXT" >>/var/spool/alarms\n'
 
 
@@ -343,6 +442,15 @@ def remove_host4(site, host):
     wait_for_line(host, "dlockctl status --problems", "was removed")
 
 
+def maintain_node(site, host):
+    """The gateways have clients, and report that they reach no node."""
+    act(site, host, "systemctl stop $ALL")
+    site.wait_for(lambda: sum("reach no node" in each["text"] for each in site.problems(host)) == 2, "both reports", STATED_S)
+    act(site, host, "systemctl start $ALL")
+    site.wait_for(lambda: not site.failing_canaries(), "the canaries to work", STATED_S)
+    site.wait_for(lambda: not any("reach no node" in each["text"] for each in site.problems(host)), "the reports to end", 5)
+
+
 def on_each(lines):
     def apply(site, _):
         for host in site.hosts:
@@ -370,6 +478,7 @@ EVENTS = (
     ("a job is removed", "host1", on_each("dlockctl job remove nightly")),
     ("a transfer of leadership", "host1", "dlockctl transfer follower-2"),
     ("a restart of each node and gateway", "host1", on_each("systemctl restart $NODE dlock-web dlock-redis")),
+    ("maintenance of a node while the gateways have clients", "host2", maintain_node),
     ("a backup", "host2", "dlockctl backup --force /var/backups/dlock.db"),
     ("a restart of systemd and of the network", "host2", "systemctl daemon-reexec; systemctl restart systemd-networkd"),
 )
@@ -377,7 +486,7 @@ EVENTS = (
 
 @layer.needs("redis")
 def test_planned_events_send_no_alarm(labs):
-    site = Site(labs, 4, BUILD / "released-6/build" if is_chosen(EVENTS[0][0]) else BUILD)
+    site = Site(labs, 4, LAST_RELEASE if is_chosen(EVENTS[0][0]) else BUILD)
     site.lab.each(set_up_alarm)
     alarming = []
     for name, host, action in (event for event in EVENTS if is_chosen(event[0])):
@@ -391,7 +500,36 @@ def test_planned_events_send_no_alarm(labs):
     assert "proof failed on host1" in take_alarms(site)
 
 
+@layer.needs("redis")
+def test_an_upgrade_tells_nothing_new_about_jobs_that_failed_before(labs):
+    """The old version has written the units, and has told of each problem. Old and new alarms then take turns."""
+    def look():
+        """Each host knows of each unit by then."""
+        site.host1.run("sleep 10")
+        return take_alarms(site)
+
+    site = Site(labs, 3, LAST_RELEASE)
+    site.lab.each(set_up_alarm)
+    site.lab.each(lambda host: host.run("systemctl -q disable --now dlock-alarm.timer"))
+    for host, status in ((site.host1, 203), (site.host2, 127), (site.host3, 125)):
+        host.run(f"dlockctl job add own{status} @yearly sh -c 'exit {status}' && ! dlockctl job run own{status}")
+    act(site, site.host2, BREAK_LEDGER)
+    assert re.findall(r"New: .*could not start.*", look()) == ["New: On host2, dlock-job-ledger.service could not start its job: status 126"]
+    for host in site.hosts:
+        host.install_debs(debs(names=ALL_PACKAGES), "--reinstall --allow-downgrades")
+        assert look() == "", host.name
+    assert not site.host1.ok("dlockctl job run own203") and look() == ""
+    (problem,) = (each for each in site.problems(site.host1) if "could not start" in each["text"])
+    site.host2.run(f"chmod +x /usr/local/bin/ledger; {problem['command']}")
+    assert "Over: host2 no longer reports the problem of an earlier message\n" in look()
+    act(site, site.host3, BREAK_LEDGER)
+    assert "New: On host3, dlock-job-ledger.service could not start" in look()
+    site.host3.run("chmod +x /usr/local/bin/ledger; systemctl start dlock-job-ledger")
+    assert "Over: host3 no longer reports that dlock-job-ledger.service could not start its job: status 223\n" in look()
+
+
 for test in (test_faults_of_disks_and_nodes, test_faults_of_networks_and_lost_hosts, test_faults_of_gateways,
-             test_faults_of_jobs_services_and_reboots, test_planned_events_send_no_alarm):
+             test_faults_of_a_host_that_does_not_vote, test_faults_of_jobs_services_and_reboots, test_planned_events_send_no_alarm,
+             test_an_upgrade_tells_nothing_new_about_jobs_that_failed_before):
     test.takes_long = True
 del test

@@ -24,7 +24,7 @@ ALL_PACKAGES = (*PACKAGES, "dlock-web", "dlock-redis", "dlock-reboot")
 APP, ADDRESS = Service("app"), "10.77.0.100"
 # A canary has failed if its last success is older.
 LOCK_S, JOB_S = 10 + SLACK_S, 90
-# dlock-troubleshooting(7) states at most a minute for a report, and ten seconds for its way. A look takes some time too.
+# dlock-alarms(7) states at most a minute for a report, and ten seconds for its way. A look takes some time too.
 STATED_S = 80
 WANTED = "[Install]\nWantedBy=multi-user.target\n"
 FILES = {
@@ -70,7 +70,10 @@ class Site:
             self.join(host)
         for host in self.hosts:
             host.run(START_WORK, bound=300)
-        self.host1.run(f"dlockctl job run backup && dlockctl job run report && {KEEP_REBOOTS}")
+        # The timer may just have begun a run, which refuses another one.
+        for job in ("backup", "report"):
+            wait_until(lambda job=job: self.host1.ok(f"dlockctl job run {job}"), f"a run of {job}")
+        self.host1.run(KEEP_REBOOTS)
         self.host3.run("touch /run/reboot-required")
         self.wait_until_well()
 
@@ -194,6 +197,7 @@ class Fault(NamedTuple):
     heals: bool = False          # dlock gets over it without a person
     is_last: bool = False        # the cluster is not repaired
     is_of_a_host: bool = True
+    must_alarm: bool = False     # the problem counts only when it may no longer end by itself
 
 
 def find_problems(site, fault, culprits):
@@ -209,7 +213,8 @@ def find_problems(site, fault, culprits):
         named = [(each, set(re.findall(r"host\d", each["text"]))) for each in listed]
         wrong = [each for each, names in named if names and not names & set(fault.hosts.split()) and not each["may_heal"]]
         assert not wrong, f"{host.name} blames the wrong host: {wrong}"
-        mine = [each for each, names in named if re.search(fault.says, each["text"]) and (names or not fault.is_of_a_host)]
+        mine = [each for each, names in named if re.search(fault.says, each["text"]) and (names or not fault.is_of_a_host)
+                and not (fault.must_alarm and each["may_heal"])]
         if not mine or (fault.is_of_a_host and not all(any(one.name in each["text"] for each in mine) for one in culprits)):
             return None
         found += mine
