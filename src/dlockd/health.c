@@ -1,3 +1,4 @@
+/* health.c - the checks with which a node finds its own faults. Each check begins or ends one report. See health.h. */
 #include "dlockd/health.h"
 
 #include <string.h>
