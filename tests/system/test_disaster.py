@@ -40,6 +40,13 @@ def join_line(said):
     return re.search(r"\n  (dlockctl join .*)\n$", said)[1]
 
 
+def wait_for_end(host, survivor):
+    """The host finishes its boot, and its clients are told that the survivor has replaced their cluster."""
+    host.wait_booted()
+    wait_until(lambda: f"a recovery on {survivor.name} has replaced" in host.run("dlockctl --timeout 5s check app", check=False).stderr,
+               f"the node of {host.name} to end")
+
+
 def set_up_work(host):
     write_programs(host)
     host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=/bin/sleep infinity\n")
@@ -103,14 +110,14 @@ def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
     token = preempt(a, "held", client="owner")
     expect_work(hosts)
 
-    # The lost hosts return too late, and have a majority of the old cluster.
+    # The lost hosts return too late.
     a.power_cut()
     c.power_cut()
     join = join_line(agree(b, RECOVER.strip() + SHORT_WAIT))
     for host in (a, c):
-        host.boot()
-    wait_for_voters(a, None, 3)
+        host.launch()
     for host in (a, c):
+        wait_for_end(host, b)
         host.run(join, bound=180)
     expect_work(hosts)
 

@@ -5,7 +5,7 @@ from dlock import ask, install, wait_for_voters
 from lab import wait_until
 from outages import App, Observer, add, settle
 from services import problems, wait_for_no_problem
-from test_disaster import BACK_UP, RECOVER, RESTORE, STOP, UNDO, join_line
+from test_disaster import BACK_UP, RECOVER, RESTORE, STOP, UNDO, join_line, wait_for_end
 from test_guides import agree, three_hosts_as_printed, type_in
 
 APP = App("app", "")
@@ -30,17 +30,10 @@ def admitted(hosts):
 
 
 def expect_ended(host, survivor):
-    def is_told():
-        return f"a recovery on {survivor.name} has replaced" in host.run("dlockctl --timeout 5s check app", check=False).stderr
-    wait_until(is_told, f"the node of {host.name} to end")
+    wait_for_end(host, survivor)
     assert "dlockctl join" in host.out("journalctl -b -u 'dlock-*' -p err")
     assert "dlockctl join" in host.run("dlockctl --timeout 5s status --problems", check=False).stdout
     wait_until(lambda: not APP.pids(host), f"the service on {host.name} to stop")
-
-
-def boot_degraded(host):
-    host.launch()
-    host.wait_booted(may_be_degraded=True)
 
 
 def test_two_hosts_boot_after_a_recovery_and_join_with_their_names(labs):
@@ -56,14 +49,13 @@ def test_two_hosts_boot_after_a_recovery_and_join_with_their_names(labs):
         for host in (a, c):
             host.launch()
         for host in (a, c):
-            host.wait_booted(may_be_degraded=True)
             expect_ended(host, b)
 
         # They stay ended while they cannot reach the recovered host.
         lab.cut(b)
         for host in (a, c):
             host.power_cut()
-            boot_degraded(host)
+            host.launch()
         for host in (a, c):
             expect_ended(host, b)
         lab.heal()

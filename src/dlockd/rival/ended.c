@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
+#include "dlockd/notify.h"
 #include "store/backup.h"
 
 #define FILE_NAME "replaced"
@@ -98,6 +99,9 @@ int ended_wait_for_undo(struct daemon *daemon)
 
                 if (next != FAILURE_TRY_AGAIN)
                         return next == FAILURE_STOPPED ? -EINTR : -EPERM;
+                /* The wait may last for days. A unit that stays "activating" would keep the boot from finishing. */
+                notify_ready();
+                notify_watchdog(clock_monotonic_ms());
         }
         if (r >= 0)
                 (void)unlink(path);
