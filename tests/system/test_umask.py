@@ -9,7 +9,6 @@ dlockctl service add app --address 10.77.0.99 --check true --prefer
 dlockctl job add nightly '0 3 * * *' --user alice -- true
 dlockctl drain || true
 dlockctl undrain
-dlockctl backup --force /var/backups/dlock.db
 """
 
 
@@ -27,9 +26,10 @@ def live(lab, first, second, umask):
     run(first, f"dlockctl create {first.address}")
     run(first, WORK.replace("10.77.0.99", f"{first.address}9"))
     found = modes(first)
+    run(first, "dlockctl service remove app; dlockctl backup --force /var/backups/dlock.db")
     first.pull("/var/backups/dlock.db", lab.directory / f"{umask}.db")
     second.push(lab.directory / f"{umask}.db", "/var/backups/dlock.db")
-    run(first, "dlockctl service remove app; systemctl stop 'dlock-leader*'")
+    run(first, "systemctl stop 'dlock-leader*'")
     run(first, join_line(run(second, f"dlockctl restore /var/backups/dlock.db {second.address} --yes --grants-after 0s")))
     wait_for_voters(first, None, 2)
     found |= modes(second)
