@@ -317,6 +317,7 @@ static enum problem_verdict judge_hold(struct dlock_row hold, int64_t absent_ms,
         problems->seen[TOPIC_LOCK] = true;
         hold.lock = "shipment";
         hold.owner = "alice";
+        hold.user = hold.host_verified ? "uid:1000" : "tcp";
         hold.held_ms = 7200000;
         problems_find_lock(problems, &hold);
         return problems_judge(problems, TOPIC_LOCK, "shipment");
