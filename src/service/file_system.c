@@ -87,10 +87,11 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         return false;
 }
 
-/* Returns the next process of an open /proc, which lists them in ascending order. 0: none is left. */
-static pid_t next_process(DIR *processes)
+/* Returns the next process of an open /proc, which lists them in ascending order. 0: none is left, or the disk has
+ * become free, so that a long search would only delay the move. */
+static pid_t next_process(DIR *processes, const char *device)
 {
-        for (const struct dirent *entry; processes && (entry = readdir(processes));)
+        for (const struct dirent *entry; processes && disk_probe(device) != 0 && (entry = readdir(processes));)
                 if (*entry->d_name >= '1' && *entry->d_name <= '9')
                         return (pid_t)strtol(entry->d_name, NULL, 10);
         return 0;
@@ -111,13 +112,25 @@ bool file_system_find(const char *device, struct file_system *ret_system)
 
         if (stat(device, &status) < 0)
                 return false;
-        *system = (struct file_system){ .number = status.st_rdev, .mounts = "" };
+        *system = (struct file_system){ .device = device, .number = status.st_rdev, .mounts = "" };
         do {
-                system->mounter = next_process(processes);
+                system->mounter = next_process(processes, device);
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
         } while (system->mounter != 0 && !*system->mounts);
         /* disk_of_mount misses the root file system if systemd knows its device only as /dev/root. */
         return !has_link(system, system->mounts, "/proc/1/{root,exe}");
+}
+
+bool file_system_confirm_user(const struct file_system *system, pid_t pid)
+{
+        const char *device = system->device;
+        struct file_system fresh = { .number = 0 };
+        char *seen = "";
+
+        if (major(system->number) != 0)
+                return file_system_is_used_by(system, pid);
+        fresh.mounts = list_mounts(&fresh, system->mounter, device, &seen);
+        return (*fresh.mounts || *list_mounts(&fresh, pid, device, &seen)) && file_system_is_used_by(&fresh, pid);
 }
 
 pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pid_t pid, void *data), void *data)
@@ -125,7 +138,7 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
         _cleanup_(close_directory) DIR *processes = opendir("/proc");
         pid_t user = 0;
 
-        for (pid_t pid; (pid = next_process(processes)) != 0;)
+        for (pid_t pid; (pid = next_process(processes, system->device)) != 0;)
                 if (file_system_is_used_by(system, pid)) {
                         visit(pid, data);
                         user = pid;

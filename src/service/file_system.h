@@ -10,6 +10,7 @@
 #include <sys/types.h>
 
 struct file_system {
+        const char *device;
         dev_t number;       /* as /proc/PID/mountinfo and /proc/PID/maps show it */
         pid_t mounter;      /* a process that sees a mount of it. 1: the host itself has one. 0: none does */
         const char *mounts; /* the ids of the mounts that this process sees, each between two spaces */
@@ -22,3 +23,6 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
 /* The process has an open or mapped file, its program, its working directory or its root there.
  * A mount in its sandbox does not count. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
+/* Looks again, after the function above was true. It learns the numbers of a btrfs anew, because the kernel gives them
+ * to the next new mount as soon as the disk is unmounted. */
+bool file_system_confirm_user(const struct file_system *system, pid_t pid);

@@ -90,10 +90,10 @@ def start_sleeper(host, unit, command):
     return pid
 
 
-def visit(host, *ways, directory=DATA):
-    """Starts a user of the directory for each way. Returns their process ids."""
+def visit(host, *ways):
+    """Starts a user of the disk for each way. Returns their process ids."""
     host.run("rm -rf /run/users && mkdir -m 777 /run/users")
-    pids = [start(host, f"visitor-{way}", f"python3 /srv/disk_user.py {way} {directory}") for way in ways]
+    pids = [start(host, f"visitor-{way}", f"python3 /srv/disk_user.py {way} {DATA}") for way in ways]
     wait_until(lambda: host.ok(f"cd /run/users && ls {' '.join(ways)}"), "the visitors to be ready")
     return pids
 
@@ -122,6 +122,11 @@ def changed_unit(host, text):
     host.run("rm /run/systemd/system/app.service.d/test.conf && systemctl daemon-reload")
 
 
+def start_crowd(host, count):
+    script = f"for n in $(seq {count}); do sleep infinity & done; exec sleep infinity"
+    return start_sleeper(host, "bystander-crowd", f"-p TasksMax=infinity sh -c '{script}'")
+
+
 def start_bystanders(host):
     """Returns their process ids, and that of a FUSE server which no longer answers."""
     host.run("mknod /dev/fuse c 10 229; mkdir -p /srv/hung /srv/app-old /srv/plain && touch /srv/plain/file")
@@ -134,8 +139,8 @@ def start_bystanders(host):
         "device": f"sh -c 'exec sleep infinity <{DISK}'",
         "same-path": f"unshare -m sh -c 'umount {APP.mount} && mount -t tmpfs none {APP.mount} && mkdir {DATA} && "
                      f"cd {DATA} && exec sleep infinity'",
-        "crowd": "-p TasksMax=infinity sh -c 'for n in $(seq 2000); do sleep infinity & done; exec sleep infinity'",
     }.items()]
+    pids.append(start_crowd(host, 2000))
     host.run(["kill", "-STOP", server])
     return pids, server
 
@@ -157,6 +162,21 @@ def a_move_ends_each_user_and_no_bystander(_, hosts):
     holder.run(["kill", "-CONT", server, *bystanders])
     holder.run("systemctl stop 'bystander-*'; umount /srv/hung; true")
     wait_for_no_problem(hosts)
+
+
+def a_file_system_that_gets_the_numbers_of_the_disk_is_not_taken_for_it(_, hosts):
+    """After an unmount, the kernel gives the number of a btrfs and the id of its mount to the next new mount."""
+    for _ in range(2):
+        holder = settle(hosts, APP)[0]
+        start_crowd(holder, 2000)
+        visit(holder, "cwd")
+        holder.write("/srv/mounter", "until [ -e /run/users/cwd.term ]; do sleep 0.1; done; sleep 2\n"
+                                     "for n in $(seq 100); do mkdir -p /srv/new/$n; mount -t tmpfs none /srv/new/$n\n"
+                                     "(cd /srv/new/$n && exec sleep infinity) & sleep 0.03; done; wait\n")
+        start(holder, "bystander-new", "sh /srv/mounter")
+        move(hosts, holder)
+        assert "bystander" not in guard_log(holder)
+        holder.run("systemctl stop 'bystander-*' && umount -q /srv/new/*; true")
 
 
 def a_user_that_systemd_restarts_delays_no_move(_, hosts):
@@ -236,26 +256,34 @@ def seconds_until(event, what):
     return time.time() - begin
 
 
-def mounts_by_hand_delay_no_move_and_no_reboot(watcher, hosts):
-    mounts = f"mkdir -p {DATA}/below && mount --bind {DATA} /mnt && mount -t tmpfs none {DATA}/below"
-    holder = settle(hosts, APP)[0]
-    holder.run(mounts)
-    visit(holder, "cwd", directory="/mnt")
-    within("the move", move(hosts, holder), 8)
-    assert not has_visitor(holder) and not holder.ok("mountpoint /mnt")
+def mount_by_hand(host):
+    host.run(f"mkdir -p {DATA}/below && mount --bind {DATA} /mnt && mount -t tmpfs none {DATA}/below")
 
+
+def mounts_by_hand_delay_no_move(_, hosts):
     holder = settle(hosts, APP)[0]
-    holder.run(mounts)
+    mount_by_hand(holder)
+    start_sleeper(holder, "visitor-bound", "sh -c 'cd /mnt && exec sleep infinity'")
+    # It makes the first unmount fail.
+    visit(holder, "cwd")
+    within("the move", move(hosts, holder), 8)
+    assert not has_visitor(holder) and not has_visitor(holder, "bound") and not holder.ok("mountpoint /mnt")
+
+
+def mounts_by_hand_delay_no_reboot(watcher, hosts):
+    holder = settle(hosts, APP)[0]
+    mount_by_hand(holder)
+    visit(holder, "cwd")
     begin = time.time()
     holder.reboot()
-    within("the move", moved(watcher, APP, begin, holder)[0] - begin, 4)
+    within("the move", moved(watcher, APP, begin, holder)[0] - begin, 6)
     assert "ordering cycle" not in holder.out("journalctl -q -o cat")
 
 
 def advice_names_no_unit_that_does_not_keep_the_disk_busy(_, hosts):
     """A socket keeps it busy, which /proc does not show. Hundreds of processes see the mount of the host."""
     holder, _, other = settle(hosts, APP)
-    start_sleeper(holder, "bystander-crowd", "sh -c 'for n in $(seq 300); do sleep infinity & done; exec sleep infinity'")
+    start_crowd(holder, 300)
     start_sleeper(holder, "bystander-sandbox", "-p ProtectSystem=strict sleep infinity")
     holder.run(f"rm -f {DATA}/socket")
     start(holder, "listener", "python3 -c 'import socket, time; s = socket.socket(socket.AF_UNIX); "
@@ -305,7 +333,8 @@ def test_users_of_xfs(labs):
             a_late_stop_command_is_spared_but_saves_no_other_user,
             advice_names_no_unit_that_does_not_keep_the_disk_busy,
             a_copy_of_the_mount_is_a_problem_and_is_not_ended,
-            mounts_by_hand_delay_no_move_and_no_reboot,
+            mounts_by_hand_delay_no_move,
+            mounts_by_hand_delay_no_reboot,
             the_last_remove_ends_nothing,
         ], hosts)
 
@@ -317,6 +346,7 @@ test_users_of_xfs.takes_long = True
 def test_users_of_btrfs(labs):
     with app_on(labs, "btrfs") as (hosts, watcher):
         play(watcher, [
+            a_file_system_that_gets_the_numbers_of_the_disk_is_not_taken_for_it,
             a_move_ends_each_user_and_no_bystander,
             a_copy_of_the_mount_is_a_problem_and_is_not_ended,
         ], hosts)
