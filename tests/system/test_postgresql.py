@@ -1,8 +1,9 @@
 """Debian's PostgreSQL on a shared disk, set up as dlock-services(7) says, on standbys and on the holder."""
+import re
 import time
 
 import layer
-from dlock import wait_for_voters
+from dlock import ROOT, wait_for_voters
 from lab import wait_until
 from layer import POSTGRESQL
 from services import (
@@ -181,6 +182,19 @@ def a_bad_configuration_moves_it(watcher, hosts):
     forgive(hosts, PG)
 
 
+def a_query_notices_what_pg_isready_misses(_, hosts):
+    holder, standby, _ = settle(hosts, PG)
+    guide = (ROOT / "packaging/man/dlock-services.7.md").read_text()
+    role, check = re.search(r"Run `(.*?)` on the holder, and then repeat the `add` on each host with `(.*?)`", guide).groups()
+    holder.run(role)
+    holder.run(f"dlockctl service add postgresql --address {ADDRESS} {check}")
+    sql(holder, 'ALTER ROLE "dlock-watch" NOLOGIN')
+    wait_for_state(standby, PG, "failing")
+    holder.run("pg_isready")
+    holder.run(f"dlockctl service add postgresql --address {ADDRESS} --check pg_isready")
+    forgive(hosts, PG)
+
+
 def a_shell_in_the_home_of_postgres_is_ended(_, hosts):
     holder = settle(hosts, PG)[0]
     holder.run("systemd-run -q --collect --unit=visitor su - postgres -c 'exec sleep infinity'")
@@ -287,6 +301,7 @@ def test_postgresql_on_a_shared_disk(labs):
                 the_journal_says_how_to_keep_it_stopped,
                 a_check_as_postgres_leaves_its_shared_memory_alone,
                 a_bad_configuration_moves_it,
+                a_query_notices_what_pg_isready_misses,
                 a_shell_in_the_home_of_postgres_is_ended,
                 a_killed_hold_moves_it,
                 a_restart_of_the_holding_hold_moves_it,

@@ -273,6 +273,7 @@ def services_return_home_unless_they_must_not(watcher, hosts):
     for name in names:
         a.run(f"dlockctl service add {name} {'--prefer' * (name == 'both')}")
     c.run("dlockctl service add drained --prefer && dlockctl service add moved")
+    b.run("dlockctl service add app")
     for name in ("both", "moved", "halted", "broken"):
         b.run(f"dlockctl service add {name} --prefer")
     a.run("dlockctl service move moved c && dlockctl service move moved a && dlockctl service stop halted")

@@ -68,6 +68,15 @@ TEST(it_leaves_the_service_on_another_preferred_host_and_where_a_person_has_move
         ck_assert(asks_after(0));
 }
 
+TEST(it_asks_only_a_holder_with_the_same_addresses)
+{
+        service_state_parse("running; address=10.0.0.100", &holder.state);
+        service_state_parse("starting; address=10.0.0.100", &waiter.state);
+        ck_assert(has_pause(60000));
+        service_state_parse("starting; address=none", &waiter.state);
+        ck_assert(!asks_after(DAY_MS));
+}
+
 TEST(each_failure_doubles_the_pause_until_the_service_has_stayed)
 {
         preference_count_failure(&preference);

@@ -57,7 +57,7 @@ TEST(only_a_mount_that_somebody_has_added_by_hand_ends_with_the_service)
         } cases[] = {
                 { "FragmentPath", "", false },
                 { "FragmentPath", "/etc/systemd/system/pool.mount", true },
-                { "ActiveEnterTimestampMonotonic", "1", true },
+                { "InactiveExitTimestampMonotonic", "1", true },
                 { "StopPropagatedFrom", "dlock-hold@other.service", true },
                 { "StopPropagatedFrom", "dlock-hold@app.service", false },
         };
@@ -68,11 +68,11 @@ TEST(only_a_mount_that_somebody_has_added_by_hand_ends_with_the_service)
                 SKIP("it needs root");
         fake_set("srv.mount", "Mount.What", device);
         fake_set("srv.mount", "StopPropagatedFrom", "dlock-hold@app.service");
-        fake_set("srv.mount", "ActiveEnterTimestampMonotonic", "2");
+        fake_set("srv.mount", "InactiveExitTimestampMonotonic", "2");
         fake_set("pool.mount", "Mount.What", device);
         fake_unit("pool.mount")->phase = UNIT_ACTIVE;
         for (; right < ARRAY_SIZE(cases); right++) {
-                fake_set("pool.mount", "ActiveEnterTimestampMonotonic", "3");
+                fake_set("pool.mount", "InactiveExitTimestampMonotonic", "3");
                 fake_set("pool.mount", cases[right].property, cases[right].value);
                 if ((disk_find_foreign(&fake_systemd, "srv.mount") != NULL) != cases[right].is_foreign)
                         break;
