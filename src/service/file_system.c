@@ -10,9 +10,11 @@
 #include "base/phrase.h"
 #include "disk.h"
 
-/* Returns the ids of the mounts of the file system that this process sees. A btrfs has a number that no device has, so
- * this function learns it from a mount of the device.
- * seen: the numbers of each btrfs that it has compared with the device. NULL: the number is known already. */
+/* Returns the ids of those mounts of the file system that this process sees.
+ *
+ * A btrfs has a device number that differs from that of its block device. So this function also compares the source of
+ * each btrfs mount with the device, and corrects system->number if they match. "seen" collects the numbers that have
+ * been compared already. It is NULL if system->number is known to be right. */
 static char *list_mounts(struct file_system *system, pid_t pid, const char *device, char **seen)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
@@ -37,7 +39,8 @@ static char *list_mounts(struct file_system *system, pid_t pid, const char *devi
         return ids;
 }
 
-/* A file may be on a server that does not answer, so this asks no file system for fresh data. */
+/* Returns true if one of the links in /proc that match the pattern leads to the file system. A link may lead to a
+ * network file system whose server does not answer. So AT_STATX_DONT_SYNC asks only for cached data. */
 static bool has_link(const struct file_system *system, const char *mounts, const char *pattern)
 {
         _cleanup_(globfree) glob_t links = { 0 };
@@ -65,7 +68,9 @@ static bool has_mapping(const struct file_system *system, const char *thread)
         return false;
 }
 
-/* Each thread can have its own directories. Threads share the other files, but one that has ended shows none. */
+/* Each thread can have its own working directory and root, so these are checked for all threads. Open and mapped files
+ * are shared, so one thread is enough for them. It must be a live one, because a thread that has ended shows no
+ * files. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid)
 {
         PHRASE_SCOPE;
@@ -74,7 +79,8 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         const char *mounts = "";
         char letter;
 
-        /* After chroot(2), a process does not see the mount that its root is in. */
+        /* For btrfs, use the mounts that the mounter sees as well as this process's own. After chroot(2), a process
+         * does not see the mount that contains its root. */
         if (major(system->number) == 0)
                 mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
         if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
@@ -117,7 +123,8 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 system->mounter = next_process(processes, device);
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
         } while (system->mounter != 0 && !*system->mounts);
-        /* disk_of_mount misses the root file system if systemd knows its device only as /dev/root. */
+        /* Refuse the host's root file system. disk_of_mount normally excludes it, but misses it if systemd knows its
+         * device only as /dev/root. */
         return !has_link(system, system->mounts, "/proc/1/{root,exe}");
 }
 
