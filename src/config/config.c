@@ -14,14 +14,6 @@ int config_load(const char *directory, enum config_role role, unsigned instance,
         return config_settings_load(directory, role, instance, false, &settings, ret_config, error);
 }
 
-static void print_section(const struct config_key *key, const char **last, FILE *file)
-{
-        if (*last && strcmp(*last, key->value.section) == 0)
-                return;
-        (void)fprintf(file, "%s[%s]\n", *last ? "\n" : "", key->value.section);
-        *last = key->value.section;
-}
-
 static_assert(CONFIG_JOIN_MAX * (LIMIT_ADDRESS_BYTES + 2) + 32 <= READER_TEXT_BYTES_MAX, "the longest list that is printed can be read back");
 
 void config_print(const struct config *config, FILE *file)
@@ -34,32 +26,11 @@ void config_print(const struct config *config, FILE *file)
 
                 if (!key->defaults[config->role])
                         continue;
-                print_section(key, &section, file);
+                if (!section || strcmp(section, key->value.section) != 0)
+                        (void)fprintf(file, "%s[%s]\n", section ? "\n" : "", key->value.section);
+                section = key->value.section;
                 config_key_format(key, config, text);
                 (void)fprintf(file, "%s = %s\n", key->value.name, text);
-        }
-}
-
-static const char *const defaults_title[] = {
-        [CONFIG_LEADER] = "; leader.ini: settings of dlock-leader.service. Every key has its default value here.\n"
-                          "; In names, paths and addresses, %% stands for a percent sign.\n",
-        [CONFIG_FOLLOWER] = "; follower.ini: settings of every dlock-follower@N.service on this host. Every key has its default value here.\n"
-                            "; In names, paths and addresses, %i stands for N and %% for a percent sign.\n"
-                            "; For settings of one follower only, make a file follower-N.ini in this directory. It needs only the keys that differ.\n",
-};
-
-void config_print_defaults(enum config_role role, FILE *file)
-{
-        const char *section = NULL;
-
-        (void)fprintf(file, "%s; dlock.ini(5) has the accepted values.\n\n", defaults_title[role]);
-        for (size_t i = 0; i < config_keys_count; i++) {
-                const struct config_key *key = &config_keys[i];
-
-                if (!key->defaults[role])
-                        continue;
-                print_section(key, &section, file);
-                (void)fprintf(file, "; %s.\n%s = %s\n", key->meaning, key->value.name, key->defaults[role]);
         }
 }
 

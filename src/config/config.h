@@ -64,9 +64,6 @@ int config_load(const char *directory, enum config_role role, unsigned instance,
 /* Prints every key with its value as an ini file. config_load reads the same settings from it, for any instance. */
 void config_print(const struct config *config, FILE *file);
 
-/* Prints every key with its default value, and its meaning as a comment. etc/leader.ini and etc/follower.ini are this output. */
-void config_print_defaults(enum config_role role, FILE *file);
-
 /* Compares the keys that need a restart: name, directory, witness, clients, peers and advertise. Writes those that differ into names, separated
  * by ", ". Returns their count. */
 size_t config_needs_restart(const struct config *running, const struct config *loaded, char names[256]);

@@ -494,7 +494,31 @@ TEST(printed_settings_are_read_back)
         assert_prints_back(&config, CONFIG_FOLLOWER, 250);
 }
 
-/* The shipped file is config_print_defaults's output; tests run at the top of the tree. */
+static const char *const defaults_title[] = {
+        [CONFIG_LEADER] = "; leader.ini: settings of dlock-leader.service. Every key has its default value here.\n"
+                          "; In names, paths and addresses, %% stands for a percent sign.\n",
+        [CONFIG_FOLLOWER] = "; follower.ini: settings of every dlock-follower@N.service on this host. Every key has its default value here.\n"
+                            "; In names, paths and addresses, %i stands for N and %% for a percent sign.\n"
+                            "; For settings of one follower only, make a file follower-N.ini in this directory. It needs only the keys that differ.\n",
+};
+
+/* Prints every key with its default value, and its meaning as a comment. */
+static void print_defaults(enum config_role role, FILE *file)
+{
+        const char *section = NULL;
+
+        (void)fprintf(file, "%s; dlock.ini(5) has the accepted values.\n\n", defaults_title[role]);
+        for (const struct config_key *key = config_keys; key < config_keys + config_keys_count; key++) {
+                if (!key->defaults[role])
+                        continue;
+                if (!section || strcmp(section, key->value.section) != 0)
+                        (void)fprintf(file, "%s[%s]\n", section ? "\n" : "", key->value.section);
+                section = key->value.section;
+                (void)fprintf(file, "; %s.\n%s = %s\n", key->meaning, key->value.name, key->defaults[role]);
+        }
+}
+
+/* The shipped file is the output of print_defaults; tests run at the top of the tree. */
 static void assert_shipped(enum config_role role, const char *path)
 {
         _cleanup_free_ char *made = NULL, *shipped = calloc(1, 65536);
@@ -502,7 +526,7 @@ static void assert_shipped(enum config_role role, const char *path)
         size_t size;
         FILE *out = open_memstream(&made, &size);
 
-        config_print_defaults(role, out);
+        print_defaults(role, out);
         (void)fclose(out);
         ck_assert_msg(file != NULL, "%s is missing", path);
         ck_assert_uint_lt(fread(shipped, 1, 65535, file), 65535);
