@@ -32,6 +32,15 @@ for file in $(grep -rlE '#include "(config|dlockd|libdlock|lock|net|peer|raft|re
         failed=$((failed + 1))
 done
 
+# The calls go one way: service/ uses trouble/, and both use bus/.
+for pair in trouble:service bus:service bus:trouble; do
+        above=$(nm --defined-only -g "$build/lib/${pair#*:}.a" | awk 'NF == 3 { print $3 }')
+        for symbol in $(nm -u "$build/lib/${pair%:*}.a" | awk '$1 == "U" { print $2 }' | grep -Fx "$above" | sort -u); do
+                echo "purity: ${pair%:*}/ calls $symbol of ${pair#*:}/, which builds on it"
+                failed=$((failed + 1))
+        done
+done
+
 # A folder of dlockctl may use only the folders in the lines below its own. "." has the files directly in src/dlockctl.
 layers='cluster run
 jobs

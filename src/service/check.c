@@ -20,7 +20,7 @@
 #include "base/os/clock.h"
 #include "base/parse.h"
 #include "base/sanitize.h"
-#include "systemd.h"
+#include "bus/systemd.h"
 
 #define GROUPS_MAX 256
 /* The parent waits this much longer than the limit, so that the child has time to kill a late command. */

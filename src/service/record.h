@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "bus/systemd.h"
 #include "format/hold_record.h"
-#include "systemd.h"
 
 /* Opens the record, and reads the deadline. If the lock is not held, it returns NULL, and the deadline is 0. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms);

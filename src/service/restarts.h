@@ -4,7 +4,7 @@
  * that way. But if the unit keeps exiting soon after its start, each of these exits is a failure too. */
 #pragma once
 
-#include "systemd.h"
+#include "bus/systemd.h"
 
 /* What is known about the restarts of one unit. Zero it before the first call. */
 struct restarts {

@@ -16,8 +16,8 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "bus/bus.h"
 #include "format/job_unit.h"
-#include "service/bus.h"
 #include "trouble/report.h"
 
 /* How long trouble_look waits for systemd. It is short, because a person is waiting for dlockctl. */

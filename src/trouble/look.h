@@ -3,8 +3,8 @@
  * A "look" is one such search. The results are lists in the form of format/trouble.h. Any user may look. */
 #pragma once
 
+#include "bus/systemd.h"
 #include "format/trouble.h"
-#include "service/systemd.h"
 
 /* What one look at the units keeps for the next. Zero it before the first look. */
 struct trouble_units {

@@ -1,7 +1,7 @@
-/* systemd_kit.h - stands in for service/systemd.c: units and their properties are what a test has set. */
+/* systemd_kit.h - stands in for bus/systemd.c: units and their properties are what a test has set. */
 #pragma once
 
-#include "service/systemd.h"
+#include "bus/systemd.h"
 
 extern struct systemd fake_systemd;
 

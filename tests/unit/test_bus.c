@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "bus/bus.h"
 #include "dlockctl/hold/bound.h"
-#include "service/bus.h"
 #include "unit/suite.h"
 
 #define PROBLEM "cannot find the units that are bound to the lock: "

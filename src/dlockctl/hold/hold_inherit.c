@@ -17,9 +17,9 @@
 #include "base/os/clock.h"
 #include "base/os/pidfd.h"
 #include "base/parse.h"
+#include "bus/systemd.h"
 #include "dlockctl/lease/notify.h"
 #include "hold.h"
-#include "service/systemd.h"
 
 /* The upgrade may be restarting the node, and systemd may be reloading. */
 #define ANSWER_MS 20000

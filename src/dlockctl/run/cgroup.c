@@ -18,7 +18,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/unit.h"
-#include "service/bus.h"
+#include "bus/bus.h"
 
 #define DEPTH_MAX 16                         /* of directories that are kept open */
 
