@@ -4,10 +4,11 @@
 
 #include "base/os/random.h"
 
-/* The hub limits the time of a connection, but not that of looking up a host name. */
+/* The time limit of a call. The hub has its own limit for a connection, but none for the lookup of a host name. */
 #define CALL_MS 5000
 
-/* A call in the name of a member must not become a link. */
+/* If the call was made in the name of a member, the other node may accept it. Refuse its hello then, so that the call
+ * does not become a link. */
 static const char *judge_answer(void *context, _unused_ const struct peer_hello *hello,
                                 _unused_ const struct link_proof *proof)
 {
