@@ -79,6 +79,18 @@ def test_the_first_rule_of_the_guide_admits_its_hosts_and_a_pattern_is_explained
 
 
 @needs_root
+def test_a_rule_takes_the_short_name_of_a_host_unless_several_have_it():
+    for hosts, admitted in ((("web1.example.com", "web10.example.com", "db1"), [True, False, False]),
+                            (("web1.example.com", "web1", "db1"), [False, True, False]),
+                            (("web1.fra.example.com", "web1.ber.example.com", "db1"), [False, False, False])):
+        with Named(*hosts) as cluster:
+            said = cluster.type(cluster.leader, "dlockctl allow deploy/ @web1")[1]
+            assert ("no member is called web1" in said) == (not any(admitted)), said
+            wait_until(lambda: all("deploy/" in cluster.type(node, "dlockctl allow")[1] for node in cluster.nodes), "all nodes to have the rule")
+            assert [cluster.type(node, "dlockctl allow --test deploy/shop", WWW_DATA)[0] == 0 for node in cluster.nodes] == admitted, hosts
+
+
+@needs_root
 def test_a_rule_for_a_host_has_all_its_nodes():
     with Named("web1", "web1", "db1") as cluster:
         assert "web1 is leader and follower-1" in cluster.type(cluster.leader, "dlockctl allow deploy/ www-data@web1")[1]
