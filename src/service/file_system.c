@@ -1,3 +1,5 @@
+/* file_system.c - searches /proc for the processes that use a file system. For each process, it checks the links to its
+ * directories, program and open files, and its mapped files. See file_system.h. */
 #include "file_system.h"
 
 #include <dirent.h>
@@ -93,8 +95,8 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         return false;
 }
 
-/* Returns the next process of an open /proc, which lists them in ascending order. 0: none is left, or the disk has
- * become free, so that a long search would only delay the move. */
+/* Returns the next pid from an open /proc, which lists them in ascending order. Returns 0 at the end. It also returns 0
+ * as soon as the disk is free, because the rest of the search would only delay the move of the service. */
 static pid_t next_process(DIR *processes, const char *device)
 {
         for (const struct dirent *entry; processes && disk_probe(device) != 0 && (entry = readdir(processes));)

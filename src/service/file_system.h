@@ -30,6 +30,6 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
 /* Returns true if the process has an open or mapped file, its program, its working directory or its root on the file
  * system. It is not enough that the process sees a mount of it, for example in its sandbox. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
-/* Looks again, after the function above was true. It learns the numbers of a btrfs anew, because the kernel gives them
- * to the next new mount as soon as the disk is unmounted. */
+/* Checks again, just before a signal, that a process uses the file system. For a btrfs, it first reads the device
+ * number and the mount ids anew, because the kernel reuses them for the next mount as soon as the disk is unmounted. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid);

@@ -172,7 +172,13 @@ static bool lacks_settings(const struct node *node)
                strcmp(here.host, node->question.address.host) != 0;
 }
 
-/* Returns the standing of a node whose key the cluster knows. dlockd(8) explains the words. */
+/* Returns the standing of a node whose key the cluster knows:
+ *   copy       this host is a copy of the member's host
+ *   joined     the node has already joined with this code
+ *   replaced   the code is for its successor, or it is stopped and lacks the database of that member
+ *   member     it can keep running as it is
+ *   moved      it is a member, but must listen on another address
+ * For "moved", it also sets node->peers to that address. */
 static const char *judge_member(struct node *node)
 {
         bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;

@@ -7,6 +7,6 @@
 
 #include "dlockd/join/join.h"
 
-/* Reads the code from standard input, and prints the lines that dlockd(8) describes under --known. number is that of
- * the follower, or 0 for the leader. Returns the exit status. */
+/* Reads the code from standard input, and prints the result of "dlockd --known" as lines of KEY=VALUE. number is that
+ * of the follower, or 0 for the leader. Returns the exit status. */
 int member_query_run(const struct join *join, unsigned number);
