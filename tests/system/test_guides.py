@@ -11,6 +11,7 @@ from dlock import (
     FOLLOWER_2,
     LEADER,
     NODES,
+    PATIENCE,
     ROOT,
     SOCKETS,
     ask,
@@ -26,7 +27,7 @@ from lab import wait_until
 
 sys.path.append(str(ROOT / "tests"))
 from capture import Capture, packets
-from guides import HOSTS, examples, names, section
+from guides import HOSTS, examples, names, prints, section
 
 
 def type_in(host, text, **options):
@@ -211,9 +212,7 @@ def lose(host, *nodes):
 def test_operations(labs):
     a = one_host(labs)
     held = preempt(a, "held", client="owner")
-    (status,) = section("dlock-operations", "LOOK AT THE CLUSTER")
     check, metrics = section("dlock-operations", "MONITOR")
-    assert "follower-2" in type_in(a, status)
     type_in(a, check)
     (query,) = re.findall(r"^\.Dl (sqlite3 .*)", (ROOT / "packaging/man/dlockd.8").read_text(), re.M)
     assert f"|preempt|held|owner|{held}" in type_in(a, "cd /var/lib/dlock/leader\n" + query.replace(r"\(aq", "'"))
@@ -239,6 +238,68 @@ def test_operations(labs):
     agree(a, restore)
     wait_for_voters(a, AT[FOLLOWER_1], 1)
     assert owner(a, "held") == "owner"
+
+
+DURATION = re.compile(r"\b[\d.]+ (?:ms|s|min)(?: \d+ s)?\b")
+QUESTION = "[y/N] "
+
+
+def read_terminal(host, command):
+    """What a terminal shows. If the command asks, the answer is typed after the question, as a person would do it."""
+    terminal = host.start(["script", "-qec", f"stty cols 100; export NO_COLOR=1; {command}", "/dev/null"], bound=300)
+    shown = ""
+    while character := terminal.stdout.read(1):
+        shown += character
+        if shown.endswith(QUESTION):
+            terminal.stdin.write("y\n")
+            terminal.stdin.flush()
+    terminal.communicate()
+    return shown
+
+
+def compare_output(host, text, *, may_lag=False):
+    """Types an example. Its output is the one that the guide shows, apart from codes and durations.
+    With may_lag, the command changes nothing, and is repeated until the node has heard the news."""
+    def plain(output):
+        return DURATION.sub("TIME", CODE.sub("CODE", output))
+
+    expected = next(each.output for name in names() for each in examples(name, HOSTS) if each.text == text and each.output)
+    deadline = time.monotonic() + (PATIENCE if may_lag else 0)
+    while not prints(plain(expected), plain(shown := read_terminal(host, here(text)))):
+        assert time.monotonic() < deadline, f"{text}{shown}\nis not\n{expected}"
+    return shown
+
+
+def test_the_guides_show_what_the_commands_print(labs):
+    lab = labs.boot("web1", "web2", "web3")
+    web1, web2, web3 = lab.hosts
+    lab.each(install)
+    status, members, problems = section("dlock-operations", "LOOK AT THE CLUSTER")
+    add_service, list_services = section("dlock-services", "SET UP A SERVICE")
+    drain, _ = section("dlock-services", "MOVE IT AWAY")
+    (recover,) = section("dlock-operations", "A majority is lost")
+
+    join = compare_output(web1, first_steps()[2]).splitlines()[-1]
+    for host in (web2, web3):
+        type_in(host, join)
+    wait_for_voters(web1, AT[LEADER], 3)
+    compare_output(web1, status, may_lag=True)
+
+    for host in lab.hosts:
+        host.write("/etc/systemd/system/redis-server.service", "[Service]\nExecStart=sleep infinity\n")
+        type_in(host, add_service)
+    compare_output(web1, list_services, may_lag=True)
+    compare_output(web1, drain)
+
+    web2.run("dlockctl job add backup '30 2 * * *' -- 'exit 3'")
+    assert not web2.ok("dlockctl job run backup")
+    compare_output(web1, problems, may_lag=True)
+
+    lose(web3, FOLLOWER_2)
+    compare_output(web1, members, may_lag=True)
+    lose(web1, LEADER)
+    wait_until(lambda: not web2.ok("dlockctl status --check"), "the majority to be lost")
+    compare_output(web2, recover)
 
 
 def test_hosts_leave_join_again_and_are_replaced(labs):
