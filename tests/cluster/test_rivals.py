@@ -9,6 +9,7 @@ import threading
 from commands import tool
 from hosts import Hosts
 from kinds import takes_long
+from network import CUT
 from nodes import Cluster, Node, Port, wait_until
 from rescues import backup, recover, restore, take_locks
 
@@ -93,6 +94,24 @@ def test_a_recovered_node_that_was_stopped_cleanly_calls_the_old_voters():
         cluster.wait_until_equal()
         recover_and_start(survivor)
         expect_end(*others)
+
+
+@takes_long
+def test_old_nodes_that_have_the_proof_commit_nothing():
+    """Each has the proof before the two reach each other, and then one of them wins the election."""
+    with Hosts() as cluster:
+        *lost, survivor = cluster.nodes
+        cluster.kill()
+        recover_and_start(survivor)
+        ends = [node.sql("SELECT max(idx) FROM log") for node in lost]
+        cluster.network.begin("cut", cluster.network.between([1], [2]), loss=CUT)
+        for node in lost:
+            node.launch()
+        for node in lost:
+            node.wait_for_words(SEEN)
+        cluster.network.heal()
+        expect_end(*lost)
+        assert [node.sql("SELECT max(idx) FROM log") for node in lost] == ends, [node.log()[-900:] for node in lost]
 
 
 @takes_long

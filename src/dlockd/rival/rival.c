@@ -193,14 +193,15 @@ static void judge_answer(struct daemon *daemon)
 /* Ends this node after the proof, unless the member has been removed or has linked again. A removed member still has
  * its key, and this node may not have heard of the removal yet. So it first gives the other members time to tell it. A
  * leader ends at once: it has the newest list of members, and would keep granting locks while it waited. */
-static void end_if_replaced(struct daemon *daemon)
+void rival_end_if_replaced(struct daemon *daemon)
 {
-        const struct raft *raft = replica_raft(daemon->replica);
         struct rival *rival = &daemon->rival;
 
+        if (rival->proved_at == 0)
+                return;
         if (!find_trusted(daemon, rival->member) || peer_hub_is_linked(daemon->hub, rival->member))
                 rival->proved_at = 0;
-        else if ((raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft)) ||
+        else if (raft_role(replica_raft(daemon->replica)) == RAFT_LEADER ||
                  daemon->now >= rival->proved_at + HEAR_MEMBERS_MS)
                 ended_end_node(daemon, &rival->successor);
 }
@@ -215,8 +216,6 @@ void rival_tick(struct daemon *daemon)
                 call_former_voter(daemon, &rival->former_calls[i], rival->former.addresses[i]);
         if (call_tick(&rival->member_call, daemon->now))
                 judge_answer(daemon);
-        if (rival->proved_at != 0)
-                end_if_replaced(daemon);
         if (rival->seen_at != 0 && daemon->now >= rival->seen_at + GONE_MS) {
                 rival->seen_at = 0;
                 trouble_end(TROUBLE_KEY);

@@ -45,6 +45,8 @@ int rival_save_voters(const char *directory, struct replica *old, uint64_t own, 
 
 void rival_start(struct daemon *daemon);
 void rival_tick(struct daemon *daemon);
+/* Call it in each iteration before anything is decided, so that a new leader with the proof grants nothing. */
+void rival_end_if_replaced(struct daemon *daemon);
 void rival_done(struct rival *rival);
 
 /* Callbacks for the hub: a node of another cluster has dialled this one, or a member has refused this node's link. */
