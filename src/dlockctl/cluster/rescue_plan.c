@@ -273,6 +273,9 @@ static void show_new_cluster(const struct rescue *rescue)
         if (rescue->node.database)
                 tool_say("The present database of %s is kept under another name.",
                          units_of(rescue->node.number).service);
+        else
+                tool_say("Rules that name the node of %s then admit the users of this host.",
+                         units_of(rescue->node.number).service);
 }
 
 /* The lock-delay adds some seconds to a lease of whole hours. */
