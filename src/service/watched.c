@@ -30,8 +30,8 @@ void watched_read_group(const struct supervisor *supervisor, struct units *ret_g
         systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
 }
 
-/* Adds the members of the group that this unit pulls in. Mounts are left out, because a failed mount already shows in
- * the unit that needs it. */
+/* Adds to watched the members of the group that this unit pulls in. The hold and oneshot tasks are left out. So are
+ * mounts, because a unit cannot start if its mount fails, and the supervisor notices that. */
 static void add_dependencies(struct systemd *systemd, const struct units *group, const char *unit,
                              struct units *watched)
 {
@@ -60,7 +60,8 @@ void watched_read(const struct supervisor *supervisor, const struct units *group
                 if (!has_unit(ret_watched, member->name) &&
                     unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
                         add_unit(ret_watched, member->name);
-        /* Skip these questions to systemd if the group has only the hold and the service, as most do. */
+        /* Most groups have only the hold and the service. They have no dependencies to add, so systemd is not asked for
+         * any. */
         for (size_t i = 0; group->count > 2 && i < ret_watched->count; i++)
                 add_dependencies(systemd, group, ret_watched->all[i].name, ret_watched);
         systemd_get_units(systemd, ret_watched->all, ret_watched->count);

@@ -1,7 +1,8 @@
 /* watched.h - lists the units that the supervisor looks at, with their phases.
  *
- * The group has all units that may run only on the host with the lock. The "watched" units are those that must also
- * keep running there, so the supervisor restarts them. Mounts and oneshot tasks that they pull in are not watched. */
+ * The "group" has all units that may run only on the host with the lock. The "watched" units are those that must also
+ * keep running there, so the supervisor restarts them. A mount or a oneshot task is not watched just because a watched
+ * unit depends on it. */
 #pragma once
 
 #include "group.h"
@@ -12,11 +13,12 @@ struct units {
         size_t count;
 };
 
-/* Lists the group. The hold comes first, followed by the units that have its gate. */
+/* Lists the group. The hold unit comes first. The units that systemd stops together with the hold unit follow. */
 void watched_read_group(const struct supervisor *supervisor, struct units *ret_group);
 /* Lists the watched units: first the service, then its address if it has one, and then the other units that the
  * supervisor starts. */
 void watched_read(const struct supervisor *supervisor, const struct units *group, struct units *ret_watched);
 /* Returns true if the service runs at least in part. For that, the service and its address must have been active for a
- * few seconds, and so must at least one unit that does real work. */
+ * few seconds. So must at least one watched unit that does real work. A unit that only pulls in others, such as
+ * openvpn.service, does no real work. */
 bool watched_run_in_part(const struct supervisor *supervisor, const struct units *watched, uint64_t now_ms);
