@@ -68,9 +68,11 @@ int checksum_append(int fd)
         return pwrite(fd, line, LINE_BYTES, size) == (ssize_t)LINE_BYTES ? 0 : -errno;
 }
 
-/* True if the checksum is wrong because somebody changed the backup with SQLite. found is the line in the file, and
- * wanted is the line that fits its pages. SQLite keeps its change counter in two places of the header, and raises both
- * when it writes. Random damage would not raise both to the same value. */
+/* Returns true if the checksum is wrong because somebody changed the backup with SQLite. The parameter found is the
+ * line that the file has. The parameter wanted is the line that was computed from the file's pages.
+ *
+ * SQLite keeps its change counter in two places of the header, and raises both when it writes. Random damage would not
+ * raise both to the same value. The counter has a fixed width in the line, so memcmp shows whether it has risen. */
 static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
 {
         return number_at(header, HEADER_CHANGE_COUNTER, 4) == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) &&
@@ -78,8 +80,8 @@ static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, co
                memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
 }
 
-/* Reads and checks the header. *ret_size gets the size of the database's pages, without the checksum line. Returns 1 if
- * such a line follows the pages, and otherwise what checksum_look returns. */
+/* Reads and checks the header. *ret_size gets the total size of the database's pages. Returns 1 if the file has a
+ * checksum line after the pages, and 0 if it has none. The errors are those of checksum_look. */
 static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size)
 {
         struct stat status;

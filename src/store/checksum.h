@@ -5,8 +5,9 @@
  *
  *     dlock backup CHANGE-COUNTER sha256 DIGEST-OF-ALL-PAGES
  *
- * SQLite raises the change counter in the file's header whenever it changes the file. So the counter in the line tells
- * a backup that somebody has edited with SQLite from one that is damaged. */
+ * SQLite raises the change counter in the file's header whenever it changes the file. Suppose that the digest is
+ * wrong. If the header's counter is higher than the line's, somebody has edited the backup with SQLite. Otherwise the
+ * backup is damaged. */
 #pragma once
 
 #include "store/backup.h"

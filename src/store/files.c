@@ -2,11 +2,12 @@
  *
  * That happens, for example, when somebody restores a file backup of the host. SQLite would not notice. It would go on
  * writing to files that no longer have a name, and the next start would lack changes that this node has acknowledged.
- * So the node checks its three files every second, and ends if it finds such a change.
+ * So the node checks the database, its WAL and its -shm file every second. It ends if it finds such a change.
  *
  * A deleted or replaced file is easy to see, because its path no longer leads to the same inode. A file that was
  * overwritten in place keeps its inode, and only its ctime changes. But the node's own checkpoints change the ctime
- * too. So after each such change, the writer thread checks whether the content has become older. */
+ * too. So whenever the ctime of the database file changes, the writer thread reads the index of the base snapshot. If
+ * that index has fallen, the file was overwritten with an older copy. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@
 
 static const char *const suffixes[STORE_FILE_COUNT] = { "", "-wal", "-shm" };
 
-/* Looks the file up by its full path, and not in the open directory, because the directory may have been replaced
+/* Looks the file up by its full path. It does not use store->directory_fd, because the directory may have been replaced
  * too. */
 static int stat_file(const struct store *store, enum store_file file, struct stat *ret_status)
 {
@@ -106,7 +107,8 @@ int files_check_content(struct store *store)
         if (store->checkpoint_state != CHECKPOINT_RUNNING)
                 is_older = !read_base_of_file(store, &in_file) || in_file < store->files.base_index;
         store->files.base_index = in_file;
-        /* Also check the database as SQLite sees it, because the WAL and its index may have been overwritten too. */
+        /* Also check the database as SQLite sees it, because the WAL and the -shm file may have been overwritten
+         * too. */
         if (row_read_bounds(&writer->database, &bounds) == SQLITE_OK && bounds.base < writer->base_index)
                 is_older = true;
         if (!is_older)

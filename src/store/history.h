@@ -1,8 +1,9 @@
 /* history.h - the records that a node keeps for "dlockctl history", in addition to its log.
  *
- * The log alone is not enough for the history. The entry that frees a lock does not say which waiter got it next. And a
- * busy cluster soon trims its log, with the entries that show what operators did. So each node records the grants to
- * waiters, and keeps copies of the operators' entries, in tables of its own.
+ * The log alone is not enough for the history, for two reasons. First, the entry that frees a lock does not say which
+ * waiter got the lock next. Second, a busy cluster soon trims its log, and so loses the entries that show what
+ * operators did. So each node has extra tables, which history_write.c lists. There it records the grants to waiters,
+ * and keeps copies of the operators' entries.
  *
  * These tables are not a part of the replicated state. No snapshot contains them, and no decision depends on them. */
 #pragma once
@@ -11,7 +12,8 @@
 #include "base/name.h"
 #include "store/store.h"
 
-/* Says that a waiter got a lock. index is the entry that caused the grant, and so is also the token of the hold. */
+/* Says that a waiter got a lock. The field index is the index of the entry that caused the grant. It is also the
+ * fencing token of the hold. */
 struct store_grant {
         uint64_t index;
         struct lock_name lock;
@@ -23,14 +25,16 @@ struct store_grant {
  * because the restart applies the entries after the base snapshot again, and so adds their grants again. */
 void store_add_grant(struct store *store, const struct store_grant *grant);
 
-/* Like store_read_history, but it stops at the index applied, and it also reads the tables of this file. So the result
- * adds:
- * - the operators' entries that were trimmed from the log, and the time since which none of those is missing;
- * - the entries that were trimmed only because keys of dlock-redis filled the log;
- * - the grants that each entry caused, and the entries that granted the lock without naming it, such as an expiry. */
+/* Like store_read_history, but it reads no entry whose index is above the parameter applied. It also reads the extra
+ * tables, so the result has these things too:
+ * - The operators' entries that were trimmed from the log.
+ * - A time. The record of the operators' entries is complete from that time on.
+ * - The entries that were trimmed while the log contained keys of dlock-redis.
+ * - The grants that each entry caused.
+ * - The entries that gave the lock to a waiter without naming the lock, such as the expiry of a session. */
 void store_read_exact_history(struct store *store, uint64_t cookie, const char *lock, uint64_t after, uint64_t applied,
                               size_t limit);
 
-/* Reads the next grant from the data of a STORE_HISTORY event. The holder points into that data. Returns false if no
- * grant is left. */
+/* Reads the next grant from the data of a STORE_HISTORY event. ret_grant->holder points into that data. Returns false
+ * if no grant is left, or if the data is malformed. */
 bool store_next_grant(struct bytes_reader *data, struct store_grant *ret_grant);

@@ -1,12 +1,12 @@
 /* history_write.c - fills the tables that history.h describes. The SQL here runs inside the writer's transaction.
  *
- * - granted has the grants to waiters.
- * - audit has copies of the operators' entries. They are copied when the base snapshot moves past them, which is before
- *   the log can lose them.
- * - audit_span has one row, which says since when and up to which index audit is complete.
- * - displaced has entries that were trimmed from the log while it contained keys of dlock-redis. Such keys can fill the
- *   log within minutes, and must not push the history of other locks out (O3).
- * - last_key has one row, with the index of the newest entry for such a key. */
+ * - "granted" has the grants to waiters.
+ * - "audit" has copies of the operators' entries. An entry is copied when the base snapshot moves past it. Only then
+ *   can the entry be trimmed from the log.
+ * - "audit_span" has one row, with a time and an index. "audit" is complete from that time up to that index.
+ * - "displaced" has entries that were trimmed from the log while the log contained keys of dlock-redis. Each Redis key
+ *   is a lock. Their entries can fill the log within minutes, and must not push out the history of other locks (O3).
+ * - "last_key" has one row, with the index of the newest entry for a Redis key, up to the base snapshot. */
 
 #include "store/history.h"
 #include "store/internal.h"
@@ -50,7 +50,8 @@ int history_write_grants(struct database *database, const void *data, size_t siz
         return rc;
 }
 
-/* Copies the operators' entries that the base snapshot has passed since the last call into the table audit. */
+/* Copies operators' entries from the log into the table audit. It looks at the entries after writer->audited, up to the
+ * base snapshot. It adds the number of copies to *ret_count. */
 static int copy_entries(struct store *store, size_t *ret_count)
 {
         struct writer *writer = &store->writer;
@@ -75,8 +76,10 @@ static int copy_entries(struct store *store, size_t *ret_count)
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-/* Trims the table audit to its limit: either the entries of evictions, or all others. The two kinds have separate
- * limits, because one eviction makes an entry for each lock of a user, and could push all other entries out. */
+/* Deletes the oldest rows of one kind from the table audit, until at most LIMIT_AUDIT_ENTRIES of that kind are left. If
+ * the parameter evictions is true, it trims the entries of evictions, and otherwise all other entries. The two kinds
+ * are counted separately, because evicting a user makes an entry for each of that user's locks. Those entries could
+ * push all others out. */
 static int drop_oldest(struct writer *writer, bool evictions)
 {
         const struct parameter *surplus = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
@@ -96,7 +99,8 @@ static int clear_displaced(struct writer *writer)
         return database_run(&writer->database, STATEMENT_DISPLACED_CLEAR);
 }
 
-/* Deletes the oldest rows of displaced while it has more rows than the log, but no more than rows_max in one call. */
+/* Deletes the oldest rows of the table displaced, until that table has no more rows than the log. One call deletes at
+ * most rows_max rows. */
 static int trim_displaced(struct writer *writer, uint64_t rows_max)
 {
         struct row_bounds bounds;
@@ -110,8 +114,9 @@ static int trim_displaced(struct writer *writer, uint64_t rows_max)
         return database_run_with(&writer->database, STATEMENT_DISPLACED_TRIM, SQL_WITH(SQL_NUMBER(surplus)));
 }
 
-/* Copies the entries that are about to be trimmed into displaced, except those of keys. If the log has no entry of a
- * key, nothing has shortened the history, and displaced is emptied instead. */
+/* The log is about to lose the entries whose index is below the parameter to. This function copies them into the table
+ * displaced, except the entries for Redis keys. If the log has no entry for a Redis key, then no keys are pushing other
+ * entries out. In that case, it empties the table instead. */
 int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max)
 {
         struct database *database = &writer->database;
@@ -129,7 +134,8 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
         return trim_displaced(writer, 2 * rows_max);
 }
 
-/* Deletes the grants whose entry is gone. An entry is gone when it is neither in the log, nor in audit or displaced. */
+/* Deletes the grants whose entry is gone. An entry is gone when it is in none of the tables log, audit and
+ * displaced. */
 static int trim_grants(struct writer *writer)
 {
         struct row_bounds bounds;
@@ -181,9 +187,10 @@ int history_begin_after(struct writer *writer, uint64_t index)
         return rc;
 }
 
-/* Finds the index up to which audit is complete. An older dlockd may have run in between, and it does not fill the
- * table. If the log still has all entries since that index, the caller copies them. Otherwise audit starts again,
- * empty. */
+/* Sets writer->audited to the index up to which the table audit is complete. That index may be far behind, because an
+ * older dlockd may have run on this database, and older versions do not fill the table. If the log still has all
+ * entries after that index, the caller copies the missing ones. Otherwise the table is emptied, and starts again at the
+ * first entry of the log. */
 static int find_end(struct writer *writer)
 {
         struct audit_span span;

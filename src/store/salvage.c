@@ -1,8 +1,10 @@
 /* salvage.c - copies a damaged database table by table. salvage.h says why.
  *
- * How much damage is tolerated depends on the table. The meta row, with the term and the vote, must be sound. The log
- * must be sound from the base snapshot to its end, except in a recovery. The tables of the base snapshot may lose rows
- * if a sum will reveal that. The tables of the history may be lost completely.
+ * How much damage is tolerated depends on the table:
+ * - The meta row, with the term and the vote, must be sound.
+ * - The log must be sound from the base snapshot to its end, unless salvage->rescues is set.
+ * - The tables of the base snapshot may lose rows if the base snapshot has a sum, because the sum reveals the loss.
+ * - The tables of the history may be lost completely.
  *
  * In this file, SQLITE_CORRUPT means that the source is damaged. */
 #include "store/salvage.h"
@@ -19,7 +21,7 @@
 
 #define SQL_BYTES 128
 
-/* The two statements that copy a table: row reads from the source, and insert writes to the target. */
+/* The two statements that copy a table. "row" reads from the source, and "insert" writes to the target. */
 struct table_copy {
         sqlite3_stmt *row, *insert;
 };
@@ -37,8 +39,8 @@ static bool is_damage(int rc)
 
 /* --- rows --- */
 
-/* Prepares both statements. The INSERT has as many columns as the target. The log of an older dlockd lacks the last
- * columns, so those stay NULL. */
+/* Prepares both statements of a table_copy. The INSERT has as many columns as the target's table. If an older dlockd
+ * wrote the source, its log lacks the last columns, and those stay NULL in the target. */
 static int begin_table(struct salvage *salvage, struct database *target, const char *table, const char *condition,
                        struct table_copy *copy)
 {
@@ -118,7 +120,7 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_c
 /* Copies the log from its last entry backwards, and stops at the first damage, because a log must have no gaps. Returns
  * SQLITE_CORRUPT if that damage is after the base snapshot, or if it is not certain where the log ends.
  *
- * In the loop, link is the row that was just read, first is the oldest row copied so far, and last is the newest. */
+ * In the loop, "link" is the row that was just read. "first" is the oldest row copied so far, and "last" the newest. */
 static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -131,8 +133,9 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
 
                 if (first.index != 0 && link.index != first.index - 1)
                         break;
-                /* Each row names the term of the next one (U2). If the two disagree, either row may be wrong. That is
-                 * fatal if the next row is after the base snapshot. */
+                /* Each row stores the term of the next row (U2). If the next row has a different term, either row may
+                 * be wrong. The copy then fails if the next row is after the base snapshot, because the node needs that
+                 * row. */
                 if (disowns_next && link.index >= base)
                         return SQLITE_CORRUPT;
                 if (disowns_next)
@@ -155,7 +158,8 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
         return last.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
-/* For a recovery, when the end of the log is damaged: copies the entries from the base snapshot up to the damage. */
+/* Copies the entries after the base snapshot, forwards, up to the first damage. It is used with salvage->rescues, when
+ * copy_log_backwards has failed. */
 static int copy_log_after_base(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -189,9 +193,13 @@ static int copy_state(struct salvage *salvage, struct database *target, const ch
         return rc == SQLITE_OK && !has_sound_pages(salvage, table) ? SQLITE_CORRUPT : rc;
 }
 
-/* Copies the tables of the history, up to the first damaged one. audit_span comes last: if it is missing, the store
- * later empties audit, which may be incomplete. The table displaced is not copied, because the lost part of the log
- * would leave a gap after it. */
+/* Copies the tables of the history, and stops at the first damaged one.
+ *
+ * The table audit_span says that the table audit is complete, so it is copied last. If the copy stops early, audit_span
+ * stays empty. The store then empties the table audit when it opens the new file.
+ *
+ * The table displaced is not copied. Its entries come just before the oldest entry of the log. The oldest part of the
+ * log may be lost, so the history would have a gap. */
 static int copy_history(struct salvage *salvage, struct database *target)
 {
         static const char *const tables[] = { "granted", "audit", "audit_span" };

@@ -11,10 +11,13 @@
 struct salvage {
         struct database source; /* the damaged database; the caller opens and closes it */
         const char *source_path;
+        /* Decodes an entry of the log. An entry that cannot be decoded counts as damaged. */
         store_describe describe;
-        bool rescues; /* for a recovery: go on even if entries after the base snapshot are lost */
+        bool rescues; /* go on even if entries after the base snapshot are lost; for a recovery from this file */
         /* salvage_copy sets these: */
-        bool is_end_lost; /* entries after the base snapshot may be lost; only with rescues */
+        bool is_end_lost; /* entries after the base snapshot may be lost; possible only if the field rescues is set */
+        /* The index of the newest copied entry, or of the base snapshot if that is higher. Not valid if is_end_lost is
+         * set. */
         uint64_t log_last;
 };
 

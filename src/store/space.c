@@ -1,9 +1,9 @@
-/* space.c - watches the free space of the disk, and keeps a reserve in case another program fills it (P12).
+/* space.c - watches the free space of the disk, and keeps a reserve in case another program fills the disk (P12).
  *
  * A failed write ends the node, so a full disk would stop it at once. To gain time, the store allocates 16 MiB for the
  * WAL in advance. These blocks lie beyond the end of the file and do not change its length, so SQLite does not notice
- * them. When the disk is full, commits still fit into the WAL. A checkpoint might need to grow the database, so
- * checkpoints are put off until the reserve is nearly used up.
+ * them. When the disk is full, commits still fit into the WAL. A checkpoint might need to grow the database, so on
+ * a full disk, checkpoints are put off until the reserve is nearly used up.
  *
  * This does not work on a file system that copies on write, because there every write needs a new block. On btrfs, the
  * store avoids that by setting the flag NOCOW on its directory. */
@@ -16,12 +16,12 @@
 
 #define MIB (UINT64_C(1024) * 1024)
 #define RESERVE_BYTES (16 * MIB)
-/* A checkpoint is put off until the WAL has this many frames. The last MiB is for the commits during that
- * checkpoint. */
+/* On a full disk, a checkpoint is put off until the WAL has this many frames. A frame holds one page. The last MiB of
+ * the reserve is left for the commits that arrive during the checkpoint. */
 #define RESERVE_FRAMES ((RESERVE_BYTES - MIB) / DATABASE_PAGE_BYTES)
 /* The reserve is made only if this much space stays free for the database itself. */
 #define SPARE_BYTES (8 * MIB)
-/* A disk with this much free space never counts as nearly full, however large it is. */
+/* A disk is nearly full when less than a tenth of it is free. On a large disk, this size is the limit instead. */
 #define PLENTY_BYTES (2048 * MIB)
 
 /* Returns the free bytes of the disk, or UINT64_MAX if the file system does not report them. */

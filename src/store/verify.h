@@ -1,7 +1,7 @@
 /* verify.h - checks that the meta row and the rows of the log are the ones that were written (U2). Internal to store/.
  *
- * SQLite does not notice if a bad disk changes the contents of a row. So the meta row, which has the node's identity,
- * term and vote, and each row of the log have a column "checksum".
+ * SQLite does not notice if a bad disk changes the contents of a row. So each row of the log has a column "checksum".
+ * The meta row, which has the node's identity, term and vote, has such a column too.
  *
  * A checksum cannot show that a whole row is missing or out of date. So a row of the log also has the column
  * "next_term", which is the term of the next row, or 0 in the last row. That reveals a lost row at the end of the log,
@@ -12,9 +12,9 @@
 
 #include "store/row.h"
 
-/* The checksum of the meta row is the sum of the hashes of its three parts, which are updated separately. The writer
- * keeps the hashes in memory. If it read the unchanged parts back from disk instead, it could give damaged data a valid
- * checksum. */
+/* The meta row has three parts: the identity, the hard state (term and vote), and the base snapshot. Its checksum is
+ * the sum of their hashes. A write may change only one part, so the writer keeps all three hashes in memory. If it read
+ * the unchanged parts back from disk instead, it could give damaged data a valid checksum. */
 struct meta_hashes {
         uint32_t identity, hard, base;
 };
@@ -28,8 +28,8 @@ uint64_t verify_meta_checksum(const struct meta_hashes *hashes);
 bool verify_meta(struct database *database, const struct row_meta *meta);
 
 uint32_t verify_hash_entry(const struct raft_entry *entry);
-/* Checks an entry against the checksum in the statement's current row, from which it was read. This function and those
- * below return false if something is wrong, and then describe it in reason. */
+/* Checks an entry against its stored checksum. The entry must have been read from the statement's current row. If
+ * something is wrong, this function and those below return false, and write a message into the parameter reason. */
 bool verify_row(sqlite3_stmt *statement, const struct raft_entry *entry, char reason[ROW_REASON_BYTES]);
 
 /* What verify_next_row remembers of the previous row. Set it to zeros before the first row. */
@@ -41,5 +41,5 @@ struct log_chain {
 /* Like verify_row, for rows that are read in order. It also checks that the row follows the previous one. */
 bool verify_next_row(struct log_chain *chain, sqlite3_stmt *statement, const struct raft_entry *entry,
                      char reason[ROW_REASON_BYTES]);
-/* Call this after the last row. It checks that this row does not announce another one. */
+/* Call this after the last row. It checks that the row's next_term is 0. Otherwise a later row has been lost. */
 bool verify_log_end(const struct log_chain *chain, char reason[ROW_REASON_BYTES]);
