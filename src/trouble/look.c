@@ -22,10 +22,11 @@
 
 /* How long trouble_look waits for systemd. It is short, because a person is waiting for dlockctl. */
 #define ONE_LOOK_MS 2000
-/* A systemd that does not answer is reported after this time. It is also silent during a reload, but for less time. */
+/* If systemd does not answer for this long, that is reported. systemd does not answer during a reload either, but a
+ * reload takes less time. */
 #define SILENT_MS 60000
-/* A failed unit is reported after this time. If a unit failed only because a lease was lost, the supervisor resets it
- * sooner. */
+/* A unit is reported when it has been failed for this long. The delay gives the supervisor time to reset a unit that
+ * failed only because a lease was lost. */
 #define FAILED_MS 5000
 /* An enabled unit that is stopped is reported after this time, because an upgrade or a join stops sockets for a
  * moment. */
@@ -34,6 +35,8 @@
  * running. */
 #define LOOP_LOOKS 4
 
+/* What a look remembers about one service. The field count is its NRestarts=. The field rises is the number of looks
+ * that have found a higher count, since a look last found the service running without a new restart. */
 struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;
@@ -42,9 +45,11 @@ struct restarts {
 
 /* --- reports --- */
 
-/* A report counts only while its process holds a write lock on the file. The kernel drops that lock when the process
- * ends, and so the report ends too (O5). Other users cannot fake the lock, because a write lock needs the file open for
- * writing. The file begins with the time from which the report is shown. */
+/* Appends the report in one file to the list. A report counts only while its process holds a write lock on the file.
+ * The kernel drops that lock when the process ends, and so the report ends too (O5). Other users cannot fake the lock,
+ * because a write lock needs the file open for writing.
+ *
+ * The file begins with a time on CLOCK_MONOTONIC. The report is ignored until that time. */
 static void read_report(const char *path, struct bytes *list)
 {
         _cleanup_close_ int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
@@ -74,8 +79,8 @@ void trouble_look_at_reports(struct bytes *list)
 
 /* --- units --- */
 
-/* Writes the command that starts the unit. systemd opens a socket only while its service is stopped. So if the socket
- * or its service is active, the command stops both first. */
+/* Writes the command that a person can run to start the unit. systemd starts a socket unit only while the socket's
+ * service is stopped. So if the socket or its service is active, the command stops both first. */
 static void advise_start(struct systemd *systemd, const char *unit, char command[TROUBLE_COMMAND_BYTES])
 {
         _cleanup_free_ char *service = unit_is_kind(unit, ".socket") ? systemd_get(systemd, unit, "Triggers") : NULL;
@@ -88,8 +93,11 @@ static void advise_start(struct systemd *systemd, const char *unit, char command
                 (void)trouble_command("systemctl start", unit, command);
 }
 
-/* Appends a trouble about a unit. The advised command is verb and the unit's name, or starts the unit if verb is NULL.
- * The kind is set explicitly, so that readers can tell these reports from those of version 1.4.0. */
+/* Appends a trouble about a unit. The advised command is "VERB UNIT", such as "systemctl status dlock-web.service". If
+ * the parameter verb is NULL, advise_start writes the command.
+ *
+ * An empty kind would also mean "host-trouble". But version 1.4.0 leaves the kind empty, so setting it lets readers
+ * recognize the reports of newer versions. */
 static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
 {
         struct trouble trouble = { .kind = "host-trouble" };
@@ -105,8 +113,8 @@ static void put_unit(struct systemd *systemd, const char *unit, const char *verb
         trouble_put(list, &trouble);
 }
 
-/* Returns true if the unit has been off for this long. A unit that has never run has no stop time. It counts from the
- * last reload of systemd, because "systemctl enable" causes a reload. */
+/* Returns true if the unit has been off for at least time_ms. A unit that has never run has no stop time. For such a
+ * unit, the time counts from the last reload of systemd, because "systemctl enable" causes a reload. */
 static bool is_off_for(struct systemd *systemd, const char *unit, uint64_t time_ms)
 {
         uint64_t since_us = unit_get_number(systemd, unit, "InactiveEnterTimestampMonotonic");
@@ -127,9 +135,11 @@ static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_ot
 }
 
 /* Reports a job that could not be started on this host. systemd never marks the unit of a job as failed, because the
- * unit tells it to ignore the exit status. But systemd keeps that status until the next start, so this function reads
- * it. The advised command shows the cause, and then starts the unit again, which replaces the status. That start is
- * harmless, because it runs the job only if the job is due. */
+ * unit file tells systemd to ignore the exit status. But systemd keeps that status until the next start, so this
+ * function reads it.
+ *
+ * The advised command shows the cause, and then starts the unit again, which replaces the exit status. The extra start
+ * is harmless, because the job runs only if it is due. */
 static void judge_job(struct systemd *systemd, const char *unit, struct bytes *list)
 {
         uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
@@ -175,9 +185,9 @@ static void judge_restarts(struct trouble_units *units, const struct unit *unit,
                 put_unit(&units->systemd, unit->name, "journalctl -n 20 -u", "restarts again and again", list);
 }
 
-/* Returns true if the file of a Unix socket is missing. systemd still calls such a socket active. Only paths below /run
- * are judged, because the sandbox of a node hides other places. A directory that this user cannot enter proves nothing
- * either. */
+/* Returns true if the file of a Unix socket is missing. systemd still shows such a socket as active. Only paths below
+ * /run are judged, except /run/user, because the sandbox of a node hides other places. If this user may not enter the
+ * directory, the file is assumed to exist. */
 static bool is_socket_gone(const char *path)
 {
         struct stat status;
@@ -219,8 +229,8 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
         systemd->patience_ms = patience_ms;
         systemd->end_us = bus_now_us() + patience_ms * UINT64_C(1000);
         count = systemd_list_units(systemd, "dlock-*", &all);
-        /* systemd counts as alive if it has listed its units, even if it is too slow for the rest of the look. If it
-         * has never answered, the first timeout starts the clock for SILENT_MS. */
+        /* systemd counts as alive if it has listed its units, even if it is too slow for the rest of the look. If
+         * systemd has never answered, SILENT_MS counts from the first timeout. */
         if (!systemd->error || (units->answered_ms == 0 && systemd->error == -ETIMEDOUT))
                 units->answered_ms = clock_monotonic_ms();
         seen = alloc_zeroed(count + 1, sizeof(*seen));

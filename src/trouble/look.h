@@ -10,7 +10,7 @@
 struct trouble_units {
         struct systemd systemd;
         struct bytes found;    /* the troubles from the last look that systemd answered */
-        uint64_t answered_ms;  /* when systemd last listed its units; 0: this host may have no system bus */
+        uint64_t answered_ms;  /* when systemd last listed its units; 0: never, perhaps there is no system bus */
         struct restarts *seen; /* the restart count of each service at the last look */
         size_t seen_count;
 };

@@ -1,5 +1,6 @@
-/* report.c - keeps the reports of this process in a list. After trouble_open, each report also has a file, which counts
- * only while this process holds a write lock on it. So a report ends with its process, and nobody has to clean up. */
+/* report.c - keeps the reports of this process in a list. After trouble_open, each report also has a file. Readers
+ * ignore that file unless a process holds a write lock on it. So a report ends with its process, and nobody has to
+ * clean up. */
 #include "trouble/report.h"
 
 #include <fcntl.h>
@@ -19,7 +20,8 @@
 struct entry {
         LIST_ENTRY(entry) link;
         struct trouble trouble;
-        /* Both are on CLOCK_MONOTONIC. due_ms is the time from which the report is shown, and 0 once that has come. */
+        /* Both times are on CLOCK_MONOTONIC. begun_ms is when the report was first made. The report is shown from
+         * due_ms on. due_ms is 0 if that time had already passed at the last update. */
         uint64_t begun_ms, due_ms;
         int fd; /* its file, which this process has locked; -1: it has no file */
 };
@@ -54,11 +56,11 @@ static void close_file(struct entry *entry)
         entry->fd = -1;
 }
 
-/* Writes the report to a new file, locks that, and renames it into place. Only the owner can open the file until it is
- * locked. Otherwise another user could take a read lock first, and so suppress the report (O6).
+/* Creates a new file, locks it, writes the report, and renames the file into place. Only the owner can open the file
+ * until it is locked. Otherwise another user could take a read lock first, and so suppress the report (O6).
  *
- * The old file loses its lock even if the write fails. If /run is full, an old report of trouble_prove_life would
- * otherwise become due, and a healthy program would seem to hang. */
+ * The report's previous file is unlocked even if the write fails, for example because /run is full. Otherwise the
+ * previous report of trouble_prove_life would stay and become due, and a healthy program would seem to hang. */
 static void write_file(struct entry *entry)
 {
         char path[PATH_MAX], unfinished[PATH_MAX];

@@ -10,24 +10,27 @@
 #include "base/cleanup.h"
 #include "format/trouble.h"
 
-/* A program counts as hung if it has not called trouble_prove_life for this long. */
+/* A program counts as hung this long after trouble_prove_life last postponed its report. */
 #define TROUBLE_HANG_MS 60000
 /* A program should call trouble_prove_life at least this often. */
 #define TROUBLE_LIFE_MS 15000
 
 struct trouble_report {
-        /* Names what is in trouble. A report with the same key replaces this one, and keeps its start time. */
+        /* Names what is in trouble, such as a unit. A later report with the same key replaces this one, but the time at
+         * which the trouble began is kept. */
         const char *key;
         const char *command; /* a command that cures the fault on this host, or shows its cause */
         const char *kind;    /* the kind of problem; NULL: "host-trouble" */
-        /* The report is shown only this long after the first call, so a short wait causes no problem. */
+        /* The report stays hidden until this time has passed since the first trouble_report with this key. So a fault
+         * that ends sooner is never shown. */
         uint64_t after_ms;
 };
 
 /* Returns $DLOCK_TROUBLE_DIRECTORY, or by default "/run/dlock-trouble". */
 const char *trouble_directory(void);
-/* From now on, this process writes its reports as files into this subdirectory. Without this call, reports stay in
- * memory. The node does not call it, and neither does a program that a person has started. */
+/* After this call, the process writes its reports as files into this subdirectory of trouble_directory(). Without the
+ * call, reports stay in memory. The node does not call trouble_open, because it reads its own reports with
+ * trouble_list_own. Commands that a person runs in a shell do not call it either. */
 void trouble_open(const char *subdirectory);
 
 /* Begins or updates a report. People see the text after the words "On HOST, ". A call that changes nothing writes
@@ -35,8 +38,8 @@ void trouble_open(const char *subdirectory);
 void trouble_report(struct trouble_report report, const char *format, ...) _printf_(2, 3);
 /* Ends the report with this key. Does nothing if there is none. */
 void trouble_end(const char *key);
-/* Works like a watchdog. It makes a report that the process of this unit hangs, which is shown only after
- * TROUBLE_HANG_MS. Further calls postpone that report. */
+/* Works like a watchdog. It makes the report "the process of UNIT hangs", which stays hidden for TROUBLE_HANG_MS.
+ * Further calls postpone the report, so it appears only if the program stops calling this function. */
 void trouble_prove_life(const char *unit);
 /* Appends the reports of this process whose after_ms has passed. */
 void trouble_list_own(struct bytes *list);
