@@ -35,8 +35,8 @@ uint64_t bus_now_us(void)
         return clock_monotonic_ns() / 1000;
 }
 
-/* This waits until the bus has accepted the connection. sd_bus_call() would wait for that too, but without obeying its
- * timeout. */
+/* Waits until the bus has accepted the connection. Otherwise the first sd_bus_call() would do this waiting, and would
+ * ignore its timeout meanwhile. */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
 {
         sd_bus *bus = NULL;

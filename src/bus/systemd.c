@@ -17,7 +17,7 @@ struct followed_unit {
         struct followed_unit *next;
         char name[UNIT_NAME_BYTES];
         bool has_succeeded; /* its Result= was "success" in the last signal */
-        bool was_clean;     /* the value of has_succeeded when it last waited for a restart */
+        bool was_clean;     /* has_succeeded at the moment when the unit last began to wait for a restart */
 };
 
 static void free_message(sd_bus_message **message)
@@ -83,8 +83,9 @@ static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_messag
 
 /* --- signals --- */
 
-/* Handles a PropertiesChanged signal. systemd sends the properties of the service, with Result, before those that all
- * units have, with SubState. So the result is known when the unit begins to wait for its restart. */
+/* Handles a PropertiesChanged signal. For each change of a service, systemd first sends a signal with Result, and then
+ * one with SubState. So the result is already known when SubState becomes "auto-restart", which means that the unit
+ * waits for its restart. */
 static int take_changes(sd_bus_message *signal, void *data, _unused_ sd_bus_error *error)
 {
         struct followed_unit *unit = data;
@@ -110,7 +111,8 @@ static int take_changes(sd_bus_message *signal, void *data, _unused_ sd_bus_erro
         return 0;
 }
 
-/* Handles the signals that have arrived. sd_bus_call only queues the signals that come before its answer. */
+/* Handles the signals that have arrived. If a signal arrives while sd_bus_call waits for an answer, libsystemd queues
+ * the signal and does not handle it. */
 static void take_signals(struct systemd *systemd)
 {
         while (systemd->followed && libsystemd.sd_bus_process(systemd->bus, NULL) > 0) {
@@ -153,7 +155,7 @@ bool systemd_exit_was_clean(struct systemd *systemd, const char *unit)
         return false;
 }
 
-/* --- questions --- */
+/* --- reading the state of units --- */
 
 /* Prints one text from each struct in a list. "before" and "after" are the D-Bus types of the fields before and after
  * that text. */
@@ -266,7 +268,8 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
         _cleanup_message_ sd_bus_message *call = NULL, *reply = NULL;
         int r = begin_call(systemd, NULL, "ListUnitsByNames", &call);
 
-        /* Handle the queued signals here too. Nothing else reads them on a standby, so they would pile up. */
+        /* Handle the queued signals here too. On a host where the service does not run, nothing else reads them, so
+         * they would pile up. */
         take_signals(systemd);
         if (r >= 0)
                 r = libsystemd.sd_bus_message_open_container(call, 'a', "s");
@@ -311,8 +314,8 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
 
 /* --- actions --- */
 
-/* Sends a command to systemd. Only a missing answer counts as an error. If systemd refuses the command, the caller sees
- * that at its next look at the unit. */
+/* Sends a command to systemd. It is an error if the command cannot be built, or if the answer does not come in time. A
+ * refusal by systemd is no error: the caller notices it when it next reads the state of the unit. */
 static void call_manager(struct systemd *systemd, const char *method, const char *unit, const char *mode, uint32_t job)
 {
         _cleanup_message_ sd_bus_message *call = NULL;

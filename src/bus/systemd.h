@@ -15,7 +15,7 @@
 
 struct systemd {
         uint32_t patience_ms; /* how long to wait for each answer */
-        uint64_t end_us;      /* no call waits beyond this time of bus_now_us; 0: no such limit */
+        uint64_t end_us;      /* a deadline for all calls, on the clock of bus_now_us(); 0: none */
         int error;            /* 0, or the -errno of the call that failed */
         struct sd_bus *bus;
         struct followed_unit *followed; /* the units whose signals this connection receives */
@@ -33,18 +33,21 @@ enum unit_phase {
 struct unit {
         char name[UNIT_NAME_BYTES];
         enum unit_phase phase;
-        uint32_t job;                   /* the id of its job; 0: it has none */
+        uint32_t job;                   /* the id of systemd's pending job for this unit; 0: there is none */
         bool is_start_job, is_stop_job; /* a restart counts as a stop job until the unit has stopped */
 };
 
+/* Clears the error, so that calls work again. After an error, it also closes the connection. */
 void systemd_retry(struct systemd *systemd);
 void systemd_done(struct systemd *systemd);
 
 /* Returns a property as text, with one line for each item of a list. The result is never NULL, and the caller frees it.
  *
  * A property that only one kind of unit has is named with that kind, as in "Service.MainPID". For a property of systemd
- * itself, the name begins with "Manager.", and unit is NULL. From a list of structs, it returns one field: the
- * parameters of Conditions, the addresses of Socket.Listen, and the programs of a list of commands. */
+ * itself, the name begins with "Manager.", and unit is NULL.
+ *
+ * If the property is a list of structs, each line has one field of a struct. That is the parameter for Conditions, the
+ * address for Socket.Listen, and the program for a list of commands such as Service.ExecStop. */
 char *systemd_get(struct systemd *systemd, const char *unit, const char *property);
 /* The caller sets the name of each unit, and this fills in the other fields. It makes one call, so all states are from
  * the same moment. */
@@ -58,7 +61,8 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
  * answer is not known. */
 bool systemd_exit_was_clean(struct systemd *systemd, const char *unit);
 
-/* The functions below queue a job, and do not wait for it. A start never replaces a job that stops a unit. */
+/* The functions below send a command to systemd, and do not wait until the unit has changed its state. systemd refuses
+ * a start that would cancel a pending stop. */
 void systemd_start(struct systemd *systemd, const char *unit);
 void systemd_stop(struct systemd *systemd, const char *unit);
 /* Stops the unit without regard to dependencies: it waits for no other unit, and stops no other unit. */
@@ -85,9 +89,9 @@ bool unit_has_type(struct systemd *systemd, const char *unit, const char *type);
 /* Returns true for a oneshot service without RemainAfterExit=, such as a backup. It is normal for such a unit to be
  * inactive. */
 bool unit_is_task(struct systemd *systemd, const char *unit);
-/* Returns true for a service that stays active without a process, and whose work only its stop command undoes.
- * wg-quick@ is an example. */
+/* Returns true for a service with RemainAfterExit= and a stop command (ExecStop= or ExecStopPost=). Such a service
+ * stays active without a process, and only the stop command undoes its work. wg-quick@ is an example. */
 bool unit_stops_by_command(struct systemd *systemd, const char *unit);
-/* Returns true if such a service had started, and its stop has failed. That stays so until the unit is reset or
- * started. */
+/* Returns true if unit_stops_by_command is true for the unit, and the unit failed while it stopped, not while it
+ * started. The result stays true until the unit is reset or started. */
 bool unit_stop_has_failed(struct systemd *systemd, const char *unit);

@@ -66,7 +66,7 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
         if (unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") <
             unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
                 return false;
-        /* A unit of another type than oneshot is active while its main process still runs. If that process has failed,
-         * the failure is not one of the stop command. */
+        /* Unless the service is a oneshot, its main process runs while the unit is active. If that process ended with
+         * an error (ExecMainStatus), then it made the unit fail, and the stop command is not to blame. */
         return unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0;
 }
