@@ -17,9 +17,12 @@ bool absence_is_silent(const struct daemon *daemon, uint64_t node)
                raft_silent_ms(replica_raft(daemon->replica), node) >= SILENT_TIMEOUTS * daemon->config.timeout_ms;
 }
 
-/* The clients of a learner get no lock unless it reaches the leader (O14). So a member counts as present if the
- * leader's gossip says that the two are linked. All nodes then come to the same result, and so do their alarms. Without
- * such gossip, this node goes by its own link. */
+/* A learner can serve its clients only if it has a link to the leader (O14). The leader lists its links in its gossip
+ * (gossip.h), and a member counts as present if it is in that list. All nodes get the same list, so they agree on who
+ * is absent.
+ *
+ * This node judges by its own link to the member if it has no gossip from a leader, or if the member is the leader or
+ * this node itself. */
 static bool is_present(const struct daemon *daemon, uint64_t node)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -50,8 +53,9 @@ static void look_at_members(struct daemon *daemon)
                 found.all[found.count].node = members->members[i].id;
                 found.all[found.count++].since_ms = find_since(daemon, members->members[i].id);
         }
-        /* The leader's gossip must tell of a learner that falls silent. No link changes in that case, so nothing else
-         * would make this node look at its members again. */
+        /* When a learner falls silent, the leader must send new gossip without that learner. But the link stays open,
+         * so no event triggers this. Moving calm_at into the future makes members.c check the members again, and send
+         * the gossip. */
         if (found.count != daemon->absences.count)
                 daemon->calm_at = MAX(daemon->calm_at, daemon->now + LOOK_MS);
         daemon->absences = found;

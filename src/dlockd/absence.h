@@ -1,9 +1,9 @@
 /* absence.h - measures for how long each member has been absent.
  *
  * The voters tell each other how long a voter has been absent (replica/reach.h), so this file only passes that time on.
- * A member without a vote is absent while it has no link to the leader, or does not answer the leader. Each node counts
- * that time by itself, and begins again after a restart. So the reported time may be too short, but is never too
- * long. */
+ * A member without a vote is absent while it has no link to the leader, or does not answer the leader. Each node
+ * measures the absence of such a member by itself, and counts from zero when it restarts. So the reported time may be
+ * too short, but is never too long. */
 #pragma once
 
 #include <stdbool.h>
@@ -25,6 +25,6 @@ struct absences {
 void absence_tick(struct daemon *daemon);
 /* Returns for how long this member has been absent, or 0 if it is present. */
 uint64_t absence_ms(const struct daemon *daemon, uint64_t node);
-/* Returns true if this node leads, and that learner has not answered it for ten election timeouts. An open link proves
- * nothing, because the kernel keeps the connections of a stopped process open. */
+/* Returns true if this node leads, and the given node is a learner that has not answered for ten election timeouts. An
+ * open link proves nothing, because the kernel keeps the connections of a stopped process open. */
 bool absence_is_silent(const struct daemon *daemon, uint64_t node);

@@ -21,8 +21,8 @@
 #include "lock/rules.h"
 
 #define SOCKET "/dlock.sock"
-/* The state is in a subdirectory with this name. So it overwrites no file of the user, even if the given directory is
- * that of a real node. */
+/* The state is in a subdirectory with this name. So the node overwrites no existing file, even if the user names the
+ * state directory of a real node. */
 #define STATE "/dlock.state"
 #define SCRATCH "/dlock-dev-XXXXXX"
 #define RULE_TIMEOUT_MS 60000
@@ -80,7 +80,8 @@ static int make_scratch(char ret_scratch[PATH_MAX], struct address *address)
 }
 
 /* Creates the state directory, and chooses the socket's path. It creates a temporary directory if the user named no
- * directory, or if the socket cannot be in the named one. scratch then gets its path. */
+ * directory, or if the socket cannot be in the named one. The parameter "scratch" then gets the path of the temporary
+ * directory. */
 static int make_directories(const char *directory, char scratch[PATH_MAX], struct config *config)
 {
         struct address *address = &config->clients.items[0];

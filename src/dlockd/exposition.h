@@ -29,8 +29,10 @@ struct exposition {
 
 /* Begins a metric. type is "gauge", "counter" or "histogram". help is one line without a backslash. */
 void exposition_begin(struct exposition *text, const char *name, const char *type, const char *help);
-/* Writes one sample. labels has its further labels, such as "role=\"leader\"", or is empty. */
+/* Writes one sample. The parameter "labels" has the labels besides the node's name, such as "role=\"leader\"". It may
+ * be empty. */
 void exposition_put(struct exposition *text, const char *labels, uint64_t value);
 void exposition_put_seconds(struct exposition *text, double seconds);
 void exposition_put_histogram(struct exposition *text, const struct histogram *histogram);
+/* Writes a histogram of durations that the table of locks has counted, with the buckets of lock/events.h. */
 void exposition_put_spans(struct exposition *text, const struct lock_spans *spans);

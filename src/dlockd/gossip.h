@@ -19,8 +19,8 @@ void gossip_collect(const struct daemon *daemon, struct gossip *ret_gossip);
 bool gossip_leads(const struct gossip *gossip, uint64_t node);
 /* True if another member has a link to the given node. */
 bool gossip_is_linked(const struct gossip *gossip, uint64_t node);
-/* Returns an address at which another member has reached the node, and which differs from "known". Returns NULL if
- * there is none. known may be NULL. */
+/* Returns an address at which another member has reached the given node. It skips the address in the parameter "known",
+ * which may be NULL. Returns NULL if there is no other address. */
 const char *gossip_address(const struct gossip *gossip, uint64_t node, const char *known);
 
 /* Sends this node's news to the linked members, if the news have changed. Returns true if they have. */

@@ -18,8 +18,9 @@
 
 #define TEXT_BYTES sizeof(((struct trouble *)NULL)->text)
 
-/* Reports a trouble, or ends it if text is empty. The message is the node's name, followed by text. The key includes
- * that name too, because a host can have several nodes. */
+/* Reports a trouble, or ends it if the parameter "text" is empty. The trouble is listed when it has lasted for
+ * after_ms, and "command" is what a person should run to learn more. The message begins with the node's name. The key
+ * that identifies the trouble has that name too, because a host can have several nodes. */
 static void report(const struct daemon *daemon, const char *topic, uint64_t after_ms, const char *command,
                    const char *text)
 {
@@ -34,7 +35,8 @@ static void report(const struct daemon *daemon, const char *topic, uint64_t afte
 }
 
 /* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80% (O4). A full
- * node also refuses the alarm of its own host, so the other hosts must hear of it. */
+ * node also turns away the alarm program of its own host. So it is a trouble, which the alarms of the other hosts see
+ * too. */
 static void check_connections(const struct daemon *daemon)
 {
         char text[TEXT_BYTES] = "";
@@ -50,7 +52,8 @@ static void check_connections(const struct daemon *daemon)
 }
 
 /* Reports a node that does not catch up. A node can answer heartbeats and still get no entries, for example if the
- * network drops large packets. A hung disk and a damaged map are left out here, because they have their own reports. */
+ * network drops large packets. A hung disk and a damaged table are left out here, because they have their own
+ * reports. */
 static void check_log(const struct daemon *daemon)
 {
         static uint64_t goal; /* a committed index, which this node must apply in time */

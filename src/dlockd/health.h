@@ -1,7 +1,8 @@
-/* health.h - a node checks whether its clients can get a lock, now (O14) and after a change of the leader (O15).
+/* health.h - a node checks itself for faults that keep its clients from getting locks. Some faults do that at once
+ * (O14), and others only after the leader has changed (O15).
  *
- * Other nodes only see whether this node answers. It alone can see that it has too many connections, does not catch up,
- * or listens on a wrong address. It reports these faults as troubles of its host. */
+ * Other nodes only see whether this node answers. Only the node itself can see that it has too many connections, does
+ * not catch up, or listens on a wrong address. It reports these faults as troubles of its host. */
 #pragma once
 
 #include "dlockd/daemon.h"

@@ -17,12 +17,13 @@ void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);
  * backup. */
 bool backup_read(struct daemon *daemon, uint64_t connection, const struct wire_request *request, uint64_t tag);
 
-/* Turns the store's answer into the piece for the client. The caller sets the piece's tag. If the read failed, event is
- * NULL and why has the reason. If the connection has closed meanwhile, this deletes the backup and returns false. */
+/* Turns the store's answer into the piece for the client. The caller sets the piece's tag. If the store failed, the
+ * parameter "event" is NULL, and "why" has the reason. If the connection has closed meanwhile, this function deletes
+ * the backup and returns false. */
 bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event,
                   const char *why, struct wire_piece *ret_piece);
 
-/* Ends the backup of a connection that has closed, or no longer needs it. */
+/* Ends the backup of a connection. Call it when the connection closes, or no longer needs the backup. */
 void backup_forget(struct daemon *daemon, uint64_t connection);
 /* Drops idle backups. */
 void backup_tick(struct daemon *daemon);

@@ -4,7 +4,7 @@
  *
  *   connection.c       accepts the client, and answers its hello
  *   host.c             finds the client's user and host
- *   flow.c             reads requests, from each user in turn (fair.c) and within that user's share (share.c)
+ *   flow.c             reads requests, from each user in turn (fair.c) and within the limits for one user (share.c)
  *   dispatch.c         passes each request to the replica or the store, and keeps it until the answer comes
  *   dispatch_pages.c   queues long answers, and writes them for each user in turn
  *
@@ -27,7 +27,8 @@ struct connection_table *connection_table_free(struct connection_table *table);
 
 /* Passes an answer of the replica to its client. */
 void connection_answer(struct connection_table *table, const struct replica_answer *answer);
-/* The store has made a backup, or read a piece. After a failure, event is NULL and why has the reason. */
+/* The store has made a backup, or read a piece. After a failure, the parameter "event" is NULL, and "why" has the
+ * reason. */
 void connection_backup(struct connection_table *table, const struct read_request *request,
                        const struct store_event *event, const char *why);
 /* The store has read a page of the log. If the read failed, event is NULL. */
@@ -46,6 +47,7 @@ void connection_stop(struct connection_table *table);
 size_t connection_count(const struct connection_table *table);
 /* The highest number of connections that the node accepts. */
 size_t connection_count_max(const struct connection_table *table);
-/* The node has several limits for connections. Returns how much of the nearest limit is used, in percent. From 100 on,
- * the node turns clients away. *ret_user gets the user or remote host with the most connections, or "". */
+/* The node has several limits for connections. This computes how much of each limit is used, and returns the highest
+ * percentage. From 100 on, the node turns clients away. *ret_user gets the user or remote host with the most
+ * connections, or "". */
 size_t connection_percent_used(struct connection_table *table, const char **ret_user);

@@ -4,8 +4,10 @@
  * struct user, which counts what all connections of that user consume. A request that cannot be answered at once is a
  * struct waiting in the list of its connection.
  *
- * A "page" is one long answer, such as a part of a list. An "await" is a request that waits for a waiter to get its
- * lock, or for a session to end. Names in capitals, such as WATCH, are the types of request that use a field. */
+ * A "page" is one long answer, such as a part of a list. An "await" is a request of the type AWAIT. The node answers it
+ * when a given waiter gets its lock, or when a given session ends. A watch is "parked" while it waits for a change.
+ *
+ * If the comment of a field has a type of request in capitals, such as WATCH, only such requests use the field. */
 #pragma once
 
 #include <sys/queue.h>
@@ -27,13 +29,16 @@ struct waiting {
         uint64_t tag; /* chosen by the client, and repeated in the answer */
         enum wire_type type;
         struct wire_request *request; /* a copy of the request if it is a read; NULL for a change */
-        bool due, fresh;  /* due: it is in connection->pages; fresh: this node's table is new enough for it */
+        /* These two are for pages. "due" means that the request is in connection->pages. "fresh" means that this node's
+         * table of locks is new enough to answer it. */
+        bool due, fresh;
         bool parked;      /* WATCH: it waits for a change, in table->watch */
         bool counted_out; /* WATCH, AWAIT: it no longer counts in waiting_count */
         /* AWAIT: the id of the waiter or session that must end if the client's process ends; 0: none */
         uint64_t bound;
-        bool of_session;            /* bound is a session */
-        struct lock_request *wants; /* a copy of a PREEMPT whose wait must end if that process ends, or NULL */
+        bool of_session; /* the id in "bound" is that of a session */
+        /* PREEMPT that may wait: a copy of the request, to cancel it if the client's process ends; otherwise NULL */
+        struct lock_request *wants;
         struct watcher watcher;
         uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW, USER_NAME */
         struct rule_wait *rule_wait; /* set while it waits for the name of a user, or is a preview; else NULL */
@@ -42,13 +47,15 @@ struct waiting {
         bool guest;                  /* REMOVE: the removed node is a guest */
 };
 
-/* The owner of a share of the node: either one user of this host, or all clients of one other host. */
+/* Either one user of this host, or all clients of one other host together. The node limits what each struct user may
+ * consume. These limits are called the user's "share". */
 struct user {
         RB_ENTRY(user) link;
         struct principal name;                               /* the principal, or the address of the host */
         size_t count;                                        /* the number of its connections */
         size_t waiting_count, watches, awaits, unread_bytes; /* sums over all its connections */
         TAILQ_HEAD(, connection) unread;                     /* its connections with unsent answers */
+        /* Its lanes in the queues that serve users in turn (fair.h). */
         struct fair_lane readers, pages, histories, watchers;
 };
 
@@ -58,16 +65,22 @@ struct connection {
         struct stream stream;
         uint64_t id;
         struct loop_source *source;
+        /* greeted: the node has answered the hello. assigning: the hello waits until a new client id is committed.
+         * dirty: the connection is in table->dirty. closing: it closes when its output has been sent. */
         bool greeted, assigning, dirty, closing;
-        bool backlog;      /* it may have sent requests that were not taken yet */
-        bool backup;       /* the client has asked for a backup */
-        bool uses_reserve; /* it was accepted from the reserve, so it is refused unless its client holds or waits */
+        bool backlog; /* it may have sent requests that were not taken yet */
+        bool backup;  /* the client has asked for a backup */
+        /* It got one of the last free connections. So its hello is refused, unless the client holds or waits for a
+         * lock. */
+        bool uses_reserve;
         bool is_relayed;   /* the client is behind "dlockctl relay", on another machine */
         bool lacks_name;   /* behind a relay: the hello waits for the name of the user */
         bool wants_client; /* the hello asks for a client id */
-        char relay_tag[PRINCIPAL_TAG_BYTES]; /* "": the client is root, or behind no relay */
-        uint64_t hello_by;
-        uint16_t version; /* of the protocol */
+        /* Behind a relay: a tag made from the user's name, which replaces the host's tag in the principal. It is "" for
+         * root, and for clients without a relay. */
+        char relay_tag[PRINCIPAL_TAG_BYTES];
+        uint64_t hello_by; /* the deadline for finishing the hello */
+        uint16_t version;  /* of the protocol */
         struct client_id client;
         struct principal principal;
         struct lock_asker asker;          /* who asks, for the rules; the user's name is added for each request */
@@ -115,7 +128,7 @@ struct connection_table {
         struct departed_table *departed;
         struct rule_desk *rule_desk;          /* NULL until the node first needs the name of a user */
         size_t watches, awaits, unread_bytes; /* sums over all connections */
-        struct fair_queue readers;            /* connections with a backlog whose next request may be taken now */
+        struct fair_queue readers;            /* connections that have a backlog, and may be served now */
         struct fair_queue pages, histories;   /* connections whose client has room for its next page */
         bool reads_history;                   /* the store is reading a page of the history */
         size_t work, accepted;                /* the work done and the clients accepted in this iteration */
@@ -125,11 +138,11 @@ struct connection_table {
         uint64_t lacks_files_until;                 /* until then, the node reports that it lacks descriptors */
         bool held;                                  /* connection_hold has paused the reading of requests */
         bool stopped;
-        /* Such as "1a2b3c4d", in the principals of local users; "": no machine id. */
+        /* Identifies this host in the principals of local users, such as "1a2b3c4d". It is "" without a machine id. */
         char host_tag[PRINCIPAL_TAG_BYTES];
         char host_name[LIMIT_HOST_BYTES + 1];
-        uint64_t host_name_until;
-        struct bytes holder; /* the encoded holder of the request that is being dispatched */
+        uint64_t host_name_until; /* host_name is a cache, and valid until then */
+        struct bytes holder;      /* the encoded holder of the request that is being dispatched */
         struct spares spare_waiting;
 };
 
@@ -153,15 +166,19 @@ void connection_close(struct connection *connection);
 
 /* --- share.c --- */
 
+/* Finds or creates the struct user for a new connection, and counts the connection there. */
 struct user *share_join(const struct connection *connection);
 /* Takes the connection out of its user's count. Frees the struct user if this was its last connection. */
 void share_leave(const struct connection *connection);
+/* Returns the user whose unsent answers take the most memory. */
 struct user *share_most_unread(struct connection_table *table);
-/* A local user other than root may use at most half of each limit of the node. Returns true if the connection belongs
- * to such a user, and count is more than half of the limit "most". */
+/* A local user other than root may use at most half of the node's connections, watches and awaits. "count" is how many
+ * of one kind the connection's user has, and "most" is the node's limit for that kind. Returns true if the user exceeds
+ * its half. Always returns false for root and for remote clients. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most);
-/* Returns the highest percentage that such a user has used of its half of the connections. *ret_user gets the name of
- * the user with the most connections, or "". */
+/* Finds the local user other than root that has the most connections. Returns their number as a percentage of what one
+ * user may have. *ret_user gets the name of the struct user with the most connections, or "". That may also be root or
+ * a remote host. */
 size_t share_percent_used(struct connection_table *table, const char **ret_user);
 
 /* --- flow.c --- */
@@ -170,7 +187,7 @@ size_t share_percent_used(struct connection_table *table, const char **ret_user)
 void flow_ready(struct connection *connection, uint32_t events);
 /* Returns true if the client has read enough of its answers, so that the node may write more. */
 bool flow_has_capacity(const struct connection *connection);
-/* Sends answers, and takes requests that had to wait. True: another iteration is needed. */
+/* Sends answers, and takes requests that had to wait. Returns true if another iteration is needed. */
 bool flow_iterate(struct connection_table *table);
 void flow_tick(struct connection_table *table);
 /* The connection is about to be freed. */
@@ -187,8 +204,9 @@ void host_find_user(struct connection *connection);
 bool host_is_relay(const struct connection *connection);
 /* The client's principal, in a form that all members understand. */
 struct principal connection_principal(const struct connection *connection);
-/* Replaces the host in the request's holder by this host, if the client is local. The new holder is in a buffer of the
- * table, and is valid until the next request. */
+/* The "holder" in a request describes the client for people, for example by its host and unit. If the client is local,
+ * this function writes this host's name there. The new holder is in table->holder, and is valid until the next
+ * request. */
 void host_name_holder(struct connection *connection, struct wire_request *request);
 
 /* --- rules.c --- */
@@ -196,9 +214,10 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
 /* Gets the name of a local user. Returns false if the name must be looked up first. When that lookup ends, the requests
  * and hellos that wait for a name continue. */
 bool rules_find_name(struct connection_table *table, uid_t uid, struct client_id *ret_name);
-/* Adds the user's name to the asker, if it was looked up a moment ago. table->rule_desk must exist. */
+/* Copies the name of the connection's user into *asker, if that name is in the cache. table->rule_desk must exist. */
 void rules_recall_name(const struct connection *connection, struct lock_asker *asker);
-/* The replica cannot apply a rule to this request without the user's name. Passes the name to it, now or later. */
+/* Call it when the replica needs the user's name to apply a rule to this request. It passes the name to the replica,
+ * either at once or when the lookup has ended. */
 void rules_name_user(struct waiting *waiting);
 void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
 /* Answers a USER_NAME and forgets it, now or later. */
@@ -236,18 +255,21 @@ void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
  * pointers in that copy point into the received frame, and must not be used later. */
 struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep);
 void dispatch_forget(struct connection *connection, struct waiting *waiting);
-/* An await can last long. So it counts against limits of its own, and not against the share of waiting requests, where
- * it would block renewals. Returns false if one of these limits is reached. */
+/* Moves an await from the counts of waiting requests to the counts of awaits, which have their own limits. Awaits can
+ * last long. If they counted as waiting requests, they could use up the user's share and block the renewal of leases.
+ * Returns false, and changes nothing, if a limit for awaits is reached. */
 bool dispatch_count_await(struct waiting *waiting);
 void dispatch_count_watch(struct connection *connection);
 /* Lets the watch wait for a change. A parked watch costs no work, so it no longer counts as a waiting request, and the
  * connection's next requests are taken. */
 void dispatch_park_watch(struct waiting *waiting);
-/* The node must remove a waiter if its process dies. But between the answer WAITING and the first await, no request on
- * this node names the waiter. So the connection remembers its id for that time. */
+/* The node must remove a waiter from the queue of its lock if the client's process dies. Normally it finds the waiter's
+ * id in the client's await. But the client sends its first await only after it has got the answer WAITING. Between
+ * these two moments, the connection remembers the id. */
 void dispatch_remember_waiter(struct connection *connection, uint64_t id);
 void dispatch_forget_waiter(struct connection *connection, uint64_t id);
-/* The connection is about to be closed. Its waiters and bound sessions end if the client's process has ended. */
+/* Call it before the connection is closed. If the client's process has ended, departed.c ends its waiters. It also ends
+ * each session without a lock-delay that the client has bound to its process. */
 void dispatch_gone(const struct connection *connection);
 /* The callbacks for table->watch. */
 extern const struct watch_owner dispatch_watch_owner;

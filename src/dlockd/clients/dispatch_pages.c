@@ -73,8 +73,11 @@ static void read_history(const struct connection *connection, const struct waiti
                 store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
 }
 
-/* A page may have a thousand rows, so an iteration writes only a few pages. The store gets one request for history at a
- * time. It serves requests in the order of their arrival, so one user could otherwise make all others wait. */
+/* A page may have a thousand rows, so an iteration writes only a few pages.
+ *
+ * The store serves reads in the order of their arrival. If it got all HISTORY requests at once, one user with many
+ * requests could make all others wait. So this function passes on the next one only when the store has answered a read
+ * of the log. Previews of rules also read the log, but do not use this queue (rules_read_log). */
 void dispatch_write_pages(struct connection_table *table)
 {
         struct waiting *waiting;

@@ -1,7 +1,8 @@
 /* dispatch_waiting.c - keeps the requests that wait for their answers, and counts them for each connection and user.
  *
- * The counts enforce the limits that keep one user from filling the node. Awaits and parked watches can last long and
- * cost no work. So they leave the count of waiting requests, and have limits of their own. */
+ * The counts enforce the limits that keep one user from filling the node. Awaits and watches can wait for a long time,
+ * and cost no work meanwhile. So they are taken out of the count of waiting requests, and have limits of their own.
+ * connection_internal.h explains the terms. */
 #include <stdlib.h>
 
 #include "base/alloc.h"

@@ -1,8 +1,8 @@
 /* fair.h - a queue that serves users round-robin.
  *
  * Each user has a lane, which is a list of that user's items in order. The queue is a list of lanes. fair_take takes
- * the first item of the first lane, and moves that lane to the end. So the first item of a lane waits for at most one
- * item of every other user. Nothing is allocated here, and a zeroed lane or item is valid. */
+ * the first item of the first lane, and moves that lane to the end. So at most one item of each other user is served
+ * before a user's first item. Nothing is allocated here, and a zeroed lane or item is valid. */
 #pragma once
 
 #include <stddef.h>
@@ -27,7 +27,8 @@ struct fair_lane {
         struct fair_queue *queue;
 };
 
-/* An item that is queued already keeps its place. */
+/* Appends the item to the lane, and the lane to the queue if it is not there yet. An item that is queued already keeps
+ * its place. */
 void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item *item);
 /* Does nothing if the item is not queued. */
 void fair_remove(struct fair_item *item);

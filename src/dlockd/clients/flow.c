@@ -5,8 +5,13 @@
  * and it waits in a queue that serves users in turn. Requests that the node cannot take yet stay in the kernel, so the
  * sender blocks.
  *
+ * A request is "waiting" from the time the node takes it until the node answers it. A user may have LIMIT_USER_REQUESTS
+ * waiting requests, which is called the user's "share". The share also counts as used up while the whole node has
+ * LIMIT_REQUESTS_WAITING of them. Requests that wait for a lock or for a change have other limits (dispatch_waiting.c).
+ *
  * Answers that a client does not read use the node's memory. So the node takes no requests from a client with many
- * unread answers. If a user or all users together exceed their limit, it disconnects the slowest readers. */
+ * unread answers. There are also limits for the unread answers of one user, and of all users together. If one of these
+ * is exceeded, the node disconnects the slowest readers. */
 #include <assert.h>
 #include <errno.h>
 #include <sys/epoll.h>
@@ -45,8 +50,9 @@ static enum wire_frame_status parse_frame(const struct connection *connection, s
         return wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, ret_frame);
 }
 
-/* A status request is taken even if the user's share is used up. When an answer is late, the library asks for the
- * status to see whether the node is alive, and it would leave a node that does not reply. */
+/* Returns true if the next request has arrived completely, and must wait while the user's share is used up. A status
+ * request need not wait. When an answer is late, libdlock asks for the status to see whether the node is alive. If it
+ * got no reply, it would change to another node. */
 static bool next_needs_share(const struct connection *connection)
 {
         struct wire_frame frame;
@@ -67,8 +73,8 @@ static bool may_take(const struct connection *connection)
                connection->waiting_rows < LIMIT_PAGE_ROWS && flow_has_capacity(connection);
 }
 
-/* Tells epoll what to wait for. A dirty connection needs no EPOLLOUT: it is written at the end of the iteration anyway,
- * and epoll would keep reporting its socket until then. */
+/* Tells epoll what to wait for. A "dirty" connection, which has new output, needs no EPOLLOUT. It is written at the end
+ * of the iteration anyway, and epoll would keep reporting its socket until then. */
 static void set_events(struct connection *connection)
 {
         uint32_t events = 0;

@@ -8,6 +8,8 @@
 #include "dlockd/clients/page.h"
 #include "replica/entry.h"
 
+/* Appends the extra part that a client gets if it sets request->exact. The part begins with a time, from which on the
+ * history has all actions of operators. Then it lists the grants that the entries of this page caused. */
 static void write_exact_history(struct bytes *out, const struct store_event *event)
 {
         struct bytes_reader grants = bytes_reader_of(event->data, event->size);

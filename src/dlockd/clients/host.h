@@ -13,6 +13,7 @@ uint32_t host_machine(void);
 /* Returns the host's name, or "" if it is not valid. Each call asks the kernel, because the host may be renamed while
  * the node runs. */
 const char *host_read_name(char name[LIMIT_HOST_BYTES + 1]);
-/* Finds the node that can look up the users of a host. "host" is the name that holders show. Returns the node's id, or
- * 0 if this node can ask no such node. */
+/* Finds the node that can look up the users of a host. "host" is the host name as it is shown for the holder of a lock.
+ * Returns the node's id, which may be this node's own. Returns 0 if there is no such node, or if this node cannot ask
+ * it. */
 uint64_t host_find_node(const struct daemon *daemon, const char *host);

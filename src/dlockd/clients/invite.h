@@ -1,15 +1,16 @@
 /* invite.h - makes the codes that let other hosts join.
  *
- * A code consists of the beginning of this node's key digest and a random secret. Only the operator gets the code. The
- * cluster stores an invite, which has the hash of the secret, and says how often and how long the code may be used. */
+ * A code consists of the first bytes of the hash of this node's key, and a random secret. Only the operator gets the
+ * code. The cluster stores an invite, which has the hash of the secret, and says how often and how long the code may be
+ * used. */
 #pragma once
 
 #include "dlockd/daemon.h"
 #include "format/invite_code.h"
 #include "wire/wire.h"
 
-/* Checks whether this node can make the invite, and other hosts can join through it. Returns NULL if so. Otherwise it
- * returns a message, which may be in "words", and sets *ret_cause. */
+/* Checks whether this node can make the invite, and whether other hosts can join through this node. Returns NULL if so.
+ * Otherwise it returns a message, which may be stored in the buffer "words", and sets *ret_cause. */
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
                            char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause);
 /* Makes a code with a new secret, and the invite for the leader. */
@@ -17,7 +18,7 @@ void invite_make(const struct daemon *daemon, const struct wire_request *request
                  struct raft_invite *ret_invite);
 /* Writes the answer after the invite is committed. */
 void invite_write(const struct daemon *daemon, struct bytes *out, uint64_t tag, const struct invite_code *code);
-/* Counts the open codes that this member made. Its removal cancels them. */
+/* Counts the codes that were made on the given node and can still be used. Removing that node cancels them. */
 unsigned invite_count_of(const struct daemon *daemon, uint64_t node);
-/* The text of WIRE_INVITES. */
+/* Writes the answer to WIRE_INVITES: one line for each code that can still be used. */
 void invite_write_list(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);

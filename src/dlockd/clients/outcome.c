@@ -176,7 +176,8 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_QUIET:
-                /* The wait may have ended since the leader refused, so report at least 1 s. */
+                /* After a restore, the cluster grants no locks for a while. That time may have ended since the leader
+                 * refused. So first write a reason with 1 s, which the second call replaces if time is left. */
                 explain_quiet(1, result->reason);
                 outcome_tell_quiet(daemon, result->reason);
                 break;
@@ -235,8 +236,9 @@ void outcome_of_change(const struct daemon *daemon, enum wire_type type, const s
 {
         *ret_result = result_of(&changes[answer->outcome]);
         ret_result->index = answer->index;
-        /* Some outcomes put other things into these fields: a limit or a time to live into token, and a former holder
-         * into owner. The client would misread those, so they appear only in the reason. */
+        /* With LOCK_FULL and LOCK_OTHER_TTL, answer->token is a limit or a time to live. With LOCK_TOO_SOON and
+         * LOCK_DELAYED, answer->owner is a former holder. The client would mistake these for a real token or the
+         * current holder. So they are not copied, and appear only in the reason. */
         if (answer->outcome != LOCK_FULL && answer->outcome != LOCK_OTHER_TTL)
                 ret_result->token = answer->token;
         if (answer->outcome != LOCK_TOO_SOON && answer->outcome != LOCK_DELAYED)

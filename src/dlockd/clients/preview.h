@@ -1,4 +1,5 @@
-/* preview.h - finds the users whom a changed rule would refuse, among those who have used its locks recently.
+/* preview.h - finds the users whom a changed rule would refuse, among those who have recently used the locks that the
+ * rule covers.
  *
  * The node collects these users from the end of its log, and from the holds, waiters and periods in its table. Those
  * records have only uids, but rules name users. Only the node on a user's own host knows the name for a uid.
@@ -13,8 +14,8 @@
 
 struct preview;
 
-/* "rule" is the rule after the change. If its "who" is empty, the change removes the rule. The caller frees the result
- * with free(3). */
+/* "rule" is the rule after the change. If rule->who is empty, the change removes the rule. The parameter "applied" is
+ * the last index of the log that this node has applied. The caller frees the result with free(3). */
 struct preview *preview_new(const struct lock_rule *rule, uint64_t applied);
 /* Returns the index after which the next page of the log must begin, or UINT64_MAX if no more pages are needed. */
 uint64_t preview_log_after(const struct preview *preview);

@@ -58,7 +58,8 @@ struct user *share_most_unread(struct connection_table *table)
         return most;
 }
 
-/* Root has no such limit. Neither has a remote host, because all remote clients may come through one proxy. */
+/* Root may use more than half of a limit. So may a remote host, because all remote clients may come through one
+ * proxy. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most)
 {
         return !principal_is_root(connection->principal.text) && !is_remote(connection) && count > most / 2;

@@ -23,8 +23,8 @@
 #define USERS_MAX 256
 #define THREADS_MAX 16
 
-/* The task and the result of one thread. The thread sends this struct back through its own copy of the socket, so it
- * shares no memory with the event loop. */
+/* The task and the result of one thread. The thread sends this struct back through its own duplicate of the descriptor
+ * fds[1] (see below), so it shares no memory with the event loop. */
 struct lookup {
         int fd;
         uid_t uid;
@@ -111,7 +111,7 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
         return NULL;
 }
 
-/* If the list is full, the new user replaces the one whose name is oldest. */
+/* If the list is full, the new user replaces the user whose last lookup is longest ago. */
 static struct known *add_user(struct uid_lookup *names, uid_t uid)
 {
         struct known *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;

@@ -3,8 +3,8 @@
  * The node writes the creation time of dlock.db into the file "origin". A copy of dlock.db has another creation time,
  * whatever program made it. A snapshot of the whole disk keeps the time, so only other nodes can notice that case.
  *
- * If all voters are copies, no node knows which entries they have lost. Their first leader then creates the file
- * "all-copies", and lists a problem while that file exists (P14). */
+ * If all voters are copies, no node knows which entries they have lost. The first leader that they elect then creates
+ * the file "all-copies", and lists a problem while that file exists (P14). */
 #include "dlockd/join/copy_check.h"
 
 #include <fcntl.h>
@@ -58,8 +58,8 @@ static enum origin find_origin(const char *directory)
         return strcmp(birth, known) == 0 ? ORIGIN_OWN : ORIGIN_COPY;
 }
 
-/* Records the database as this node's own. A failure is ignored: the next start then judges the database as this start
- * did. */
+/* Records the database as this node's own, by writing its creation time into the file "origin". A failure is ignored.
+ * The file then stays as it was, and the next start repeats the check. */
 static void write_birth(const struct daemon *daemon)
 {
         char birth[TEXT_BYTES];
@@ -132,8 +132,10 @@ void copy_check_start(struct daemon *daemon)
         daemon->lists_all_copies = true; /* makes the first tick look for the file "all-copies" */
         if (origin == ORIGIN_OWN)
                 return;
-        /* A copy restricts the vote only if there are other members. A new node has none yet, and has acknowledged
-         * nothing. A learner is restricted too, because it may have been a voter after the copy was made. */
+        /* A node with a copied database restricts its vote (P11) only if it knows other members. A node that has just
+         * joined knows none yet, and has acknowledged no entries that it could have lost. The restriction also applies
+         * if the copy says that this node is a learner, because the node may have become a voter after the copy was
+         * made. */
         daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
         if (!daemon->is_copy) {
                 if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)

@@ -19,9 +19,12 @@ struct daemon;
 /* Returns true if the database in this directory is a copy, or if all voters of its cluster have started from copies
  * (P14). */
 bool copy_check_may_repeat_tokens(const char *directory);
-/* Call it after a rescue: the next start trusts the database, and lists no problem. */
+/* Call it after an operator has restored or recovered the cluster. The next start trusts the database, and lists no
+ * problem. */
 void copy_check_forget(const char *directory);
-/* Call it before a salvaged file replaces the database. The new file counts as a copy only if the old one did. */
+/* Call it before a damaged database is replaced by a new file with the data that could be saved. The new file has
+ * another creation time, so it would look like a copy. After this call, it counts as a copy only if the old file
+ * did. */
 void copy_check_pass_on_trust(const char *directory);
 /* Checks whether the database is a copy. Call it after the database is loaded. */
 void copy_check_start(struct daemon *daemon);
@@ -30,5 +33,5 @@ void copy_check_iterate(struct daemon *daemon);
 /* Call it every second. If all voters have started from copies, it lists that problem until a person removes the file
  * "all-copies" (P14). */
 void copy_check_tick(struct daemon *daemon);
-/* Returns true while this node has not regained an entry that it once acknowledged, as another node remembers. */
+/* Returns true if this node was set back, and has not yet got the lost entries again. */
 bool copy_check_lacks_entries(const struct daemon *daemon);

@@ -117,8 +117,9 @@ static int print_neighbour(const struct with_code_answer *entered, struct node_m
         return fflush(stdout) == 0 ? EXIT_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
 }
 
-/* Something on this host already listens on the address that the new node needs. If that is a node, this asks the
- * cluster about its key. If it is a member, the host needs no second node, and its identity is printed instead. */
+/* Something on this host already listens on the address that the new node needs. If that is another node, the
+ * "neighbour", this function asks the cluster whether the neighbour's key belongs to a member. If so, the host needs no
+ * second node, and the function prints the neighbour's identity. */
 static int look_at_neighbour(const struct with_code *options, const struct with_code_answer *entered)
 {
         char path[CONFIG_PATH_BYTES + 16], command[DAEMON_REOPEN_BYTES];
@@ -164,8 +165,8 @@ static unsigned number_of(const struct join *join, const struct node_message *re
         return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;
 }
 
-/* Checks that the settings and the state directory allow the node to run as the cluster has answered. name is the name
- * that the node will have. */
+/* Checks that the host's settings and the state directory fit the role and the address in the cluster's answer. The
+ * parameter "name" is the name that the node will have. */
 static int check_node(const struct join *join, const struct with_code_answer *entered, const struct place *place,
                       const char *name)
 {
@@ -184,9 +185,12 @@ static int check_node(const struct join *join, const struct with_code_answer *en
         return state_dir_check(place, entered->reply.cluster, name);
 }
 
-/* Checks the cluster's offer, before the code is used up. The cluster offers the name follower-N unless it has a
- * particular name for this node. If the host's settings have another name for that follower, this function asks for
- * that one. */
+/* Before the code is used up, the cluster makes an offer, which says what name and role the node would get. This
+ * function returns true if the node could run that way.
+ *
+ * The cluster offers a name such as follower-2, unless it has a particular name for this node. The host's ini files may
+ * give follower 2 another name. This function then writes that name into the parameter "name", and the node asks for
+ * it. */
 static bool accept_offer(const struct join *join, const struct with_code_answer *offer,
                          char name[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -199,8 +203,9 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
         return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
 }
 
-/* Returns true if the admitted node already has a vote. Only a node that has run can have one. So the key belongs to an
- * earlier node, whose log is lost, and a node with an empty disk must join as a new node (P7). */
+/* Returns true if the member that the cluster has just admitted is already a voter. A new member gets its vote only
+ * after it has run. So this key has been used by an earlier node, whose log is lost. The caller must then make a new
+ * key, because a node with an empty disk must join as a new member (P7). */
 static bool has_vote(const struct with_code_answer *entered)
 {
         _cleanup_free_ struct raft_configuration *members = raft_configuration_get(
@@ -223,8 +228,9 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 options.key = key;
-                /* An earlier join may have left the key of the very node that has lost its database since. Skip that
-                 * key, because a node with an empty disk must join as a new node (P7). */
+                /* "former" is the key of the node that the new one replaces. An earlier join may have left that same
+                 * key in the directory "joining". It must not be used again, because a node with an empty disk must
+                 * join as a new member (P7). */
                 if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
                         outcome = with_code_join(&options, entered);
                 if (outcome == WITH_CODE_DONE && has_vote(entered))
@@ -262,9 +268,9 @@ static int write_database(const struct work *work, const struct with_code_answer
         return r < 0 ? fail("cannot write %s/dlock.db: %s", work->directory, strerror(-r)) : EXIT_SUCCESS;
 }
 
-/* Joins, and writes the node's files into the directory "joining". accept_offer has checked the node before, but
- * check_node runs again. Another host may have got the offered name meanwhile, and leaders of earlier versions make no
- * offer. */
+/* Joins, and writes the node's files into the directory "joining". It calls check_node although accept_offer normally
+ * has done so, for two reasons. Another host may have got the offered name meanwhile. And leaders of earlier versions
+ * make no offer. */
 static int join_cluster(struct work *work)
 {
         struct tls_key *former = neighbour_former_key(work->join, &work->code);
@@ -327,8 +333,9 @@ int join_become_user(uid_t user, gid_t group)
         return EXIT_SUCCESS;
 }
 
-/* Runs a step as the user of the nodes, in a child process. Root's rights must not be used to read data from the
- * network, or the directories that the nodes can write. */
+/* Runs a step as the user of the nodes, in a child process. The steps that talk to the network or open a database run
+ * this way, so that hostile data cannot gain root's rights there. The file "joined" is an exception: root reads it
+ * itself, to write the settings. */
 static int as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
@@ -365,9 +372,12 @@ static bool find_joined(struct work *work)
         return false;
 }
 
-/* An earlier node of this host may have the new node's address in its settings. If somebody started it by hand, its
- * socket would keep the new node from starting. So the address in its own ini file is reset to the default on loopback.
- * edit_write does not change that key in a follower's file that somebody else has made. */
+/* The settings of another, older node of this host may have the address that the new node listens on. If somebody
+ * started the older node by hand, its socket would keep the new node from starting. So this function sets "peers" in
+ * the older node's ini file back to the default address on loopback.
+ *
+ * A follower-N.ini that dlock did not create keeps its "peers" line, because edit_write only adds keys to such a
+ * file. */
 static void take_address_from_others(const struct join *join, const struct edit *edit)
 {
         char loopback[LIMIT_ADDRESS_BYTES + 16], error[512];
@@ -385,8 +395,8 @@ static void take_address_from_others(const struct join *join, const struct edit 
         }
 }
 
-/* Writes the node's settings. A user other than root who cannot write to the directory gets no error, because such a
- * user may keep the settings elsewhere. */
+/* Writes the node's settings. If the process is not root and cannot write to the directory, this does nothing and
+ * succeeds. Such a user may keep the settings elsewhere. */
 static int write_settings(const struct join *join, const struct edit *edit)
 {
         char error[512];

@@ -6,7 +6,7 @@
  * prepared in a directory named "joining", so an interrupted join can be run again.
  *
  * Without a code, the node joins while it runs. discovery.c asks the addresses in the settings, or creates a new
- * cluster. saved_peers.c keeps a leader that has lost its disk from creating a second cluster.
+ * cluster. If dlock-leader has lost its disk, saved_peers.c prevents it from creating a second cluster.
  *
  * key.c loads the key by which other nodes know this one. copy_check.c notices a database that is a copy. rejoin.c
  * prepares the command that replaces this node if its database gets damaged. */
@@ -29,6 +29,6 @@ int join_read_code(struct invite_code *ret_code, struct digest *ret_secret);
 int join_become_user(uid_t user, gid_t group);
 /* Joins with the code from standard input, and prints the new node's identity. */
 int join_run(const struct join *join);
-/* Writes "peers" and the member's address into the settings of a node. number is that of a follower, or 0 for the
- * leader. */
+/* Writes two keys into the settings of a node: "peers" gets the parameter of that name, and "join" gets join->address.
+ * The parameter "number" selects the node: N for follower N, or 0 for dlock-leader. */
 int join_set_peers(const struct join *join, unsigned number, const char *peers);

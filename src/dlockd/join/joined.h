@@ -2,9 +2,9 @@
  *
  * The file "joined" exists only if the node joined with a code. It has lines of KEY=VALUE for "dlockctl join".
  *
- * The file "members" has the cluster's configuration, and the voucher, which is the leader's signature of the new
- * node's key. A new node has no log yet. It recognizes the members by this configuration, and they recognize it by the
- * voucher. */
+ * The file "members" has the cluster's configuration, and the voucher, which is the admitting member's signature of the
+ * new node's key. A new node has no log yet. It recognizes the members by this configuration, and they recognize it by
+ * the voucher. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,11 +15,12 @@
 
 #define JOINED_LINE_BYTES 512
 
-/* Writes both files, each atomically. code is the SHA-256 of the code's secret. number is that of the follower, or 0
- * for the leader. Returns 0 or -errno. */
+/* Writes both files, each atomically. The parameter "code" is the SHA-256 of the secret in the invite code. "number" is
+ * N if the node runs as follower N, or 0 if it runs as dlock-leader. Returns 0 or -errno. */
 int joined_write(const char *directory, const struct digest *code, unsigned number,
                  const struct with_code_answer *answer);
-/* Formats the address at which the node listens for other nodes, and returns text. number is as above. */
+/* Formats the address at which the node listens for other nodes, into the buffer "text", and returns that buffer.
+ * "number" is as above. */
 const char *joined_address(const struct with_code_answer *answer, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16]);
 /* Reads the value for a key, such as "name", from the file "joined". Returns false if there is no such line. */
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES]);
