@@ -21,8 +21,8 @@ struct latency {
         size_t head, count;
 };
 
-/* Records that the entries from first to last were just appended. Each call must have higher indexes than the one
- * before. */
+/* Records that the entries with the indexes "first" to "last" were just appended. Each call must have higher indexes
+ * than the one before. */
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns);
 /* Records that all entries up to "last" have been answered. */
 void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns);

@@ -23,7 +23,7 @@ struct metrics {
 
 /* Call it once, when the node has started. */
 void metrics_start(struct daemon *daemon);
-/* Call it when these entries are handed to the disk. */
+/* Call it when the log entries with the indexes "first" to "last" are handed to the disk. */
 void metrics_append(struct daemon *daemon, uint64_t first, uint64_t last);
 /* Call it when the answers of an iteration have been sent. */
 void metrics_end_iteration(struct daemon *daemon);

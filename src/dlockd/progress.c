@@ -1,5 +1,7 @@
-/* progress.c - notices a hung disk or a stalled log. Each tick checks whether the newest durable write and the applied
- * index have advanced, if they should have. progress.h says what the result is for. */
+/* progress.c - notices a hung disk or a stalled log. progress.h says what the result is for.
+ *
+ * Each tick makes two checks. While the store is writing, its writes must finish. While this node knows of entries that
+ * it has not applied, its applied index must rise. */
 #include "dlockd/progress.h"
 
 #include <inttypes.h>
@@ -64,9 +66,10 @@ bool progress_is_working(const struct daemon *daemon, uint64_t node)
         return writes(daemon, node) && !is_damaged(daemon, node);
 }
 
-/* Returns true if some disk hangs, and the voters that can still write are no majority. If no disk hangs, the absent
- * voters are not counted: the leader's heartbeats then prove a majority, and are newer than any report of an
- * absence. */
+/* Returns true if some disk hangs, and the voters that can still write are no majority.
+ *
+ * If no disk hangs, the result is false even if many voters are reported absent. The caller has already checked that
+ * the leader hears from a majority, and that is more recent than any report of an absence. */
 static bool do_hung_disks_take_majority(const struct daemon *daemon)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));

@@ -1,9 +1,10 @@
-/* progress.h - finds out whether this node can get a change committed. It reports a majority only then (O10).
+/* progress.h - finds out whether this node can get a change committed. Status output and metrics say that there is a
+ * majority only if the node can (O10).
  *
  * A node whose disk hangs still answers heartbeats, so that leases survive. The leader then hears from a majority, but
  * may be unable to commit anything. So each node measures how long its own writes take, and tells the members if they
  * hang. An idle voter writes one page now and then, to test its disk. Nodes of older versions do not report a hung
- * disk. So each node also notices if it has new entries, but applies none.
+ * disk. So each node also watches for the symptom: it knows of new entries, but applies none of them.
  *
  * The result is only for people and monitors. No decision about a lock or a leader depends on it. */
 #pragma once
@@ -19,6 +20,7 @@ struct stall {
 };
 
 struct node_progress {
+        /* ticked_at is the time of the last tick. probe_at is when this node, if it stays idle, next tests its disk. */
         uint64_t ticked_at, probe_at;
         struct stall disk, log; /* they watch the newest durable write, and the applied index */
         char logged[1024];      /* the last log message about hung disks; "": no disk hangs */
@@ -27,7 +29,7 @@ struct node_progress {
 void progress_tick(struct daemon *daemon);
 /* Returns true if the disk of this node, or of a linked member, is known to hang. */
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);
-/* Returns true if this voter answers, its disk finishes writes, and its map is not damaged. */
+/* Returns true if this voter answers, its disk finishes writes, and its table of locks is not damaged. */
 bool progress_is_working(const struct daemon *daemon, uint64_t node);
 /* Returns true if a change that a client sent to this node now would be committed and answered. Output for people says
  * "majority" only in this case. */

@@ -1,5 +1,5 @@
-/* replaced.c - disables this host's other nodes of a rescued cluster. The parent finds these nodes, and a child that is
- * still root ends them. See replaced.h. */
+/* replaced.c - disables this host's other nodes of the old cluster. The main process finds these nodes, and a child
+ * process that is still root disables them. See replaced.h. */
 #include "dlockd/replaced.h"
 
 #include <err.h>
@@ -16,8 +16,8 @@
 #include "dlockd/daemon.h"
 #include "store/backup.h"
 
-/* Loads the settings of the node with this number, where 0 is the leader. Returns false if that fails, or if it is the
- * rescued node itself. */
+/* Loads the settings of the node with this number, where 0 is dlock-leader. Returns false if that fails, or if it is
+ * the rescued node itself. */
 static bool find_other(const struct replaced *replaced, unsigned number, struct config *ret_config)
 {
         enum config_role role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER;
@@ -27,7 +27,7 @@ static bool find_other(const struct replaced *replaced, unsigned number, struct 
                strcmp(ret_config->directory, replaced->own->directory) != 0;
 }
 
-/* --- as root --- */
+/* --- the child process, which stays root --- */
 
 /* Runs systemctl with the arguments up to the first NULL. Returns true if it succeeds. */
 static bool systemctl(const char *verb, const char *first, const char *second, const char *third, const char *fourth)
@@ -111,7 +111,7 @@ int replaced_begin(struct replaced *replaced)
         return 0;
 }
 
-/* --- as the user of the nodes --- */
+/* --- in the main process, which is no longer root --- */
 
 /* Finds the cluster of another node of this host. *ret_cluster is null if the node is in none. Returns false if there
  * is no such node, or its cluster cannot be read. */

@@ -1,8 +1,10 @@
-/* replaced.h - after a rescue, disables the other nodes of the old cluster on this host.
+/* replaced.h - disables the other nodes of the old cluster on this host, after a rescue. A rescue is "dlockctl restore"
+ * or "dlockctl recover", and creates a new cluster that replaces the old one.
  *
- * Otherwise the next boot would start them, and the old cluster could run beside the new one. Disabling units and
- * renaming state directories needs root, but a rescue gives up root before it reads a database. So it first forks a
- * child that stays root. Later it sends that child the numbers of the nodes to end. */
+ * If those nodes stayed enabled, the next boot would start them, and the old cluster could run beside the new one.
+ * Disabling units and renaming state directories needs root, but a rescue gives up root before it reads a database. So
+ * the rescue first forks a child that stays root. Later it tells that child which nodes to disable, by their numbers: N
+ * for follower N, or 0 for dlock-leader. */
 #pragma once
 
 #include <sys/types.h>
@@ -21,9 +23,9 @@ struct replaced {
 int replaced_begin(struct replaced *replaced);
 /* Prints a line for each node that replaced_end would end. */
 void replaced_tell(const struct replaced *replaced, struct id128 cluster);
-/* Disables this host's nodes of that cluster, and renames their directories. It also disables a dlock-leader that is in
- * no cluster, because that node would create one. It prints a line for each node, which after a failure says what is
- * left to do. Nodes of other clusters only get a warning. */
+/* Disables this host's nodes of the given cluster, which is the old one, and renames their directories. It also
+ * disables a dlock-leader that is in no cluster, because that node would create one. It prints a line for each node. If
+ * it fails to disable a node, the line says what to do by hand. Nodes of other clusters only get a warning. */
 void replaced_end(struct replaced *replaced, struct id128 cluster);
 /* Waits for the child. */
 void replaced_done(struct replaced *replaced);

@@ -8,9 +8,9 @@
 
 struct daemon;
 
-/* Call it when the store has refused the database, with the store's message in error. A process makes only one attempt.
- * If it returns 0, daemon->store is open on a sound database, but not loaded yet. If it returns -errno, the store is
- * closed, and error has the reason. */
+/* Call it when the store has refused the database, and pass the store's message in the buffer "error". A process makes
+ * only one attempt. If the function returns 0, daemon->store is open on a sound database, but not loaded yet. If it
+ * returns -errno, the store is closed, and "error" has the reason. */
 int salvage_database(struct daemon *daemon, char error[512]);
 /* Lists the damage as a problem, for one day. If needs_restart is true, the damage is still in the file, and the
  * problem stays until the node restarts. */

@@ -13,8 +13,8 @@
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
 
-/* systemd can pass the key as a credential, which it decrypts for this service alone. Returns true if it has, and sets
- * the path. */
+/* systemd can pass the key as a credential, which is a file that systemd decrypts for this service alone. Returns true
+ * if there is such a file, and writes its name into "path". */
 static bool find_credential(char path[CONFIG_PATH_BYTES])
 {
         const char *directory = getenv("CREDENTIALS_DIRECTORY");
@@ -25,8 +25,8 @@ static bool find_credential(char path[CONFIG_PATH_BYTES])
         return access(path, F_OK) == 0;
 }
 
-/* Writes the SHA-256 of the key to a file, by which other programs identify this host. A failure is ignored, because
- * they use the machine id if the file is missing. */
+/* Writes the SHA-256 of the key to a file. Other programs read that file to identify this host. A failed write is
+ * ignored, because those programs use the machine id if the file is missing. */
 static void write_digest(const struct daemon *daemon)
 {
         char text[DIGEST_TEXT_BYTES + 1], known[DIGEST_TEXT_BYTES];

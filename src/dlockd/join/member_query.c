@@ -28,7 +28,8 @@
 struct node {
         struct config config;
         struct tls_key *key; /* NULL: it has no key file */
-        /* identity.node is 0 if the node runs, or has no readable database of a member. */
+        /* Read from the database. identity.node is 0 if the node is running, if its database is missing or unreadable,
+         * or if the database belongs to no cluster. */
         struct store_identity identity;
         bool runs, has_database;
         bool has_joined, has_used_code; /* whether it joined with any code, and whether with this code */
@@ -59,8 +60,9 @@ static int read_settings(const struct join *join, unsigned number, struct config
         return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
 }
 
-/* Reads the node's key and database. It first becomes the owner of the directory, because SQLite creates more files
- * there, which must not belong to root. So the process has also given up root before it uses the network. */
+/* Reads the node's key and database. The process first switches from root to the user who owns the directory, because
+ * SQLite creates files there, and those must not belong to root. As a result, the process is no longer root when it
+ * later uses the network. */
 static int read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
@@ -103,10 +105,11 @@ static int query_cluster(const struct join *join, struct node *node)
         return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Returns true if the code was made to replace this node. That is either an invite with the node's name, or the code
- * that the node made for its own successor (rejoin.h). The second kind does not count while the node runs and is
- * connected, because it then needs no successor, and the cluster may need its vote. The reply has an address only if
- * the member is connected. */
+/* Returns true if the code was made to replace this node. There are two kinds of such codes: an invite that has the
+ * node's name, and the code that the node made for its own successor (rejoin.h).
+ *
+ * The second kind is ignored while the node is running and connected to the cluster. Such a node needs no successor,
+ * and the cluster may need its vote. reply.address is empty unless the node is connected. */
 static bool is_named_by_code(const struct node *node)
 {
         const struct with_code_answer *answer = &node->answer;
@@ -129,8 +132,9 @@ static bool is_of_this_host(const struct address *address)
         return r != -EADDRNOTAVAIL;
 }
 
-/* Returns true if a node at this address proves the same key as this node. This host is then a copy of that one.
- * Usually nobody answers there, which is no error, so stderr is silenced meanwhile. */
+/* Returns true if a node at this address proves the same key as this node. That other node is then the original, and
+ * this host is a clone of its host. Usually nobody answers there, which is no error, so stderr is silenced
+ * meanwhile. */
 static bool has_original(const struct node *node, const struct address *address)
 {
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -140,7 +144,9 @@ static bool has_original(const struct node *node, const struct address *address)
         bool answers;
 
         question.address = *address;
-        question.incarnation = &stranger; /* the original would refuse a caller with its own incarnation */
+        /* An incarnation is the id of a node's database, so a clone has the same one as its original. A node refuses a
+         * connection that comes with its own incarnation, so use a made-up one. */
+        question.incarnation = &stranger;
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
         answers = with_code_join(&question, &answer) == WITH_CODE_DONE;
@@ -149,9 +155,12 @@ static bool has_original(const struct node *node, const struct address *address)
         return answers;
 }
 
-/* Returns true if this host is a copy of another host, on which the member still runs. The copy's settings may already
- * have the copy's own address, so the member's address comes from the cluster. The exception is a running node with an
- * advertised address, because a call to that address would reach the node itself. */
+/* Returns true if this host is a clone of another host, and the original node still runs there.
+ *
+ * The function looks for the original at the address that the cluster has for the member. The local settings are less
+ * reliable, because somebody may have changed them to the clone's address. There is one exception: if this node is
+ * running and has the setting "advertise", the cluster's address could lead back to this very node. The function then
+ * uses the address from the settings. It also does so if the cluster has sent no address. */
 static bool is_copy(const struct node *node)
 {
         struct address address;
@@ -175,10 +184,10 @@ static bool lacks_settings(const struct node *node)
 /* Returns the standing of a node whose key the cluster knows:
  *   copy       this host is a copy of the member's host
  *   joined     the node has already joined with this code
- *   replaced   the code is for its successor, or it is stopped and lacks the database of that member
- *   member     it can keep running as it is
- *   moved      it is a member, but must listen on another address
- * For "moved", it also sets node->peers to that address. */
+ *   replaced   the code was made to replace the node, or the node is stopped and has lost the member's database
+ *   member     the node can keep running as it is
+ *   moved      the node is a member, but must listen on another address
+ * For "moved", this function also sets node->peers to the new address. */
 static const char *judge_member(struct node *node)
 {
         bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;

@@ -32,6 +32,7 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
         return r;
 }
 
+/* A callback of store_load. Only the identity is needed, so it returns an error text to stop the loading early. */
 static const char *keep_identity(void *context, const struct store_content *content)
 {
         *(struct store_identity *)context = content->identity;

@@ -1,7 +1,9 @@
 /* neighbour.h - examines the nodes that this host already has, by reading their settings and state directories.
  *
- * A host can have one dlock-leader and several numbered followers. A join must find a free number for the new node, and
- * must not overwrite a node that is still needed. */
+ * A host can run one unit dlock-leader and several numbered follower units. A join must find a free number for the new
+ * node, and must not overwrite a node that is still needed.
+ *
+ * A "rescue" is "dlockctl restore" or "dlockctl recover". It creates a new cluster that replaces an old one. */
 #pragma once
 
 #include <stdbool.h>
@@ -20,11 +22,12 @@ enum neighbour_kind {
 };
 
 struct neighbour {
-        struct store_identity identity; /* MEMBER */
-        char error[512];                /* DAMAGED, UNREADABLE: a message for people */
+        struct store_identity identity; /* set for NEIGHBOUR_MEMBER */
+        char error[512];                /* set for NEIGHBOUR_DAMAGED and NEIGHBOUR_UNREADABLE: a message for people */
 };
 
-/* In the functions below, number is that of a follower, or 0 for the leader. */
+/* In the functions below, the parameter "number" selects a node: N for follower N, or 0 for dlock-leader. */
+
 /* Writes the state directory that the node's unit gives it by default. Returns path. */
 char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES]);
 /* Loads the settings that the node would have under its unit. Returns what config_load returns. Even after an error,
@@ -32,24 +35,26 @@ char *neighbour_usual_directory(const struct join *join, unsigned number, char p
 int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512]);
 /* Inspects the database in the node's state directory. */
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
-/* Returns true if this stopped member "gives way", so that a new node of the given cluster may take its number and
- * directory. It does if it belongs to that cluster, or to one that the cluster has replaced in a rescue. */
+/* "member" is a stopped node of this host, and "cluster" is the cluster that a new node is about to join. Returns true
+ * if the stopped node "gives way", which means that the new node may take its number and directory. It gives way if it
+ * belongs to the same cluster, or to an old cluster that a rescue has replaced by this one. */
 bool neighbour_gives_way(const struct neighbour *member, struct id128 cluster);
-/* Finds the name that this host's node had in a cluster that the given cluster has replaced. Returns false if the host
- * has no such node. */
+/* If a rescue created the given cluster, this host may still have a node of the old cluster. Finds the name of that
+ * node. Returns false if the host has no such node. */
 bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char ret_name[LIMIT_NODE_NAME_BYTES + 1]);
 /* Sets a bit for each follower number that is in use. The number of a member that gives way counts as free. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
-/* Loads the key of the node that the new one replaces. If the code was made for the successor of a certain key
- * (rejoin.h), it is that key. Otherwise it is the key of a node whose database is lost or damaged. Returns NULL if
- * there is none. The caller frees the key. */
+/* Loads the key of the old node that the new node replaces. If a node has made the code for its own successor
+ * (rejoin.h), the function loads the key of that node. For any other code, it loads the key of a node whose database is
+ * lost or damaged. Returns NULL if there is no such key. The caller frees the key. */
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code);
-/* Chooses the number for a follower with this name. That is a free number whose settings have the name, or else the
- * lowest free number. Returns 0 if all are in use. */
+/* Chooses the number for a new follower with this name. It prefers a free number whose settings already have the name.
+ * Otherwise it takes the lowest free number. Returns 0 if all numbers are in use. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
 bool neighbour_listens_at(const struct config *config, const struct address *address);
-/* Returns true if some process already listens at this address. problem then gets a message with advice. If a node has
- * that address, ret_config gets its settings. Otherwise the name in ret_config is empty. */
+/* Returns true if some process already listens at this address. The buffer "problem" then gets a message with advice.
+ * If a node of this host has the address in its settings, *ret_config gets those settings. Otherwise the name in
+ * ret_config is empty. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
                         char problem[512]);
 /* Writes the command that stops and disables this node. A node that was only stopped would start again at the next

@@ -12,8 +12,8 @@
 #include "dlockd/daemon.h"
 
 #define REJOIN_FILE "rejoin"
-/* The file is rewritten only this long after a change. The loss of a voter may start an election, whose writes must not
- * wait for this one. */
+/* The node waits this long before it rewrites the file. The usual reason for a rewrite is a lost voter, and that loss
+ * may also start an election. The election must write to the disk, and this file must not delay it. */
 #define SETTLE_MS 3000
 
 static const char *path_of(const char *directory, const char *name, char path[CONFIG_PATH_BYTES])
@@ -33,8 +33,9 @@ void rejoin_load(struct rejoin *rejoin, const char *directory)
                 (void)!fread(&rejoin->voter, 1, sizeof(rejoin->voter) - 1, file);
 }
 
-/* A node that joins through a loopback address also listens on loopback. So a voter with such an address is suitable
- * only if this node already listens there. */
+/* Returns true if the successor of this node could join through the voter at the address "text". A node that joins
+ * through a loopback address will listen only on loopback. So a loopback address is suitable only if this node listens
+ * only on loopback too. */
 static bool may_ask(const struct daemon *daemon, const char *text)
 {
         struct address address;
@@ -43,8 +44,8 @@ static bool may_ask(const struct daemon *daemon, const char *text)
                (!address_is_local(&address) || address_is_local(&daemon->config.peers));
 }
 
-/* Chooses a linked voter for the file. The only member of a cluster gets an empty one, which deletes the file. Returns
- * false if the file should stay as it is, for example because no other voter is linked now. */
+/* Chooses a linked voter for the file. If this node is the only member, *voter stays empty, and the file is then
+ * deleted. Returns false if the file should stay as it is, for example because no other voter is linked now. */
 static bool find_voter(const struct daemon *daemon, struct rejoin_voter *voter)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -71,7 +72,8 @@ void rejoin_forget(const char *directory)
         (void)unlink(path_of(directory, REJOIN_FILE, path));
 }
 
-/* A failure is ignored. The advice then names the voter from the old file, or tells the operator to make an invite. */
+/* A failed write is ignored. After the next start, the advice then names the voter from the old file, or tells the
+ * operator to make an invite. */
 static void *write_file(void *context)
 {
         const struct rejoin *rejoin = context;

@@ -1,8 +1,9 @@
 /* rejoin.h - prepares the "dlockctl join" command that replaces this node if its database gets damaged.
  *
- * A member may invite its own successor, by signing with its key (K6). The command for that needs the address and the
- * key of another voter, which a damaged database can no longer supply. So a healthy node keeps both in the file
- * "rejoin". The code in the command is no secret, because it works only together with this node's private key. */
+ * A member may invite the node that replaces it, and proves that right by signing with its private key (K6). The join
+ * command for this needs the address and the key of another voter, which a damaged database can no longer supply. So a
+ * healthy node keeps both in the file "rejoin". The code in the command is no secret, because it works only together
+ * with this node's private key. */
 #pragma once
 
 #include <pthread.h>
@@ -23,6 +24,7 @@ struct rejoin_voter {
 struct rejoin {
         struct rejoin_voter voter;
         char directory[CONFIG_PATH_BYTES]; /* a copy for the thread, because a reload rewrites the settings */
+        /* The last time at which the file needed no change. A rewrite waits for SETTLE_MS from then. */
         uint64_t unchanged_at;
         pthread_t writer;
         bool is_writing;
@@ -35,5 +37,6 @@ void rejoin_forget(const char *directory);
 void rejoin_tick(struct daemon *daemon);
 /* Waits for the thread. */
 void rejoin_done(struct rejoin *rejoin);
-/* Appends advice on how to replace or recover this node to the message about a database that cannot be used. */
+/* "error" has a message about a database that cannot be used. Appends advice to it, on how to replace or recover this
+ * node. */
 void rejoin_add_advice(const struct daemon *daemon, char error[512]);

@@ -1,8 +1,9 @@
 /* saved_peers.h - keeps a dlock-leader that has lost its state directory from creating a second cluster.
  *
  * While the cluster has other members, dlock-leader saves their addresses in a file. The file is beside the settings,
- * and not in the state directory. So it lasts as long as the settings and the enabled unit do. If the node starts with
- * an empty state directory, the file tells it that there was a cluster, and whom to ask (discovery.c). */
+ * and not in the state directory. So if the settings survive the loss of the state directory, the file survives too. If
+ * the node starts with an empty state directory, the file tells it that there was a cluster, and whom to ask
+ * (discovery.c). */
 #pragma once
 
 #include <pthread.h>
@@ -15,13 +16,18 @@
 #define SAVED_PEERS_TEXT_BYTES (CONFIG_JOIN_MAX * (LIMIT_ADDRESS_BYTES + 16) + 512)
 
 struct saved_peers {
-        /* These three fields have what the file said when the node started. */
+        /* These three fields have what the file said when the node started.
+         *
+         * The setting "bootstrap = now" normally makes an empty node create a cluster at once. had_bootstrap_now is
+         * true if the setting was already there in the old cluster. Somebody then forgot to remove it, and the node
+         * ignores it. */
         struct config_addresses members;
-        bool is_elsewhere;      /* a member was on another host */
-        bool had_bootstrap_now; /* "bootstrap = now" was set for the old cluster, so it creates no new one */
+        bool is_elsewhere; /* a member was on another host */
+        bool had_bootstrap_now;
 
         char directory[4096];
         char text[SAVED_PEERS_TEXT_BYTES]; /* the content of the file; "": there is no file */
+        /* When saved_peers_tick next checks whether the file is up to date. */
         uint64_t next;
         pthread_t writer;
         bool is_writing, has_warned;

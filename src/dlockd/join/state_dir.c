@@ -35,8 +35,8 @@ int state_dir_find(const struct join *join, unsigned number, struct place *ret_p
 
 /* --- before the code is used --- */
 
-/* Checks a directory that the settings name. If it exists, this user must be able to use it. If not, root will create
- * it later, so its file system only has to be writable. */
+/* Checks a state directory other than the default one. If it exists, the calling user must be able to use it. If it
+ * does not exist, root will create it later, so its file system only has to be writable. */
 static int check_directory(const char *directory)
 {
         char path[CONFIG_PATH_BYTES], *found = path;
@@ -69,8 +69,8 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
         if (!place->is_usual && check_directory(path) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
         (void)neighbour_end_command(&place->config, command);
-        /* A database opens only under the name of its node. The settings may not have that name yet, so try the new
-         * node's name too. */
+        /* A database stores the name of its node, and refuses to open if the settings have another name. The settings
+         * may not have the new node's name yet, so try that name too. */
         if (neighbour_look(&config, &found) == NEIGHBOUR_UNREADABLE)
                 (void)snprintf(config.name, sizeof(config.name), "%s", name);
         switch (neighbour_look(&config, &found)) {

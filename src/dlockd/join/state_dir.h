@@ -18,19 +18,20 @@ struct place {
         bool is_usual;        /* its state directory is the default one of its unit */
 };
 
-/* Loads the settings of a node. number is that of the follower, or 0 for the leader. */
+/* Loads the settings of a node. The parameter "number" selects it: N for follower N, or 0 for dlock-leader. */
 int state_dir_find(const struct join *join, unsigned number, struct place *ret_place);
-/* Checks that a new node of this cluster and name may use the directory. It changes nothing. Call it as the user of the
- * nodes. */
+/* Checks that a new node of this cluster and name may use the directory. It changes nothing. Call it as the Unix user
+ * that runs the nodes, which is normally "dlock". */
 int state_dir_check(const struct place *place, struct id128 cluster, const char *name);
 
-/* Returns false if the directory must stay, for example because it is a mount point or the settings name it. The caller
- * then uses state_dir_make and state_dir_fill. */
+/* Returns false if a rename must not replace the state directory. Examples are a mount point, and a directory other
+ * than the default one. The caller then uses state_dir_make and state_dir_fill. */
 bool state_dir_can_be_renamed(const struct place *place);
-/* Renames the unfinished directory to the state directory. An earlier one is kept under another name. */
+/* Renames the unfinished directory to the state directory. If a state directory with files exists already, it is kept
+ * under another name. */
 int state_dir_rename(const struct place *place, const char *unfinished);
 /* Creates the directory if it is missing. It will belong to "user", or to the calling user if that is NULL. */
 int state_dir_make(const struct place *place, const struct passwd *user);
 /* Copies the files of the unfinished directory into the state directory. Earlier files are moved to a subdirectory.
- * Call it as the user of the nodes. */
+ * Call it as the Unix user that runs the nodes. */
 int state_dir_fill(const struct place *place, const char *unfinished);

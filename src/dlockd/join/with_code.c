@@ -20,7 +20,7 @@
 #define PATIENCE_MS 30000
 #define SILENCE_MS 10000
 #define TICK_MS 50
-/* The reason for a wait is printed only after this time. */
+/* If attempts keep failing, the reason is printed only after this time. So a short delay prints nothing. */
 #define QUIET_MS 1000
 
 struct attempt {
@@ -116,8 +116,8 @@ static void on_timer(void *context, _unused_ uint32_t events)
 /* --- what comes back --- */
 
 /* Chooses the address on which the new node will listen: the local address of the connection to the member. If the
- * member is on this host, the address stays empty, and the node later gets the loopback address of its number. Returns
- * false, and ends the attempt, if the address is in use. */
+ * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit.
+ * Returns false, and ends the attempt, if the address is in use. */
 static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
@@ -180,8 +180,8 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                 request->host = hash_host(local_host);
                 request->machine = host_machine();
                 request->wants_offer = options->accepts != NULL;
-                /* After a rescue, each host gets its old name back (K7). The cluster cannot recognize a host that had
-                 * joined without a code, so the host asks for the name of its old node. */
+                /* After "dlockctl restore" or "dlockctl recover", each host gets its old name back (K7). The cluster
+                 * cannot always recognize the host, so the host itself asks for the name of its old node. */
                 request->wants_name =
                         options->accepts && neighbour_earlier_name(options->join, welcome->cluster, request->name);
                 if (options->former)
@@ -192,9 +192,11 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         joining_ask(attempt->hub, request);
 }
 
-/* The member has redirected this node to the leader. Only a node that proves the leader's key may learn the secret, so
- * the leader is not dialled unless the member has told that key. This also fails if the leader listens only on the
- * loopback address of another host. */
+/* The member has redirected this node to the leader. This function checks two things before the leader is dialled.
+ *
+ * First, the member must have told the leader's key, because only a node with that key may learn the secret. Otherwise
+ * the join starts over. Second, the leader must be reachable. If it listens only on the loopback address of another
+ * host, the join fails. */
 static void check_leader(struct attempt *attempt, const struct address *member)
 {
         struct address leader = dialled_address(attempt);
@@ -293,8 +295,8 @@ static int start_attempt(struct attempt *attempt)
         const struct peer_handler handler = {
                 .context = attempt, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
         };
-        /* A query may reach the running node that it is about. That node would refuse a hello with its own incarnation,
-         * so the hello gets a random one. */
+        /* With only_asks, the node that answers may be the very node that the question is about. A node refuses a hello
+         * that carries its own incarnation, so this hello gets a random one. */
         const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
         const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,

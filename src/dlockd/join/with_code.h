@@ -1,8 +1,13 @@
 /* with_code.h - joins a cluster with an invite code, before the new node runs.
  *
- * It dials the node that made the code, and then the leader if that is another node. The code begins with the key of
- * the first node, and that node tells the leader's key. The secret is sent only to a node that proves the expected key,
- * so nobody in between learns it. The cluster gives the same answer to the same key, so an interrupted attempt can be
+ * The new node dials the member that made the code. If that member is not the leader, the new node then dials the
+ * leader.
+ *
+ * A code has two parts: the first bytes of that member's key, and a secret. The member tells the new node the leader's
+ * key. So the new node knows which key to expect at each step, and sends the secret only to a node that proves that it
+ * owns this key. Nobody in between learns the secret.
+ *
+ * If the new node asks twice with the same key, the cluster gives the same answer. So an interrupted join can be
  * repeated. */
 #pragma once
 
@@ -21,12 +26,15 @@ struct with_code {
         struct invite_code code;
         const struct tls_key *key; /* the key of the new node */
         bool only_asks;            /* only ask what the cluster knows about this key; the code then has no secret */
-        const struct id128 *incarnation; /* for only_asks: that of the node with this key; NULL: not known */
+        const struct id128 *incarnation; /* for only_asks: the id of the node's database; NULL: not known */
         const struct join *join;         /* the directories of this host */
         const struct tls_key *former;    /* the key of a node of this host that the new one replaces, or NULL */
-        /* Is called with the leader's offer, which is the answer that the node would get, before the code is used up.
-         * name has the name that the host has asked for. If it is "", the callback may set one. To end the attempt, the
-         * callback prints the reason and returns false. Leaders of earlier versions make no offer. */
+        /* Before the code is used up, the leader makes an "offer": a preview of its answer, with the name that the new
+         * node would get. This callback returns true to accept the offer. To refuse it, the callback prints the reason
+         * and returns false.
+         *
+         * The buffer "name" has the name that this host has asked for. If it is "", the callback may write a name into
+         * it. Leaders of earlier versions make no offer. */
         bool (*accepts)(const struct join *join, const struct with_code_answer *offer,
                         char name[LIMIT_NODE_NAME_BYTES + 1]);
 };
@@ -35,12 +43,14 @@ struct with_code_answer {
         struct node_message reply; /* usually JOIN_WELCOME; its configuration is copied to "members" */
         struct bytes members;
         struct id128 incarnation;
-        char address[LIMIT_ADDRESS_BYTES + 16]; /* where the new node listens; "": the loopback address of its number */
+        char address[LIMIT_ADDRESS_BYTES + 16]; /* where the new node listens; "": on loopback only */
         char local_host[LIMIT_HOST_BYTES + 1];  /* the address of this host that reaches the cluster */
         char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that admitted the new one */
         char join[LIMIT_ADDRESS_BYTES + 16];    /* the address of that node */
-        struct config neighbour; /* NO_ADDRESS: the node that listens there; no name: another program does */
-        char problem[512];       /* NO_ADDRESS: a message for people */
+        /* These two are set for WITH_CODE_NO_ADDRESS. "neighbour" has the settings of the node that already listens on
+         * the address. Its name is empty if some other program listens there. "problem" is a message for people. */
+        struct config neighbour;
+        char problem[512];
 };
 
 enum with_code_outcome {

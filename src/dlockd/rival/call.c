@@ -4,11 +4,12 @@
 
 #include "base/os/random.h"
 
-/* The time limit of a call. The hub has its own limit for a connection, but none for the lookup of a host name. */
+/* The time limit for the whole exchange. The hub has its own limit for a connection, but none for the lookup of a host
+ * name. */
 #define CALL_MS 5000
 
-/* If the call was made in the name of a member, the other node may accept it. Refuse its hello then, so that the call
- * does not become a link. */
+/* If our hello named a cluster and a node id, the other node may take us for a fellow member, and accept. Refuse its
+ * hello in that case, so that this short connection does not become a permanent link. */
 static const char *judge_answer(void *context, _unused_ const struct peer_hello *hello,
                                 _unused_ const struct link_proof *proof)
 {

@@ -1,8 +1,11 @@
 /* call.h - asks the node at an address which cluster it is in, and which key it has.
  *
- * A call is a short connection to the port for nodes. It always uses TLS, even within one host. The other end proves
- * its key in a fresh handshake, so nobody can replay an old answer. The caller's hello names no cluster, because a node
- * of any cluster answers such a hello. */
+ * In this directory, the noun "call" means a short network connection, as in "phone call". It goes to the port on which
+ * a node listens for other nodes. The "caller" is the node that dials.
+ *
+ * The connection always uses TLS, even within one host. The other end proves its key in a fresh handshake, so nobody
+ * can replay an old answer. The caller's first message, the hello, normally names no cluster, because a node of any
+ * cluster answers such a hello. */
 #pragma once
 
 #include "net/tls.h"
@@ -11,23 +14,27 @@
 /* Zero it before its first use. */
 struct call {
         struct peer_hub *hub;
+        /* is_open: the connection is in progress. is_of_member: the hello named the caller's cluster and node id.
+         * has_result: the other end has answered, or the connection has failed. */
         bool is_open, is_of_member, has_result;
         uint64_t started_at;
         struct id128 cluster; /* the cluster of the node that has answered; null: no answer */
-        struct digest key;    /* the key that this node has proved */
+        struct digest key;    /* the key of the answering node, as proved by the TLS handshake */
 };
 
 struct caller {
         struct loop *loop;
         const struct tls_key *key;
         const char *name;
-        /* Leave cluster and node zero to get an answer. If they are set, a node of another cluster refuses the call.
-         * Such a call serves only to tell that node that the caller's cluster exists. */
+        /* To ask the other node for its cluster and key, leave these two fields zero. To tell the other node that the
+         * caller's cluster exists, set them to the caller's own ids. A node of another cluster then refuses the
+         * connection, but it has seen the ids. */
         struct id128 cluster;
         uint64_t node;
 };
 
 void call_start(struct call *call, const struct caller *caller, const char *address, uint64_t now);
-/* Drives the call, so it must run several times a second. Returns true once, when the call is over. */
+/* Advances the connection. Invoke this function several times a second. It returns true exactly once, when the
+ * connection has a result or has timed out. */
 bool call_tick(struct call *call, uint64_t now);
 void call_done(struct call *call);

@@ -16,8 +16,8 @@
 #define FILE_NAME "replaced"
 #define TEXT_BYTES 256
 #define TICK_MS 20
-/* After a recovery is undone, all nodes may start at the same moment, so the first call may come too early. A look
- * therefore repeats its call for this long. */
+/* After a recovery is undone, all nodes may start at the same moment, so the recovered node may not answer yet.
+ * is_undone() therefore keeps dialling it for this long. */
 #define LOOK_MS 2000
 #define CALL_AGAIN_MS 500
 
@@ -41,8 +41,8 @@ void ended_end_node(struct daemon *daemon, const struct successor *successor)
         daemon_fail(daemon, MESSAGE_REPLACED, explain(successor, text));
 }
 
-/* A look is one series of calls to the recovered node. It has its own event loop, because this node has not started
- * yet. */
+/* The state of is_undone() while it dials the recovered node. It has its own event loop, because the main loop of this
+ * node does not run yet. */
 struct look {
         struct caller caller;
         struct call call;
@@ -87,8 +87,8 @@ int ended_wait_for_undo(struct daemon *daemon)
         struct id128 cluster;
         int r;
 
-        /* The node may start if there is no file. It may also start if it was rescued itself since then, because the
-         * file is about a cluster that it has left. */
+        /* The node may start if there is no file. It may also start if its database now belongs to another cluster, for
+         * example after "dlockctl recover" on this host. The file is then outdated. */
         if (!file_read(text_add(path, sizeof(path), "%s/" FILE_NAME, directory), &successor, sizeof(successor)) ||
             (store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster)))
                 return 0;

@@ -1,9 +1,12 @@
-/* ended.h - a node whose cluster was replaced by a recovery ends, and stays ended (B5).
+/* ended.h - stops a node for good, because "dlockctl recover" on another member has replaced its cluster (B5). That
+ * other member is the "recovered node".
  *
- * When this node starts again, the recovered host may be down, and could not tell it a second time. The old cluster
- * must not come back to life then. So the node writes the file "replaced" into its state directory, which names the
- * recovered node. While that file exists, a starting node does nothing but call the recovered node. If that node
- * answers for the old cluster again, somebody has undone the recovery, and the start continues. */
+ * Suppose that this node is started again while the recovered node is down. Nobody could tell it then that it has been
+ * replaced, and the old cluster could come back to life. To prevent that, this node writes the file "replaced" into its
+ * state directory. The file has the address and key of the recovered node.
+ *
+ * While that file exists, a starting node only connects to the recovered node, again and again (call.h). If the
+ * recovered node answers as a member of the old cluster, somebody has undone the recovery, and the start continues. */
 #pragma once
 
 #include "base/digest.h"

@@ -1,7 +1,7 @@
 /* rival.c - detects a rival, which is the cluster that this one has replaced, or one that has replaced this one.
  *
- * rival.h describes the mechanism. This file has both sides: the calls of a rescued node to the old voters, and the
- * call with which an old node checks that it has been replaced. */
+ * rival.h describes the mechanism. This file has both sides: a rescued node connects to the old voters, and an old node
+ * connects to a member to check whether it has been replaced. Such a short connection is a "call" (call.h). */
 #include "dlockd/rival/rival.h"
 
 #include <stdio.h>
@@ -20,8 +20,8 @@
 #define CALL_AGAIN_MS 1000
 /* The problem ends if no rival was seen for this long. A running rival is seen every few seconds. */
 #define GONE_MS 8000
-/* How long a node that does not lead waits between the proof and its end. The other members link within this time, and
- * tell it if the member with the proof has been removed. */
+/* After a node has got the proof that it was replaced, it waits this long before it stops. A leader does not wait.
+ * rival_end_if_replaced gives the reason. */
 #define HEAR_MEMBERS_MS 3000
 
 static struct caller caller_of(const struct daemon *daemon)
@@ -38,8 +38,9 @@ static bool is_rival(const struct daemon *daemon, struct id128 cluster)
         return !id128_is_null(cluster) && (lineage_replaces(own, cluster) || lineage_replaces(cluster, own));
 }
 
-/* Lists the problem of a second cluster. That cluster may have several nodes. The problem keeps naming the same node
- * while that one is seen, so that its text does not change all the time. */
+/* Lists the problem of a second cluster. That cluster may have several nodes. The text of the problem names one of
+ * them. It keeps naming that node as long as the node keeps answering, so that the text does not change all the
+ * time. */
 static void report_rival(struct daemon *daemon, struct id128 cluster, const char *where)
 {
         const char *what = lineage_replaces(cluster, daemon->identity.cluster)
@@ -59,7 +60,7 @@ static void report_rival(struct daemon *daemon, struct id128 cluster, const char
                        daemon->config.name, what, where);
 }
 
-/* --- the new cluster calls the old one --- */
+/* --- the new cluster connects to the old one --- */
 
 /* Loads the file of former voters. An interrupted or undone rescue leaves the file behind, so it counts only if it
  * names this node's cluster. */
@@ -83,8 +84,8 @@ static void add_voter(struct former_voters *former, const char *address)
                 }
 }
 
-/* The old cluster may itself come from a rescue, and the voters that were lost before that one can still come back. So
- * their addresses are kept too. */
+/* The old cluster may itself come from an earlier rescue. The voters that were lost before the earlier rescue can still
+ * come back. So their addresses are kept too. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(old));
@@ -114,9 +115,11 @@ static bool is_address_of_member(const struct daemon *daemon, const char *addres
         return false;
 }
 
-/* Calls a voter of the old cluster again and again. The first call finds out which cluster answers there. If it is a
- * rival, a second call tells it about this cluster. An address that now belongs to a member gets no calls, because a
- * call would start a node that was stopped on purpose. */
+/* Connects to a voter of the old cluster about once a second, to find out which cluster answers there. If a rival
+ * answers, a second connection tells the rival about this cluster.
+ *
+ * An address is skipped if it now belongs to a member of this cluster. That member may have been stopped on purpose,
+ * and a connection to its socket would make systemd start it. */
 static void call_former_voter(struct daemon *daemon, struct call *call, const char *address)
 {
         struct caller caller = caller_of(daemon);
@@ -143,8 +146,8 @@ static const struct raft_member *find_trusted(const struct daemon *daemon, uint6
         return member && !member->guest ? member : NULL;
 }
 
-/* A member has refused this node's link. The refusal has only a text for people, and proves nothing. So this node calls
- * the member, to find out whether it is in another cluster now. */
+/* A member has refused this node's link. The refusal has only a text for people, and proves nothing. So this node opens
+ * a separate connection to the member, to find out whether it is in another cluster now. */
 void rival_on_refused(void *context, uint64_t node)
 {
         struct daemon *daemon = context;
@@ -190,9 +193,13 @@ static void judge_answer(struct daemon *daemon)
                 rival->proved_at = daemon->now;
 }
 
-/* Ends this node after the proof, unless the member has been removed or has linked again. A removed member still has
- * its key, and this node may not have heard of the removal yet. So it first gives the other members time to tell it. A
- * leader ends at once: it has the newest list of members, and would keep granting locks while it waited. */
+/* A member has proved that its new cluster replaces this one. This function then stops this node, with two exceptions.
+ * One is that the member has linked to this node again. The other is that the member had been removed from this
+ * cluster.
+ *
+ * A removed member still has its key, and this node may not have heard of the removal yet. So this node first waits for
+ * HEAR_MEMBERS_MS, in which the other members can tell it. A leader stops at once: it has the newest list of members,
+ * and would keep granting locks while it waited. */
 void rival_end_if_replaced(struct daemon *daemon)
 {
         struct rival *rival = &daemon->rival;

@@ -1,5 +1,8 @@
 /* rival.h - after a rescue, the old cluster must not keep running beside the new one (B5, B6).
  *
+ * A rescue is "dlockctl recover" or "dlockctl restore". It turns one node, the "rescued node", into a new cluster. To
+ * "call" a node means to open a short network connection that asks for its cluster and key (call.h).
+ *
  * Hosts that seemed lost may come back with a majority. Their cluster and the rescued one are then rivals: both grant
  * the same locks. The ids of the two clusters show that they are related (format/lineage.h). They meet in two ways:
  *
@@ -7,10 +10,12 @@
  * - The rescued node calls the voters of the old cluster. This is needed because they do not dial a node that was
  *   stopped cleanly, and do not know a node on a new host.
  *
- * Either way, both sides list a problem. But anybody can claim to be a rival, so a claim alone ends no node. The old
- * node asks for a proof: it calls the member at the address that its own log has. A recovered node keeps its key. If
- * the node at that address proves the member's key, and its cluster replaces the old one, the old node ends (ended.h).
- * A node that was restored from a backup has a new key, so it can give no such proof. */
+ * Either way, both sides list a problem. But anybody can claim to be a rival, so a claim alone stops no node. The old
+ * node first gets a proof. It looks up the member's address and key in its own log, and calls that address. If the
+ * answering node owns that key, and is in a cluster that replaces the old one, the old node stops for good (ended.h).
+ *
+ * This works after "dlockctl recover", because a recovered node keeps its key. A node that was restored from a backup
+ * has a new key, so it can give no such proof. */
 #pragma once
 
 #include "dlockd/rival/call.h"
@@ -27,25 +32,28 @@ struct former_voters {
 };
 
 struct rival {
+        /* For the rescued node: the old voters, and one connection to each of them. */
         struct former_voters former;
         struct call former_calls[FORMER_VOTERS_MAX];
 
+        /* For an old node: the connection that asks a member for the proof. */
         struct call member_call;
         uint64_t member;            /* the member that member_call asks */
-        struct successor successor; /* what the log says about this member */
+        struct successor successor; /* the address and key of that member, from the log */
         uint64_t proved_at;         /* when that member proved that its cluster replaces this one; 0: no proof */
 
         char seen_where[LIMIT_ADDRESS_BYTES + 1]; /* the address of the rival that the problem names */
         uint64_t seen_at;                         /* when that rival was last seen; 0: no problem is listed */
 };
 
-/* A rescue calls this to save the addresses of the old cluster's voters. "own" is the rescued member, which is left
- * out. Returns 0 or -errno. */
+/* Saves the addresses of the old cluster's voters, during a rescue. "own" is the id of the rescued member, which is
+ * left out. Returns 0 or -errno. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster);
 
 void rival_start(struct daemon *daemon);
 void rival_tick(struct daemon *daemon);
-/* Call it in each iteration before anything is decided, so that a new leader with the proof grants nothing. */
+/* Stops this node if it has the proof that it was replaced. Run it in each iteration before any request is decided.
+ * Otherwise a node that has just become the leader could grant locks although it has the proof. */
 void rival_end_if_replaced(struct daemon *daemon);
 void rival_done(struct rival *rival);
 
