@@ -1,7 +1,7 @@
 /* cancel.c - cancels a preempt whose outcome is unknown. cancel.h says when that is needed.
  *
- * The library already cancels requests that a caller has given up. So dlock_cancel builds a request in that state, and
- * gives it the request id of the doubted preempt. */
+ * If a program gives up a request, the library cancels that request at the cluster. dlock_cancel reuses this code. It
+ * builds a request that looks as if it had been given up, and gives it the request id of the preempt in the doubt. */
 #include "libdlock/cancel.h"
 
 #include <errno.h>

@@ -13,9 +13,11 @@
 #include "base/name.h"
 #include "dlock.h"
 
-/* Identifies a preempt whose outcome is unknown. Any handle of the same user can cancel the preempt with it. */
+/* Identifies a preempt whose outcome is unknown. With this struct, any struct dlock of the same user can cancel the
+ * preempt. */
 struct dlock_doubt {
         struct client_id client;
+        /* The fields "handle" and "seq" together are the request id of the preempt. */
         struct id128 handle;
         uint64_t seq;
         struct lock_name lock;
@@ -23,11 +25,12 @@ struct dlock_doubt {
         uint32_t ttl_ms;
 };
 
-/* Works like dlock_submit_sized, but sends the request under this client id. The handle does not limit the number of
- * such requests, so the caller must. If client is NULL, the handle's own id and limit apply. */
+/* Works like dlock_submit_sized, but sends the request under this client id. The library does not limit the number of
+ * such requests, so the caller must. If "client" is NULL, the function uses the client id of the struct dlock, and the
+ * usual limit applies. */
 int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dlock_request *request, size_t size);
-/* By default, the library sends a waiting preempt again if it got no place in the queue within its timeout. After this
- * call, the handle ends such a wait instead. */
+/* A preempt that wants to wait may time out before it gets a place in the lock's queue. By default, the library then
+ * sends it again. After this function has been called, such a preempt ends at its first timeout instead. */
 void dlock_ask_once(struct dlock *dlock);
 /* Gets the doubt for the answer that dlock_next has just returned. Returns false unless that answer belongs to a
  * preempt and is DLOCK_UNKNOWN. */

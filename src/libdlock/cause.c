@@ -1,7 +1,8 @@
-/* cause.c - the names of the causes, and the causes of nodes before 1.3.0.
+/* cause.c - names the causes of refusals (enum dlock_cause), and infers the cause if a node has sent none.
  *
- * Those nodes send no cause, so this file infers it from their fields and sentences, which can no longer change.
- * No other client code may search the reason of an answer. */
+ * Nodes before 1.3.0 send no cause. So this file infers it from the other fields of their answer, and from its
+ * "reason", which is a sentence for people. That is safe only because released versions no longer change their
+ * sentences. No other client code may look for words in a reason. */
 #include "libdlock/cause.h"
 
 #include <string.h>

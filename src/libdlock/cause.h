@@ -6,5 +6,6 @@
 #include "wire/wire.h"
 
 int cause_of_result(enum wire_type type, const struct wire_result *result);
-/* Infers the cause from the text of the reason. It is for a rejected page or piece that came without a cause. */
+/* Infers the cause from the text of the reason. Use it if an older node has rejected a request for a page of rows, or
+ * for a piece of a backup. */
 int cause_infer_rejection(enum wire_type type, const char *reason);

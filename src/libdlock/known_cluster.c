@@ -1,12 +1,14 @@
-/* known_cluster.c - decides which cluster a handle may talk to.
+/* known_cluster.c - decides which cluster a handle (a struct dlock) may talk to.
  *
  * If a new cluster answered at the address of an old one, it would grant locks that are still held in the old one. So
- * the library writes a file for each user and address, with the id of the cluster that has answered there. A handle
- * expects that cluster at all its addresses. The usual sockets in /run/dlock count as one address.
+ * the library writes a file for each user and address, with the id of the cluster that has answered there. A handle may
+ * have several addresses. If a cluster is known for one of them, the handle expects it at all of them. The usual
+ * sockets in /run/dlock count as one address.
  *
- * Root may give this host another cluster on purpose, but cannot reach the files of all users. So root changes the
- * host's "generation", an id in /etc/dlock/generation. The generation is part of the key under which an address of this
- * host is remembered. After a change, no user finds the old files any more. */
+ * Root may move this host to another cluster on purpose, but cannot reach the files of all users. So root changes the
+ * host's "generation", an id in /etc/dlock/generation. Each file is looked up by a key. For a remote address, the key
+ * is just the address. For an address on this host, the key is the address plus the generation. So after the generation
+ * has changed, no user finds the old files for this host any more. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -73,10 +75,13 @@ static struct id128 read_generation(const struct servers *servers)
         return (struct id128){ 0 };
 }
 
-/* Up to version 1.2.0, a user remembered one cluster without its address. This function reads that "unplaced" cluster.
- * A handle expects it at every unknown address, until it has answered at some address. The old file cannot be deleted
- * then, because older programs still read it. So a second file, whose key is the cluster's id, records that the cluster
- * has answered. */
+/* Up to version 1.2.0, each user had one file with one cluster id, and no address. This function reads that "unplaced"
+ * cluster.
+ *
+ * A handle expects the unplaced cluster at every address that has no file yet. That must stop once the cluster has
+ * answered somewhere, because its address is known from then on. But the old file cannot be deleted, because older
+ * programs still read it. So remember_cluster writes a marker file, whose key is the cluster's id. If the marker
+ * exists, this function returns -ENOENT. */
 static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
@@ -126,17 +131,18 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
         return 0;
 }
 
-/* Records that this cluster has answered at the address of the link. No other function writes such a file. Returns the
- * cluster that is recorded for the address. That differs from id if another process of this user has recorded another
- * cluster first. */
+/* Records that the cluster "id" has answered at the address to which the handle is connected. No other function writes
+ * such a file. Returns the cluster that is recorded for the address. The result differs from "id" if another process of
+ * this user has recorded another cluster first. */
 static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
         struct id128 kept, unplaced;
 
         dlock->generation = read_generation(&dlock->servers);
-        /* A cluster of "dlockd --dev" is temporary, so it is not recorded if it is the only server. In a list of
-         * servers it must be: when that node ends, the next server would grant the same locks again. */
+        /* A cluster of "dlockd --dev" is temporary, so it is not recorded if the handle has only this one server. If
+         * the handle has several servers, the cluster must be recorded. Otherwise the client would move on to the next
+         * server when the temporary node ends, and another cluster would grant the same locks again. */
         if (dev_cluster_is_marked(id) && dlock->servers.wanted_count == 1)
                 return id;
         (void)make_key(&dlock->link.address, dlock->generation, key);
@@ -186,8 +192,11 @@ bool identity_reread_cluster(struct dlock *dlock)
         char problem[STATE_ERROR_BYTES];
         int r;
 
-        /* A handle that has holds stays with its cluster. So does a handle that has no file for its cluster, unless the
-         * generation has changed: for that handle, a missing file does not mean that the user forgot the cluster. */
+        /* A handle that holds locks stays with its cluster.
+         *
+         * cluster_kept is false if the handle's cluster was never saved in a file. For such a handle, a missing file
+         * does not mean that the user ran "dlockctl forget-cluster". So it stays with its cluster too, unless the
+         * generation has changed. */
         if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
                 return false;
         r = recall_cluster(&dlock->servers, generation, &id, problem);

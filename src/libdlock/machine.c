@@ -1,4 +1,5 @@
-/* machine.c - derives an id for this machine from /etc/machine-id, which must not be revealed itself.
+/* machine.c - derives an id for this machine from /etc/machine-id. The content of that file is confidential, so it
+ * cannot serve as the id directly.
  *
  * The id is the HMAC-SHA256 (RFC 2104) of this library's application id, with the machine id as the key, formatted as a
  * UUID of version 4. sd_id128_get_machine_app_specific(3) gives the same result. The library does not call that
@@ -30,7 +31,7 @@ static bool read_machine(uint8_t id[16])
         return true;
 }
 
-/* An HMAC consists of two hashes. Each covers the key, XORed with the byte pad, and then a text. */
+/* An HMAC consists of two hashes. Each covers the key, XORed with the byte in "pad", and then a text. */
 static void hash(const uint8_t key[16], uint8_t pad, const uint8_t *text, size_t size,
                  uint8_t digest[SHA256_DIGEST_LENGTH])
 {

@@ -38,8 +38,9 @@ enum operation_flag {
         OPERATION_OF_SESSION = 1 << 6,
         /* All rows of the answer belong to one lock. An answer without rows counts as a no. */
         OPERATION_ROWS_OF_LOCK = 1 << 7,
-        /* The request has no request id, so a node cannot recognize a repetition. If the first copy took effect, the
-         * node answers the second copy with a no (first flag) or rejects it (second flag). */
+        /* These two flags mark a request without a request id, which a node cannot recognize when it comes again. They
+         * say how the node answers the second copy if the first copy took effect: with DLOCK_NO, or with
+         * DLOCK_REJECTED. */
         OPERATION_REPEAT_IS_NO = 1 << 8,
         OPERATION_REPEAT_IS_REJECTED = 1 << 9,
 };
@@ -48,7 +49,8 @@ struct operation {
         enum wire_type request;
         enum operand operand;
         unsigned flags;
-        /* Completes "this node runs an older version, which ...". NULL: version 1.0.0 has the operation. */
+        /* The end of the message for a node that is too old for the operation: "this node runs an older version, which
+         * ...". NULL: even version 1.0.0 has the operation. */
         const char *lack;
         /* The lowest version of the protocol that a node must speak to get this request. 0: any version will do. */
         uint16_t protocol;

@@ -18,8 +18,8 @@ static uint16_t kind_of(uint64_t bits)
                           (bits & DLOCK_RUN_ONCE_FOR ? RUN_ONCE_FOR | RUN_UNTIL_SUCCESS : 0));
 }
 
-/* Decodes how a run has ended from period_ms of a release. An unknown value is no error and gives 0, because older
- * programs may leave any period in that field. */
+/* In a release, period_ms says how the run has ended. This function decodes it. An unknown value is no error and gives
+ * 0, because older programs may leave any period in that field. */
 static uint16_t end_of(const struct dlock_request *asked)
 {
         int details = (asked->signaled ? RUN_SIGNALED : 0) | (asked->killed_processes ? RUN_KILLED_PROCESSES : 0);

@@ -129,6 +129,9 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
         request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
         request->wait = request->wait_ms > 0;
         request->wait_until = request->wait_ms < UINT64_MAX / 2 ? clock_boottime_ms() + request->wait_ms : UINT64_MAX;
+        /* A preempt that waits, or has "consistent" set, needs a lease even if the caller asked for none. It gets a
+         * temporary one, so that the lock does not stay held if the caller dies first. "keeps" means that the library
+         * takes the lock out of that lease after the grant. */
         request->keeps = asked->operation == DLOCK_OP_PREEMPT && (request->wait_ms > 0 || asked->consistent) &&
                          ttl_ms == 0 && asked->session == 0;
         if (request->keeps)
@@ -162,7 +165,7 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* Copies the names of a preempt for several locks, in sorted order. So request->name may not be the lock that the
- * caller named first. request->asked_first keeps that one. */
+ * caller named first. request->asked_first has the name that the caller gave first. */
 static int set_extra_locks(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         struct lock_name names[DLOCK_LOCKS_MAX] = { request->name };
@@ -242,6 +245,8 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         request->operation = asked->operation;
         request->after_index = asked->after_index;
         request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT : asked->after_token;
+        /* after_token makes a list skip the holders of the lock "after" up to this token. If the caller gives no token,
+         * the list skips all of them. */
         if (asked->operation == DLOCK_OP_LIST && asked->after_token == 0)
                 request->after_token = UINT64_MAX;
         request->limit = (uint16_t)limit;

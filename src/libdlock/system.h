@@ -16,14 +16,14 @@
 int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd);
 /* Returns 0 if the socket is connected, 1 if the attempt still goes on, or -errno. */
 int socket_connected(int fd);
-/* Changes the events for which epoll watches the socket from "before" to "events". If before is 0, the socket is added
- * to epoll. If events is 0, it is removed. Returns 0 or -errno. */
+/* Changes the events for which epoll watches the socket from "before" to "events". If "before" is 0, the socket is
+ * added to epoll. If "events" is 0, it is removed. Returns 0 or -errno. */
 int socket_watch(int epoll, int fd, uint32_t before, uint32_t events);
 /* socket_receive and socket_send return the number of bytes, or -errno. */
 ssize_t socket_receive(int fd, void *data, size_t size);
-/* If introduces is true, a file descriptor is sent with the bytes, where that is possible. A relay such as ssh -L does
- * not pass descriptors on. So the descriptor proves to the node that this process itself is at the other end. The pid
- * cannot prove that in a container, where the process has another pid than the node sees. */
+/* If the parameter "introduces" is true, a file descriptor is sent with the bytes, where that is possible. The
+ * descriptor proves to the node that this process is connected directly, because a relay such as ssh -L cannot pass
+ * descriptors on. Sending the pid would not be enough: in a container, the process and the node see different pids. */
 ssize_t socket_send(int fd, const void *data, size_t size, bool introduces);
 void socket_close(int fd);
 

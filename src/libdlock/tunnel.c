@@ -118,8 +118,8 @@ static void wait_for_end(pid_t ssh, pid_t program)
         (void)sigemptyset(&child);
         (void)sigaddset(&child, SIGCHLD);
         ready[1].fd = signalfd(-1, &child, SFD_NONBLOCK);
-        /* The kernel also sends this signal if only the thread that opened the tunnel ends. So the signal just wakes
-         * the loop, and getppid() tells whether the program has ended. */
+        /* Ask for a SIGCHLD when the program ends. The kernel also sends it if only the thread that opened the tunnel
+         * ends. So the signal just wakes the loop, and getppid() tells whether the program has ended. */
         (void)prctl(PR_SET_PDEATHSIG, SIGCHLD, 0, 0, 0);
         while (ready[1].fd >= 0 && ready[0].revents == 0 && getppid() == program &&
                waitid(P_PID, (id_t)ssh, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == 0) {
@@ -232,8 +232,9 @@ static const struct reason *find_reason(const char *text)
         return NULL;
 }
 
-/* Reads the standard error of ssh. Copies the last line that has a known reason into problem, or else the last line of
- * all. If ssh has printed nothing, problem stays unchanged. */
+/* Reads the standard error of ssh, and copies one line of it into the buffer "problem". The first row of reasons[] that
+ * matches anywhere in the text decides the result, and the last line with that row's words is copied. If no row
+ * matches, the last line of the text is copied. If ssh has printed nothing, the buffer keeps its text. */
 static enum tunnel_failure read_problem(int errors, char problem[TUNNEL_PROBLEM_BYTES])
 {
         char text[ERRORS_BYTES + 1] = "", *rest = text;
@@ -260,8 +261,9 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
         (void)kill(tunnel->pid, SIGCONT);
         while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
         }
-        /* Any other status below 128 means that no relay ran: the shell did not find dlockctl, dlockctl is too old, or
-         * sshd forces another command. */
+        /* ssh passes on the exit status of the remote command. "dlockctl relay" exits with RELAY_EXIT_NO_NODE if its
+         * node is gone, and a status from 128 up comes from a signal or from ssh itself. Every remaining status means
+         * that no relay ran: the shell did not find dlockctl, dlockctl is too old, or sshd forces another command. */
         is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
         /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host. */

@@ -35,5 +35,6 @@ bool tunnel_parse(const char *text, struct address *ret_address);
  * -errno. -ENOENT means that ssh is not installed. -EPERM means that the program has more rights than its user, as a
  * setuid program does. */
 int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_share);
-/* Ends the tunnel of this socket. Returns the kind of its failure, and writes a line about it into problem. */
+/* Ends the tunnel of this socket. Returns the kind of its failure, and writes a line about it into the buffer
+ * "problem". */
 enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[TUNNEL_PROBLEM_BYTES]);
