@@ -5,11 +5,12 @@
  * (quota.h). An account exists only while it counts something.
  *
  * A guest is an untrusted member, and could invent any number of users. So all users of a guest are also charged to one
- * shared account, and the limits apply to that account. The same holds for all remote clients.
+ * shared account, and the limits apply to that account. In the same way, all remote clients, which connect over TCP,
+ * share one account.
  *
  * An account also lists its idle clients, which are the client ids that own nothing. When a user has too many of them,
- * the table forgets the oldest. This list is the only part of an account that limits anything while an entry is
- * applied. */
+ * the table forgets the oldest. Every node does that when it applies an entry. All other limits are checked only by the
+ * leader, before it appends the entry. */
 #pragma once
 
 #include <bsd/sys/tree.h>
@@ -51,7 +52,8 @@ static inline void lock_account_add(struct lock_account *account, enum lock_limi
                 account->total += count;
         }
 }
-/* Subtracts count from the same accounts, and frees each that becomes empty. account is NULL if the user is unknown. */
+/* Subtracts "count" from the account, and from its shared account if it has one. Frees an account that becomes empty.
+ * "account" may be NULL. */
 void lock_account_take(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit,
                        size_t count);
 /* Returns the account that lists this user's idle clients: the shared account if there is one, or else the user's

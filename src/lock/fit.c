@@ -1,7 +1,7 @@
 /* fit.c - checks that a committed change can be applied to this node's table.
  *
- * The leader accepts a change only if its own table has all that the change needs, such as the hold that a release
- * names (F1). All nodes apply the same entries, so the change must fit their tables too. If it does not, this table
+ * The leader accepts a change only if its own table has all that the change needs, for example the hold that a release
+ * refers to (F1). All nodes apply the same entries, so the change must fit their tables too. If it does not, this table
  * differs from the leader's. The node then does not apply the entry, and counts as damaged (U4). */
 #include "lock/record.h"
 

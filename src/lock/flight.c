@@ -36,7 +36,8 @@ enum subject {
  * have the same hash. */
 #define TREES 1024
 
-/* Says that entries in flight affect one subject. The mark is freed when the last of these entries is applied. */
+/* Says that entries in flight affect one subject. The mark is freed when the last of these entries is applied. If the
+ * comment of a field begins with a kind of subject, only marks of that kind use the field. */
 struct mark {
         RB_ENTRY(mark) node;
         TAILQ_ENTRY(mark) link;
@@ -47,9 +48,9 @@ struct mark {
         size_t size;
         uint64_t index; /* of the last entry with this subject */
         size_t entries; /* how many entries have had this subject since the mark was created */
-        size_t joins;   /* LOCK: how many of these entries add a holder with this number of slots */
-        uint16_t slots;
-        bool closed;                  /* LOCK: see lock_flight_close */
+        size_t joins;   /* LOCK: how many of these entries add a holder, and ask for as many slots as the first */
+        uint16_t slots; /* LOCK: the number of slots that the first of these entries asks for */
+        bool closed;    /* LOCK: see lock_flight_close */
         struct lock_account *account; /* REQUEST: the account of the user who asked */
         uint8_t adds[LOCK_LIMIT_END]; /* REQUEST: what the entry adds to each count of that account */
         uint32_t bytes;               /* REQUEST: what the entry adds to the count of bytes */
@@ -191,7 +192,7 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
 }
 
 /* True if this change assigns its client id to a user. The first use of an id does that. A local user also takes over
- * an id that only remote clients have used so far. */
+ * an id that only clients over TCP have used so far. */
 static bool names_client(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_client_view client;

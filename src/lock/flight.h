@@ -53,20 +53,23 @@ bool lock_flight_delays_some(const struct lock_flight *flight);
  * table has forgotten the id in the meantime, any entry of that client may be the first. */
 bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
                        const struct client_id *client);
-/* True if an entry in flight was made for a request with this handle. */
+/* True if an entry in flight was made for a request with this handle. A request id consists of a handle, which the
+ * client chooses, and a sequence number. */
 bool lock_flight_answers(const struct lock_flight *flight, struct id128 handle);
 /* True if the hold, waiter or session with this id may be about to be created. Such an id is the index of the entry
  * that creates it, so this checks whether that index is in flight. */
 bool lock_flight_makes(const struct lock_flight *flight, uint64_t id);
-/* True if any entry with an index up to until is still in flight. */
+/* True if an entry in flight has an index that is at most the parameter "until". */
 bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
-/* Returns how many entries in flight add a holder to this shared lock or semaphore, with the same number of slots.
- * Returns SIZE_MAX if any other kind of entry is in flight for the lock. */
+/* A shared lock or a semaphore can have several holders, and "slots" is their maximum number. Returns how many entries
+ * in flight add a holder to this lock, and ask for the given number of slots. Returns SIZE_MAX if any other kind of
+ * entry is in flight for the lock. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
-/* Closes a lock, because a request for it has to wait for the entries in flight. Until they are applied, the leader
- * accepts no other request for a closed lock, because that request would overtake the one that waits (F4). */
+/* Marks a lock as "closed". The leader does that when a request for the lock has to wait for the entries in flight.
+ * Until those entries are applied, the leader accepts no other request for a closed lock, because that request would
+ * overtake the one that waits (F4). */
 void lock_flight_close(struct lock_flight *flight, const struct lock_name *name);
 bool lock_flight_is_closed(const struct lock_flight *flight, const struct lock_name *name);
 
