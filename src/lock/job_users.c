@@ -13,7 +13,8 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
         return user;
 }
 
-/* This function and the next one skip the runs that root made as a repeat for another user. */
+/* Root may repeat the job of another user, and that must not make root the owner (L14). So has_run_of and
+ * find_last_user skip the runs with is_for_other_user. */
 static bool has_run_of(const struct lock_job *job, const char *user)
 {
         for (size_t i = 0; i < job->run_count; i++)
@@ -56,8 +57,9 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
                 return strcmp(user, job->state.schedule.user) == 0;
         if (period->job)
                 return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
-        /* An old period is stored without its user, so its account can differ between nodes after a restart. All nodes
-         * must give the same answer here (S1), so such a period has no owner. */
+        /* A period from an older feature level is stored without its user (names_user is false). After a restart, nodes
+         * can therefore disagree about period->account. All nodes must give the same answer here (S1), so such a period
+         * counts as having no owner. */
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
         return !period->account || strcmp(user, lock_job_user_of(&period->account->principal, other)) == 0;
@@ -70,9 +72,12 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
         return holder_get(asked->holder, &holder) && strcmp(holder.note, job->state.schedule.text) == 0;
 }
 
-/* The job's owner may have another uid on another host. So a user who is not the owner may record its host, if it has
- * the same schedule. There are two exceptions: only root may do that for a job of root, and the new host must not push
- * another one out of a full list. */
+/* Decides whether a user who is not the owner may pause or resume the job, or change its hosts. The owner may have
+ * another uid on another host, and then looks like another user. So one such request is allowed: a SET_HOST with the
+ * same schedule as the job.
+ *
+ * There are two exceptions. If root owns the job, the request must come from root, who may be root of a guest. And the
+ * new host must not push another host out of a full list. */
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
 {
@@ -82,9 +87,15 @@ static bool may_amend_as_other(const struct lock_job *job, const struct lock_fie
                (job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0);
 }
 
-/* Root and the owner may do everything. But the owner may have different uids on two hosts, and then looks like another
- * user. So other users may also run the job with the same schedule, and declare it again without a change. If the job
- * has no schedule yet, they may begin a run only if they have run it before, or if the name is not a job. */
+/* Decides whether the user may send this DUE or REMOVE_JOB request. A DUE with a token begins a run. A DUE without one
+ * declares the job, which sets its schedule, or it changes the pause or the hosts. asked->due.kind is 0 in a
+ * REMOVE_JOB.
+ *
+ * Root and the owner may do everything. But the owner may have different uids on two hosts, and then looks like another
+ * user. So other users may also run the job with the same schedule, and declare it again without a change.
+ *
+ * If the job has no schedule yet, another user may only begin a run. That user must have run the job before, unless the
+ * lock is not a job yet. */
 bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *user)
 {
         const struct period_record *period = lock_table_get_period(table, &asked->name);
@@ -92,8 +103,9 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
         struct lock_job job;
         bool is_job = lock_job_read(period, &job);
 
-        /* A job that is gone has no owner, so anybody may declare it anew. But a pause or a change of its hosts still
-         * needs the last owner's rights. So check those requests as if the job had not been removed. */
+        /* A job that is gone has no owner, so anybody may declare it anew. But a request to pause or resume it, or to
+         * change its hosts, still needs the last owner's rights. So check such a request as if the job had not been
+         * removed. */
         if (*job.state.schedule.text && lock_due_amends(asked->due.kind))
                 job.state.is_removed = false;
         if (lock_job_may_change(table, period, &job, lock_job_user_of(user, name)))

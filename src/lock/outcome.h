@@ -1,8 +1,9 @@
 /* outcome.h - the outcome of a request. It travels from the leader's decision to the client's node.
  *
- * dlockd/clients/outcome.c turns an outcome into the client's answer. The comments below begin with the requests that
- * can have the outcome, if only some can. "No" is a normal negative answer, and "rejected" means that the request is
- * not allowed or not possible. The words owner, token and index mean the fields of struct lock_answer. */
+ * dlockd/clients/outcome.c turns an outcome into the client's answer. If only some requests can have an outcome, its
+ * comment begins with their names, such as PREEMPT. "No" is a normal negative answer, and "rejected" means that the
+ * request is not allowed or not possible. .owner, .token and .index are the fields of struct lock_answer, which hold
+ * the details. */
 #pragma once
 
 #include "base/name.h"
@@ -10,69 +11,74 @@
 /* The numbers up to LOCK_OTHER_LEASE are sent between nodes, so a number must never get another meaning. */
 enum lock_outcome {
         LOCK_YES = 1,
-        /* PREEMPT, no: the client in owner holds the lock, or one of several locks that were asked for. That may be the
-         * asking client itself. If owner is empty, the lock is reserved for a waiter that also waits for other
+        /* PREEMPT, no: the client .owner holds the lock, or one of several locks that were asked for. That client may
+         * be the asking client itself. If .owner is empty, the lock is reserved for a waiter that also waits for other
          * locks. */
         LOCK_HELD = 2,
-        /* RELEASE, KEEP, no: this client does not hold the lock under this token. BREAK, no: nobody holds the lock
-         * under this token. */
+        /* RELEASE, KEEP, no: the asking client does not hold the lock with the token that the request names. BREAK, no:
+         * nobody holds the lock with that token. */
         LOCK_NOT_OWNER = 3,
         LOCK_FOREIGN_CLIENT = 4, /* rejected: the client id belongs to another user */
-        /* Rejected: a limit was reached. token is the enum lock_limit, plus LOCK_LIMIT_OF_USER if it is the limit of
+        /* Rejected: a limit was reached. .token is the enum lock_limit, plus LOCK_LIMIT_OF_USER if it is the limit of
          * one user. */
         LOCK_FULL = 5,
         LOCK_UNKNOWN = 6, /* the request may or may not have taken effect */
-        /* No leader with a majority was found in time. The outcome is unknown, but most probably the request was never
-         * sent. */
+        /* No leader with a majority was found in time. The outcome is unknown, but most probably the request never
+         * reached a leader. */
         LOCK_NO_LEADER = 7,
         LOCK_NOT_LEADER = 8, /* between nodes only: this node does not lead, so ask another one */
-        /* The session has ended, or it is not this client's. PREEMPT also gets this if the session is a lease, which
-         * takes no further locks. KEEP also gets it if an operator broke the lease. */
+        /* The session has ended, or it is not this client's. A PREEMPT also gets this outcome if its session was made
+         * for a single lease, because no other lock can join such a session. A KEEP also gets it if an operator broke
+         * the lease. */
         LOCK_NO_SESSION = 9,
-        /* PREEMPT, BEGIN, no: the lock was already used in this period, by the client in owner under token. */
+        /* PREEMPT, BEGIN, no: the lock was already used in this period. .owner and .token identify the hold that used
+         * it. */
         LOCK_TOO_SOON = 10,
         /* PREEMPT, rejected: the cluster was just restored or recovered. It grants nothing until the leases of the old
          * cluster have surely expired. */
         LOCK_QUIET = 11,
-        /* As a decision: entries in flight could change the answer, so the leader decides again when some of them are
-         * applied. As an answer to a client: that wait took too long. */
+        /* As the leader's decision: entries in flight could change the answer, so the leader decides again when some of
+         * them are applied. As an answer to a client: that wait took too long. */
         LOCK_LATER = 12,
-        /* Neither yes nor no yet: the request waits in the queue of the lock. token is the id of the waiter. */
+        /* Neither yes nor no yet: the request waits in the queue of the lock. .token is the id of the waiter. */
         LOCK_WAITING = 13,
-        LOCK_REENTERED = 14, /* PREEMPT: the same session already holds the lock, under token */
-        /* BREAK, rejected: the hold is not the only lock of a lease. It can be broken at once, but not by letting its
-         * session run out. */
+        LOCK_REENTERED = 14, /* PREEMPT: the same session already holds the lock, with .token */
+        /* BREAK, rejected: the request wants to end the hold by letting its session expire. That works only for a lease
+         * that is the only lock of its session. Any other hold in a session can only be broken at once. */
         LOCK_NOT_ALONE = 15,
-        /* PREEMPT, no: the lock is in its lock-delay. The client in owner held it under token, and lost it. */
+        /* PREEMPT, no: the lock is in its lock-delay. .owner and .token identify the hold that was lost. */
         LOCK_DELAYED = 16,
-        /* RENEW, rejected: the request names another time to live than the session has. token is the right one, in
-         * milliseconds. */
+        /* RENEW, rejected: the request names a time to live that differs from the session's. .token is the session's
+         * time to live, in milliseconds. */
         LOCK_OTHER_TTL = 17,
         LOCK_ENDED = 18, /* to a local client that waits for the end of a session: the session has ended */
         /* To a local client that waits for the end of a lease: an operator broke the lease, so it cannot be renewed. */
         LOCK_BROKEN = 19,
         LOCK_GUEST = 20,      /* rejected: users on a guest may not do this */
         LOCK_OLD_MEMBER = 21, /* rejected: some member runs a version that does not know this request */
-        /* PREEMPT, rejected: a rule forbids it. token is the index of the rule. owner is the name of the refused user,
-         * or empty for a client over TCP. */
+        /* PREEMPT, rejected: a rule forbids it. .token is the index of the entry that set the rule. .owner is the name
+         * of the refused user, or empty for a client over TCP. */
         LOCK_FORBIDDEN = 22,
         /* PREEMPT: a rule needs the user's name, so the client's node must look it up and ask again. As an answer to a
          * client: that lookup took too long. */
         LOCK_NAMELESS = 23,
         /* DUE, REMOVE_JOB, rejected: the job belongs to another user. */
         LOCK_FOREIGN_JOB = 24,
-        LOCK_OTHER_LEASE = 25, /* rejected: a RENEW of a fixed lease, or an EXTEND of a hold that is not one */
+        /* Rejected: a RENEW of a fixed lease, or an EXTEND of a hold that is not a fixed lease. */
+        LOCK_OTHER_LEASE = 25,
         /* The remaining outcomes are kinds of yes. Only the leader's decision has them, and they are never sent. */
         LOCK_ACCEPTED = 64, /* the leader must append the decision's change to the log */
-        /* The entry at index has accepted the same request before, so this copy gets the same answer. For a CANCEL,
-         * token is 0 if the request was already cancelled, and not 0 if the request had taken effect. */
+        /* The cluster has accepted the same request before, in the entry at .index. So this copy of the request gets
+         * the same answer. For a CANCEL, .token tells what became of the request that it wants to cancel: 0 if that
+         * request was already cancelled, and not 0 if it had taken effect. */
         LOCK_REPEATED = 65,
         LOCK_RENEWED = 66, /* RENEW: the session is alive, and may be renewed */
 };
 
 /* A node gives up on a request when cluster time says that it is too old (A1). But cluster time also jumps when a node
  * catches up, so the request may really be new. If the request has had no effect, the node then answers LOCK_NO_LEADER
- * with this token. The client checks its own clock, and sends the request again if there is still time. */
+ * with LOCK_SEND_AGAIN in .token. The client checks its own clock, and sends the request again if there is still
+ * time. */
 #define LOCK_SEND_AGAIN 1
 
 /* An outcome and its details. Unused fields are zero. */

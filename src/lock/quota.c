@@ -17,8 +17,9 @@ static size_t count_used(const struct lock_account *account, enum lock_limit lim
         return account ? account->counts[limit] : 0;
 }
 
-/* True if count exceeds the limit. A client must be able to cancel a request even when the table is full, and a cancel
- * is stored as a result. So cancels may exceed the limit by a small reserve. */
+/* True if count exceeds the limit: the limit of one user if of_user is set, and otherwise that of the cluster. A client
+ * must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So a cancel
+ * may exceed the limit by a small reserve. */
 static bool is_over(const struct lock_change *change, enum lock_limit limit, bool of_user, size_t count)
 {
         size_t most = lock_limit_most(limit, of_user);
@@ -27,8 +28,8 @@ static bool is_over(const struct lock_change *change, enum lock_limit limit, boo
 }
 
 /* True if the change should be accepted although a limit is reached. Expired records are removed only while an entry is
- * applied, so a full table that refused every request would stay full for ever. If it has expired records, it therefore
- * accepts a request whenever no other request is in flight. */
+ * applied, so a full table that refused every request would stay full for ever. So if the table has expired records and
+ * no other request is in flight, the leader accepts this request. Applying its entry then removes expired records. */
 static bool will_forget(const struct lock_table *table, const struct lock_flight *flight, enum lock_limit limit,
                         uint64_t cluster_ms)
 {
@@ -43,9 +44,9 @@ static bool is_watched(enum lock_change_kind kind, uint16_t run)
         return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
 }
 
-/* True if this limit does not apply to the change. The limit of periods has two exceptions. A request for a lock with
- * PERIOD_AT_BEGIN creates no period, because only its BEGIN does. And a watched job that gets a record is already
- * counted against the limit of jobs (L11). */
+/* True if this limit does not apply to the change. Only the limit of periods has such exceptions, and it has two.
+ * First, a request for a lock with the flag PERIOD_AT_BEGIN creates no period: the holder's later BEGIN request does.
+ * Second, a watched job that gets a record is already counted against the limit of jobs (L11). */
 static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
 {
         if (limit != LOCK_LIMIT_PERIODS)
@@ -93,8 +94,8 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
         bool is_root = is_trusted_root(user);
 
-        /* A job that has a record needs no new one. dlock's own jobs, such as its alarms, always get a record, so that
-         * other jobs cannot crowd them out. */
+        /* A job that has a record needs no new record. dlock's own jobs, such as its alarms, always get a record, so
+         * that other jobs cannot crowd them out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
         if (!is_root && of_user + in_flight >= most / LIMIT_USERS)
@@ -104,8 +105,8 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
 
 static struct lock_usage measure_cluster(const struct lock_table *table, enum lock_limit limit)
 {
-        /* The cluster as a whole has no limit of bytes. Return a value from which the caller can compute a user's
-         * share. */
+        /* The cluster as a whole has no limit of bytes. But the caller divides .most by LIMIT_USERS to get the limit of
+         * one user, so return the value for which that gives LIMIT_USER_BYTES. */
         if (limit == LOCK_LIMIT_BYTES)
                 return (struct lock_usage){ .most = (uint64_t)LIMIT_USER_BYTES * LIMIT_USERS };
         if (limit == LOCK_LIMIT_JOBS)
@@ -119,8 +120,9 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
         struct lock_usage highest = measure_cluster(table, limit);
         const uint64_t share = highest.most / LIMIT_USERS;
 
-        /* The counts are too high while they include expired records, so report nothing then. Locks are an exception:
-         * their only expired records are lock-delays, which are few, and must not hide that many locks are held. */
+        /* The counts are too high while they include expired records, so report nothing then. The count of locks is
+         * reported anyway. Its only expired records are lock-delays. Those are few, so they are no reason to suppress a
+         * warning about too many locks. */
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
         for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)

@@ -30,9 +30,9 @@ static bool is_result_of(const struct lock_result_view *result, const struct loc
                (request->kind == LOCK_CHANGE_CLIENT || client_id_equal(&result->client, &request->client));
 }
 
-/* Decides the CANCEL of a request that was put into a queue, as the waiter with this id. The entry names the waiter if
- * it still waits. Applying the entry then removes the waiter, or frees the locks that it has got in the meantime
- * (A5). */
+/* Decides the CANCEL of a request that was put into the queue of a lock. id is the waiter that the request became. If
+ * that waiter still exists, the CANCEL's entry names it. Applying the entry then removes the waiter. If the waiter has
+ * got its locks in the meantime, applying the entry frees them instead (A5). */
 static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, uint64_t id, struct lock_decision *decision)
 {
@@ -62,8 +62,9 @@ bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight
         struct lock_result_view result;
         bool is_known = lock_table_find_result(table, request->handle, &result);
 
-        /* A request is new if its number is above the last one of its handle. If the table does not know the handle,
-         * only number 1 is surely new. A higher number may be a retry whose result the table has forgotten. */
+        /* A request is new if its sequence number is above the last one that the table has for its handle. If the table
+         * does not know the handle, only number 1 is surely new. A higher number may be a retry whose result the table
+         * has forgotten. */
         if (is_known ? request->seq > result.seq : request->seq == 1)
                 return false;
         if (!is_known || !is_result_of(&result, request))

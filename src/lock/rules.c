@@ -15,17 +15,22 @@
 /* The version of the encoding. It is the first byte of a rule, in the log and in the database. */
 #define RULE_FORMAT 1
 
-/* A refusal names its rule by the index of the entry that set it. Built-in rules have no entry, so they get indexes
- * from this number on, which no log reaches. */
+/* An answer that refuses a request identifies the rule by the index of the log entry that set it. Built-in rules have
+ * no entry. So they get indexes that begin at this number, which is higher than any real index. */
 #define BUILT_IN_INDEX (UINT64_C(1) << 63)
 #define BUILT_IN(number, lock, allowed)                                                                \
         {                                                                                              \
                 .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
         }
 
-/* The names below "dlock/" are reserved for root and the node's own user (G4). The first rule does not match on a
- * guest, so two more rules let root of a guest in: any host can be drained, and at the level of version 1.1.0 guests
- * also run the alarm. The search goes from the last rule to the first, so longer names must come after their prefix. */
+/* Rule 0 reserves the names below "dlock/" for root and for the user who runs the node (G4). Its word "root" does not
+ * match root of a guest.
+ *
+ * Rules 1 and 2 say "root@*", which also matches root of a guest. Rule 1 covers "dlock/alarm/", because guests run the
+ * alarm too in a cluster below LEVEL_ALARMS. Rule 2 covers "dlock/drained", because an operator can drain a guest like
+ * any other host.
+ *
+ * lock_rules_find tries these rules from the last to the first. So a longer name must stand after its prefix. */
 #define GUEST_ALARMS 1
 static const struct lock_rule built_in[] = {
         BUILT_IN(0, RULE_RESERVED, "root"),
@@ -51,8 +56,8 @@ void lock_rules_done(struct lock_rules *rules)
 
 /* --- finding --- */
 
-/* Returns the rule with this name, or NULL. *ret_place gets its position in sorted[], or the position to insert it
- * at. */
+/* Returns the rule with this name, or NULL. *ret_place gets its position in sorted[], or the position at which a rule
+ * with this name would be inserted. */
 static struct lock_rule *search_rule(const struct lock_rules *rules, const char *name, size_t size, size_t *ret_place)
 {
         size_t low = 0, high = rules->count;
@@ -116,13 +121,15 @@ bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
 
 /* --- deciding --- */
 
-/* Rules allow no client over TCP, not even one on this host, because that could be a proxy that asks for anybody. */
+/* A rule never allows a client that connects over TCP. That holds even for a client on this host, because such a client
+ * could be a proxy that asks on behalf of anybody. */
 static bool is_over_tcp(const struct principal *principal, const struct lock_asker *asker)
 {
         return asker->over_tcp || !principal_is_local(principal->text);
 }
 
-/* Returns the name that the rule is compared with. For built-in rules, the node's own user counts as root. */
+/* Returns the user name that is compared with the rule's list of users, or "" if the name has not been looked up yet.
+ * For built-in rules, the user who runs the node counts as root. */
 static const char *user_of(const struct lock_rule *rule, const struct principal *principal,
                            const struct lock_asker *asker)
 {
@@ -261,7 +268,7 @@ static void insert_rule(struct lock_rules *rules, size_t place, const struct loc
 }
 
 /* Notes that the next base snapshot must write or delete the row of this slot. If a rule was set and removed again
- * since the last base snapshot, it never got a row, so there is nothing to do. */
+ * since the last base snapshot, the slot never got a row, so it does not count as dirty. */
 static void mark_dirty(struct lock_rules *rules, unsigned slot)
 {
         rules->dirty_count -= rules->dirty[slot];

@@ -1,7 +1,8 @@
 /* rules.h - the rules that say who may acquire which lock (G1 to G7).
  *
  * A rule names a lock or a prefix, such as "deploy/", and lists the users and hosts that it allows. If several rules
- * cover a lock, the longest one decides. If none does, everybody may acquire the lock. format/rule.h has the syntax.
+ * cover a lock, the one with the longest name decides. If no rule covers it, everybody may acquire the lock.
+ * format/rule.h has the syntax.
  *
  * An operator sets a rule by a log entry, so the rules are a part of the replicated table. The leader checks them only
  * when it decides a request. So a new rule does not affect the clients that already hold a lock or wait for it. */
@@ -16,19 +17,21 @@
 struct lock_rule {
         struct lock_name name;
         char who[LIMIT_RULE_BYTES + 1]; /* the allowed users and hosts; "" in an entry that removes the rule */
-        char by[RULE_BY_BYTES + 1];
-        /* The index and the time of the entry that set the rule. A built-in rule has an index that no log reaches. */
+        char by[RULE_BY_BYTES + 1];     /* the operator who set the rule, such as "root@db1" */
+        /* The index and the time of the entry that set the rule. The rules for dlock's own locks are built in. They
+         * have no entry, and get an index that is higher than any real one. */
         uint64_t index, wall_ms;
         unsigned slot; /* its place in slots[], which is also a part of its key in the database */
 };
 
 struct lock_rules {
-        size_t count, dirty_count;
-        bool is_active;     /* there is a rule, or one is in flight */
-        bool guards_alarms; /* guests may not take the locks of alarms; set from LEVEL_ALARMS on */
+        size_t count, dirty_count; /* the number of rules, and of true elements in dirty[] */
+        bool is_active;            /* there is a rule, or one is in flight */
+        bool guards_alarms;        /* guests may not take the locks of alarms; set from LEVEL_ALARMS on */
         /* On the leader, the name of the rule whose entry is appended but not applied yet. It is empty if there is
          * none. */
         struct lock_name in_flight;
+        /* Both arrays point to the same rules. sorted[] is ordered by name. In slots[], a rule keeps its position. */
         struct lock_rule *sorted[LIMIT_RULES], *slots[LIMIT_RULES];
         /* For each slot: whether it has changed since the last base snapshot, and whether the database has a row for
          * it. */
@@ -40,7 +43,7 @@ void lock_rules_done(struct lock_rules *rules);
 
 /* --- deciding --- */
 
-/* A quick check, which spares a cluster without rules all other work. If it returns false, no rule covers any lock of
+/* A quick check, so that a cluster without rules can skip the search. If it returns false, no rule covers any lock of
  * this request. */
 static inline bool lock_rules_may_cover(const struct lock_rules *rules, const struct lock_request *request)
 {
@@ -48,11 +51,11 @@ static inline bool lock_rules_may_cover(const struct lock_rules *rules, const st
                memcmp(request->name.text, RULE_RESERVED, sizeof(RULE_RESERVED) - 1) == 0;
 }
 
-/* Returns the rule that decides about this lock, which is the longest one that covers it (G1), or NULL if there is
- * none. If except is not NULL, the rule with that name is skipped. */
+/* Returns the rule that decides about this lock, or NULL if no rule covers it. Among several rules, the one with the
+ * longest name decides (G1). The parameter "except" is the name of a rule to ignore, or NULL. */
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except);
 /* True if a rule gives rights to this particular member name, as "@web-3" does and "@web*" does not. The leader never
- * chooses such a name for a new member, which would get those rights by accident (G6). */
+ * chooses such a name for a new member, because that member would get the rights by accident (G6). */
 bool lock_rules_single_out(const struct lock_rules *rules, const char *host);
 /* Returns the rule with exactly this name, or NULL. */
 const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name);
@@ -60,8 +63,9 @@ const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const s
  * looked up first. rule may be NULL, which allows everybody. */
 enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct principal *principal,
                                   const struct lock_asker *asker);
-/* Checks each lock of a request in the same way. The outcome is LOCK_LATER while a change of a rule that covers one of
- * the locks is in flight, so that no later entry is decided by the old rule (G3). */
+/* Checks the user against the rule of each lock in the request, as lock_rule_judge does. If an entry in flight changes
+ * a rule that covers one of these locks, the outcome is LOCK_LATER. Otherwise the request would come after that entry
+ * in the log, but would have been decided by the old rule (G3). */
 struct lock_answer lock_rules_judge(const struct lock_rules *rules, const struct lock_request *request);
 /* Writes the message that explains a LOCK_FORBIDDEN to the user. host is the name of the member that the client
  * asked. */
@@ -73,16 +77,18 @@ void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer
 void lock_rule_put(struct bytes *bytes, const struct lock_rule *rule);
 /* Decodes the body of an entry that sets a rule. Returns false if it is malformed. */
 bool lock_rule_get(const void *body, size_t size, struct lock_rule *ret_rule);
-/* The leader calls this when it has appended an entry for the rule with this name. It passes NULL when it loses its
- * leadership, and so no longer expects that entry. */
+/* The leader calls this when it has appended an entry for the rule with this name. A leader that loses its leadership
+ * calls it with NULL, because the entry may then never be applied. */
 void lock_table_expect_rule(struct lock_table *table, const struct lock_name *name);
 void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *moment, const struct lock_rule *rule);
 
 /* --- storing and loading, for image.c --- */
 
-/* A rule is stored as an image of the kind LOCK_IMAGE_PROMISE, so the database needs no table for rules. Its key is
- * this prefix and the number of its slot. */
+/* An "image" is a record in the form of a database row. Rules share the kind LOCK_IMAGE_PROMISE with some unrelated
+ * records, so the database needs no extra table for them. The key of a rule's row is this prefix and the number of its
+ * slot, such as "rule 7". */
 #define LOCK_RULE_KEY "rule "
+/* Makes the image of one dirty slot, and marks that slot as clean. Returns false if no slot is dirty. */
 bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image);
 void lock_rules_make_image(const struct lock_rules *rules, unsigned slot, struct lock_image *image);
 bool lock_rules_load(struct lock_rules *rules, const char *key, const char *label, uint64_t number, const void *body,

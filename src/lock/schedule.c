@@ -3,6 +3,7 @@
 
 #include "base/cleanup.h"
 
+/* True if the job has no alarm time yet, or if its last run has not failed and its alarm time has not come. */
 static bool is_well(const struct lock_schedule *schedule, uint64_t now_ms)
 {
         return schedule->alarm_age_ms == 0 || (!schedule->has_failed && now_ms < schedule->alarm_age_ms);
@@ -21,8 +22,9 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
         schedule->tries = 0;
 }
 
-/* Moves the alarm by the difference between the new grace and the old one, but not into the past. It does not compute
- * the alarm anew, because then a declaration that is repeated every few minutes could postpone it for ever. */
+/* Moves the alarm time by the difference between the new grace and the old one, but not into the past. The alarm time
+ * is not computed anew from now_ms. Otherwise a host that declares the job again every few minutes would postpone the
+ * alarm for ever. */
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms)
 {
         if (schedule->alarm_age_ms != 0 && is_well(schedule, now_ms))
@@ -38,7 +40,7 @@ void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms)
 }
 
 /* The schedule advances only if its next due time has passed during the pause. Otherwise a client whose clock is behind
- * could move it back, and the last due time would run again (L13). */
+ * could move the schedule back, and the last due time would run again (L13). */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms)
 {
         if (now_ms >= schedule->next_age_ms)
@@ -46,8 +48,8 @@ void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start
         lock_schedule_succeed(schedule, now_ms);
 }
 
-/* A run may last until the next due time, but a day at most. If it has not ended after that and the grace, it counts as
- * hung, and the alarm goes off. */
+/* A run may last until the next due time, but a day at most. After that it still gets the grace. If it has not ended by
+ * then, it counts as hung, and the alarm goes off. */
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms)
 {
         uint64_t until_ms = MIN(schedule->next_age_ms, now_ms + LIMIT_DUE_RUN_MS);
@@ -64,8 +66,9 @@ void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms)
         expect_next(schedule, now_ms);
 }
 
-/* If another run will follow soon, the job gets its grace to succeed. Otherwise it is in trouble at once. A failure
- * never postpones the alarm (L8). */
+/* Another run follows soon if the job has --until-success, or if its next due time comes within the grace. Then the
+ * alarm waits for the grace, so that this run can succeed. Otherwise the job is in trouble at once. A failure never
+ * postpones the alarm (L8). */
 void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms)
 {
         bool runs_again_soon = until_success || schedule->next_age_ms < now_ms + schedule->grace_ms;

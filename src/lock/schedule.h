@@ -1,11 +1,12 @@
 /* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (L7, L8).
  *
  * Clients compute the due times, so the cluster stores only two of them: the last one that is done, and the next one.
- * It also stores alarm_age_ms, the moment from which the job is in trouble. Normally that is the next due time plus the
- * grace. A success moves this moment forward, and a failure can only bring it nearer. So if no host runs the job at
- * all, the job gets into trouble without any further entry.
+ * It also stores alarm_age_ms, the alarm time. From that moment on the job is "in trouble", which means that it is
+ * reported as a problem. Normally that is the next due time plus the grace. A success makes the alarm time later, and a
+ * failure can only make it earlier. So if no host runs the job at all, the job gets into trouble without any further
+ * entry.
  *
- * These functions change only the struct. job.c stores it in the record of the job. now_ms is the age of the
+ * These functions change only the struct. job.c stores the struct in the record of the job. now_ms is the age of the
  * cluster. */
 #pragma once
 
@@ -13,18 +14,18 @@
 
 struct lock_schedule {
         char text[LIMIT_NOTE_BYTES + 1];      /* the schedule; "": the job has none, and all other fields are zero */
-        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* the job's owner, in the form that a run records */
+        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* the job's owner, such as "uid:1000" */
         uint64_t done_wall_ms, next_wall_ms, next_age_ms, tries; /* see struct due_record in base/due.h */
         uint64_t grace_ms;
         uint64_t alarm_age_ms; /* the job is in trouble from this age on; 0: not set yet */
         bool has_failed;       /* the last run that has ended did not succeed */
 };
 
-/* Advances the schedule: the due time in start counts as done, and the one after it becomes the next due time. */
+/* Advances the schedule: start->due_wall_ms counts as done, and start->next_wall_ms becomes the next due time. */
 void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms);
-/* Call this after the job was declared. It sets the alarm for the next due time, unless the job is in trouble or its
- * last run has failed. */
+/* Call this after a client has declared the job, which sets its schedule without a run. It sets the alarm for the next
+ * due time, unless the job is in trouble or its last run has failed. */
 void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms);
 /* Call this when a pause ends. The due times that passed during the pause count as done, and any trouble is over. */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);

@@ -8,10 +8,11 @@ struct lock_usage {
         /* The user, as principal_account names it, or NULL for the whole cluster. It is valid until the table
          * changes. */
         const char *account;
-        uint64_t used, most;
+        uint64_t used, most; /* the current count, and its limit */
 };
 
-/* Compares the whole cluster and each user with their limits, and reports the one that has used the largest fraction.
- * Returns false if the counts are unreliable, because they include expired records that no entry has removed yet. */
+/* Looks at one kind of limit, such as the number of locks. The cluster as a whole has such a limit, and so has each
+ * user. Reports the cluster or the user that has used the largest fraction of its limit. Returns false if the counts
+ * are too high, because they include expired records that no entry has removed yet. */
 bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,
                              struct lock_usage *ret_usage);
