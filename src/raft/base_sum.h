@@ -3,8 +3,8 @@
  *
  * The base snapshot is the lock table as the database stores it, one row for each record. A bad disk can change or lose
  * a row without any error. So from LEVEL_SUM on, each base snapshot includes one more row, with the key "sum" in the
- * table "promise". Its number is the sum of the hashes of all other rows. Its body is a format byte and the index of
- * the base snapshot.
+ * database table "promise", which holds various single rows. The field "number" of that row is the sum of the hashes of
+ * all other rows. Its field "body" is a format byte and the index of the base snapshot.
  *
  * To check a base snapshot, a reader adds up the hashes again, and compares the result with that row. */
 #pragma once
@@ -22,8 +22,9 @@
 /* The state of one check. Start with zeros, pass every row to base_sum_add in any order, and then call
  * base_sum_is_right. */
 struct base_sum {
-        uint64_t counted;
-        uint64_t stored, index; /* as the row "sum" has them; 0 if that row is missing or malformed */
+        uint64_t counted; /* the sum of the hashes of the rows so far */
+        /* The sum and the index that the row "sum" contains. Both are 0 if that row is missing or malformed. */
+        uint64_t stored, index;
 };
 
 static inline bool base_has_sum(const struct raft_base *base)

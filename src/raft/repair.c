@@ -1,7 +1,8 @@
 /* repair.c - the leader repairs a damaged member by sending it a snapshot. repair.h explains the state of that member.
  *
- * The snapshot must be newer than the member's table. So the leader notes the index that it must reach, and appends an
- * empty entry if the log is not that long. It starts to send when its own base snapshot has reached that index. */
+ * The snapshot must be newer than the member's table. So the leader sets repair_index to the index after the last entry
+ * that the member has applied. If the leader's log is not that long, it appends an empty entry. It starts to send when
+ * its own base snapshot has reached repair_index. */
 #include "raft/repair.h"
 
 #include "raft/internal.h"
@@ -12,9 +13,9 @@ void raft_mark_damaged(struct raft *raft)
         raft->asked_to_lead = 0;
 }
 
-/* A repair is expensive: it can cost an entry and a copy of the table, and it restarts the transfer of an older
- * snapshot to another member. A guest is not trusted, and could report damage all the time. So a guest is repaired at
- * most once a minute, and only while no trusted member needs a snapshot (K4). */
+/* A repair is expensive: it can cost an entry and a copy of the table. And if another member is just receiving an older
+ * snapshot, that transfer has to start again. A guest is not trusted, and could report damage all the time. So a guest
+ * is repaired at most once a minute, and only while no trusted member needs a snapshot (K4). */
 static bool may_repair(const struct raft *raft, const struct progress *progress)
 {
         if (progress->repair_index != 0 || !raft_may_propose(raft))
@@ -39,8 +40,8 @@ void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied)
                 (void)raft_propose(raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
-/* Switches the member to a snapshot as soon as the base snapshot is new enough. Until then the member keeps getting
- * entries, because the leader may need its acknowledgements to commit them. */
+/* Switches the member to a snapshot as soon as the leader's base snapshot has reached repair_index. Until then the
+ * member keeps getting entries, because the leader may need its acknowledgements to commit them. */
 void raft_repair_flush(struct raft *raft, struct progress *progress)
 {
         if (progress->repair_index == 0 || raft->base_index < progress->repair_index ||

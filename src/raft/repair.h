@@ -13,7 +13,7 @@
 
 /* Tells Raft that this node's table is damaged. Installing a snapshot ends that state. */
 void raft_mark_damaged(struct raft *raft);
-/* Call this when a member reports that it is damaged. applied is the last entry that it has applied, so it needs a
- * snapshot with a higher index. The member repeats its report at least once in each election timeout. Only a leader
- * acts on it. */
+/* Call this when a member reports that it is damaged. The parameter "applied" is the index of the last entry that the
+ * member has applied, so the member needs a snapshot with a higher index. The member repeats its report at least once
+ * in each election timeout. This function does nothing unless this node leads. */
 void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied);

@@ -9,8 +9,8 @@
 
 /* --- a leader remembers what the other voters have acknowledged (P10) --- */
 
-/* Returns the record of this voter. If it has none, it gets an unused record, or that of a node that no longer votes.
- * Returns NULL if all records are in use. */
+/* Returns the record of this voter. A voter without a record gets an unused one, or takes over the record of a node
+ * that no longer votes. Returns NULL if all records are in use. */
 static struct voter_memory *memory_of(struct raft *raft, uint64_t node)
 {
         struct voter_memory *all = raft->memories, *place = NULL;
@@ -26,8 +26,8 @@ static struct voter_memory *memory_of(struct raft *raft, uint64_t node)
         return place;
 }
 
-/* Updates the acked index of a voter. Only committed entries count, because a later leader may rightly replace the
- * others. */
+/* Updates the acked index of a voter. Only committed entries count, because a later leader may rightly replace
+ * uncommitted ones. */
 void raft_remember(struct raft *raft, const struct progress *progress)
 {
         uint64_t index = MIN(progress->match, raft->commit), term = 0;
@@ -114,8 +114,9 @@ void raft_hear_candidate(struct raft *raft, const struct raft_message *message)
         memory->log = (struct raft_acked){ .log_term = message->log_term, .index = message->index };
 }
 
-/* Ends the doubt when this node has stored all that the leader has committed. The leader's commit index must be in its
- * own term, because only then does it cover everything that earlier leaders committed. */
+/* Clears doubts_log when this node has stored all entries that the leader has committed. The entry at the leader's
+ * commit index must be from the current term. Only then does that index cover everything that earlier leaders
+ * committed. */
 void raft_hear_commit(struct raft *raft, uint64_t commit)
 {
         uint64_t term;
@@ -125,9 +126,9 @@ void raft_hear_commit(struct raft *raft, uint64_t commit)
                 raft->doubts_log = false;
 }
 
-/* True if this node may vote for a node whose log ends at this position. That node may be this one. The log must reach
- * this node's acked index. While this node doubts its own log, the log must also be at least as new as that of every
- * other voter. */
+/* True if this node may vote for a candidate whose log ends at log_term and index. The candidate may be this node
+ * itself. The candidate's log must reach this node's acked index. While doubts_log is set, the candidate's log must
+ * also be at least as new as the log of every other voter. */
 bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);

@@ -4,11 +4,11 @@
  * restores its host from a disk snapshot or a file backup. It could then help to elect a leader that lacks a committed
  * entry, and a lock could get two holders. Three checks guard against that:
  *
- * - A leader remembers each voter's acked index: the newest committed entry that the voter has acknowledged. It tells
- *   the voter when they link again. If the voter lacks that entry, it votes only for nodes that have it (P10).
+ * - A leader remembers each voter's acked index: the newest committed entry that the voter has acknowledged. It sends
+ *   that index to the voter when they link again. A voter that lacks the entry votes only for nodes with it (P10).
  * - A node that finds that its database file is a copy doubts its log. It votes for nobody until it has caught up with
  *   a leader, or knows where the logs of all other voters end (P11).
- * - If a wrong leader was elected all the same, a node that has committed more notices the contradiction, and stops. */
+ * - If a wrong leader was elected all the same, it lacks a committed entry. A node that notices this stops. */
 #pragma once
 
 #include <stdbool.h>
@@ -27,20 +27,21 @@ struct raft_acked {
 
 /* Returns the newest committed entry that this voter has acknowledged to this node, or NULL if none is known. */
 const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node);
-/* Returns the same for all voters, so that the caller can store it. ret_all_acked[i] belongs to the voter ret_nodes[i],
- * which is 0 if that element is unused. */
+/* Returns the acked indexes of all voters, so that the caller can store them. ret_all_acked[i] belongs to the voter
+ * ret_nodes[i], and ret_nodes[i] is 0 if that element is unused. */
 void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_all_acked[LIMIT_VOTERS]);
-/* After a restart, and before the first event: restores one element that raft_all_acked returned. place is its position
- * in the arrays. */
+/* Restores one element that raft_all_acked returned before a restart. Call it before Raft handles its first message or
+ * timer. The parameter "place" is the element's position in the arrays. */
 void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked);
-/* Call this when another node reports what this node has acknowledged to it. If the log lacks that entry, this node was
- * rolled back. */
+/* Call this when another node sends this node's acked index. If this node's log lacks that entry, this node was rolled
+ * back. */
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
-/* Returns the last node whose report proved that this node was rolled back, or 0 if none did. ret_acked gets the
- * report. */
+/* Returns the last node whose report proved that this node was rolled back, or 0 if none did. *ret_acked gets the acked
+ * index that was reported. */
 uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked);
 
-/* Call this before the first event if the database file is a copy, and so may be out of date. */
+/* Call this if the database file is a copy, and so may be out of date. Call it before Raft handles its first message or
+ * timer. */
 void raft_doubt_log(struct raft *raft);
 /* True from raft_doubt_log on, until the node has caught up with a leader or has become the leader. */
 bool raft_doubts_log(const struct raft *raft);
