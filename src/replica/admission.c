@@ -1,12 +1,14 @@
 /* admission.c - decides which nodes may link to this one.
  *
- * The configuration lists each member with its public key. A process on another host is accepted as a member only if
- * its link proves that key (K1). A process on this host needs no key, because the kernel tells who runs it.
+ * The configuration lists each member with its public key. A process on another host is accepted as a member only if it
+ * proves on the link that it has the matching private key (K1). A process on this host needs no key, because the kernel
+ * tells who runs it.
  *
  * A node that was off for a while has an old configuration, and would refuse the members that have joined since. Two
- * things prevent that. Members send each other their newest committed configuration when they link, and a node uses
- * this "heard" configuration until its own log has caught up. And the leader signs the key of each new member, so that
- * a node that knows the signer can accept the new member without knowing it. */
+ * things prevent that. First, members send each other their newest committed configuration when they link. The receiver
+ * uses this "heard" configuration until its own log has caught up. Second, the leader signs the key of each new member.
+ * So a node that knows that leader's key can accept the new member, although the new member is not in its
+ * configuration. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -70,8 +72,8 @@ bool replica_hear_members(struct replica *replica, uint64_t index, const void *b
         return true;
 }
 
-/* The other node may have been off while members joined. Without the newer configuration, it would refuse their
- * links. */
+/* Sends the newest committed configuration to the other node. That node may have been off while members joined, and
+ * would otherwise refuse their links. */
 void replica_tell_members(struct replica *replica, uint64_t node)
 {
         const struct raft_configuration *newest = raft_configuration_at(replica->raft, raft_commit(replica->raft));
@@ -93,7 +95,8 @@ void replica_tell_members(struct replica *replica, uint64_t node)
 /* --- who may link --- */
 
 /* True if a known member that is not a guest has signed the key of the node that wants to link. The leader that
- * admitted that node made the signature. It lets the two nodes link even if all other members are lost. */
+ * admitted that node made the signature. With it, the new node can link to this one even if no other member is left to
+ * send this node a newer configuration. */
 static bool is_vouched_for(const struct replica *replica, const struct link_proof *proof)
 {
         const struct raft_member *member = replica_next_member(replica, 0);
@@ -106,8 +109,8 @@ static bool is_vouched_for(const struct replica *replica, const struct link_proo
 }
 
 /* Judges a node that claims an id that is not in the configuration. An id is the index of the entry that admitted the
- * node. If this node has seen that index, the member must have been removed since. Otherwise it may have joined while
- * this node was off. */
+ * node. If this node knows the committed configuration up to that index, the other node must have been removed since.
+ * Otherwise the other node may have joined while this node was off. */
 static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
@@ -119,8 +122,8 @@ static enum replica_verdict judge_stranger(const struct replica *replica, uint64
                                                                                                 : REPLICA_NOT_YET;
 }
 
-/* A process on another host must prove the member's key on an encrypted link (K1). A member that joined before there
- * were keys has none to prove. */
+/* A process on another host must prove the member's key on an encrypted link (K1). A member that joined below
+ * LEVEL_KEYS may have no key in the configuration yet, and then need not prove one. */
 static enum replica_verdict judge_key(const struct raft_member *member, const struct link_proof *proof)
 {
         if (proof->is_local || digest_is_null(&member->key))

@@ -5,9 +5,9 @@
  * time plus all time without a leader.
  *
  * While a node hears a leader, it takes the age from that leader. Otherwise it counts on with its own monotonic clock.
- * To bridge a restart, it stores the wall-clock time at which the age was 0, and calls that the birth of the cluster.
- * In an election, each vote carries the voter's age, and the new leader takes the median. So one wrong clock does not
- * change the age. */
+ * That clock does not help across a restart. So the node also stores the "birth" of the cluster, which is the
+ * wall-clock time at which the age was 0. In an election, each vote carries the voter's age, and the new leader takes
+ * the median. So one wrong clock does not change the age. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,13 +17,14 @@
 
 /* After a restart of all nodes, cluster time continues from the last entry, and the time since that entry is lost. To
  * lose little, an idle leader appends an empty entry after IDLE_ENTRY_MS. A restored or recovered cluster first waits
- * for old leases to expire. During that wait the leader uses QUIET_ENTRY_MS, so that a restart does not make the wait
- * begin again. */
+ * for old leases to expire. During that wait the leader appends an empty entry after only QUIET_ENTRY_MS, so that a
+ * restart does not make the wait begin again. */
 #define IDLE_ENTRY_MS (10 * 60 * 1000)
 #define QUIET_ENTRY_MS 10000
 
-/* A node stores the birth of the cluster, by its own wall clock, in this row of the table "promise". The row's label is
- * the id of the node. A snapshot brings along the row of its sender, and the label tells the receiver to ignore it. */
+/* A node stores the birth of the cluster, by its own wall clock, in the row with this key in the database table
+ * "promise". The row's label is the id of the node. A snapshot contains the sender's row. The receiver sees another
+ * node's id in the label, and ignores that row. */
 #define BORN_KEY "born"
 #define BORN_BODY "\1" /* only a format byte; the time is in the row's number */
 /* The row is written again if the birth has moved by this much, which happens when somebody sets the wall clock. */
@@ -39,8 +40,8 @@ void replica_keep_time(struct replica *replica)
                 (void)raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
-/* True if the leader's age can be trusted. That is so once this node has applied an entry of the leader's term, because
- * the first entry of a term adds the time without a leader. */
+/* True if the age according to the leader can be trusted. That is so once this node has applied an entry of the
+ * leader's term, because the first entry of a term adds the time without a leader. */
 static bool leader_is_settled(const struct replica *replica)
 {
         return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft) &&
@@ -52,8 +53,9 @@ static uint64_t told_age_ms(const struct replica *replica)
         return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 }
 
-/* Returns the leader's age if the leader has sent a new one, and otherwise this node's own count. Just after this host
- * was suspended, the leader's age may be from before the suspension, so it cannot lower the count then. */
+/* Returns the age according to the leader, if that has changed since the last count. Otherwise it returns this node's
+ * own count. Just after this host was suspended, the leader's value may be from before the suspension. So until
+ * wary_until, the leader's value may raise the count, but not lower it. */
 static uint64_t corrected_age_ms(const struct replica *replica)
 {
         const struct age *age = &replica->age;

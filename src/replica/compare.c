@@ -8,8 +8,9 @@
 /* Cluster time is divided into spans of this length, and each node computes its sum at the first entry of each span. So
  * the nodes of a busy cluster pick the same entries. All versions of dlockd must use the same length. */
 #define SPAN_MS 10000
-/* A node also computes its sum when no entry has come for this time, multiplied by the number of members. So a node in
- * a large cluster sends no more reports in a second than one in a small cluster. */
+/* A node also computes its sum when no entry has come for a while. That while is this time multiplied by the number of
+ * members, such as one second with five members. Each sum is sent to all members, so the longer wait keeps a node in a
+ * large cluster from sending more reports per second. */
 #define QUIET_MS_PER_MEMBER 200
 
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node)
@@ -62,7 +63,8 @@ static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
 }
 
 /* If there is only one voter, its sum alone does not prove that a learner is wrong. Such a pair is often a cluster of
- * two voters, one of which has given up its vote for a restart (M5). So a single voter outvotes only guests. */
+ * two voters, one of which has given up its vote for a restart (M5). So a single voter outvotes only guests.
+ * replica_believes is false for a guest. */
 static bool can_be_outvoted(const struct replica *replica)
 {
         return replica->comparison.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));

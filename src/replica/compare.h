@@ -4,8 +4,9 @@
  * that. To notice it, each node computes the sum of its table, which is a checksum over all records. It sends the
  * latest sum, with its index, to all linked members.
  *
- * Two sums can be compared only if they have the same index. So all nodes compute theirs at the same entries, such as
- * the first one in every ten seconds, and also when no new entry has come for a moment.
+ * Two sums can be compared only if they have the same index. So all nodes compute their sums after the same entries,
+ * such as the first entry in every ten seconds of cluster time. A node also computes its sum when no new entry has come
+ * for a moment.
  *
  * If a majority of the voters agrees on a sum that differs from a node's own, that node is outvoted, and counts as
  * damaged (damage.h). This can happen to the leader too. */
@@ -16,11 +17,13 @@
 /* The latest sum that one member has reported, and how it compares with this node's. */
 struct table_report {
         uint64_t node;
-        uint64_t index, sum; /* the sum after the entry at index; index 0: there is no sum yet */
+        /* sum is the sum of the table after the log entry at this index. If index is 0, there is no sum yet. */
+        uint64_t index, sum;
         /* The last index at which the member's sum was equal to this node's, or 0. In this node's own report, it is the
          * last index at which a majority of the voters, and all linked voters, had this node's sum. */
         uint64_t equal_index;
-        uint64_t repaired_until_ms; /* the member was repaired recently, which is shown until this time */
+        /* After a repair of the member, the status mentions that repair until this time. */
+        uint64_t repaired_until_ms;
         bool is_damaged;
         bool differs; /* its sum differed from this node's at the last comparison */
 };
@@ -32,13 +35,13 @@ struct comparison {
         uint64_t voters[LIMIT_VOTERS]; /* the voters at the entry own.index */
         size_t voter_count;
         uint64_t applied_ms;     /* when the table last changed */
-        uint64_t next_report_ms; /* when to send the own report; UINT64_MAX: it has been sent */
+        uint64_t next_report_ms; /* when to send this node's report; UINT64_MAX: it has been sent */
 };
 
 /* Returns the report of a member, or of this node. Returns NULL if the member has sent none since it linked. */
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node);
-/* Returns the time since the member was last repaired, which is at least 1. Returns 0 if it reports no recent
- * repair. */
+/* Returns the milliseconds since the member was last repaired, but at least 1. Returns 0 if the member reports no
+ * recent repair. */
 uint64_t compare_repaired_ago_ms(const struct replica *replica, const struct table_report *report);
 
 /* --- for the files of replica/ --- */

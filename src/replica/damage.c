@@ -74,8 +74,8 @@ bool replica_has_right_sum(const struct replica *replica)
         return base_sum_is_right(&replica->stored.sum, &replica->base);
 }
 
-/* A bad row can be skipped only if a leader can repair this node. The only voter has no other leader, and below
- * LEVEL_SUM the leader's version may be too old. */
+/* A bad row can be skipped only if a leader can repair this node. If this node is the only voter, no other node can
+ * lead. And below LEVEL_SUM, the leader's version may be too old to make repairs. */
 bool replica_skip_bad_row(struct replica *replica)
 {
         if (!base_has_sum(&replica->base) || is_only_voter(replica))
@@ -101,8 +101,9 @@ bool replica_verify_loaded(struct replica *replica)
 
         if (is_well_formed && replica_has_right_sum(replica))
                 return true;
-        /* The sum belongs to a newer base snapshot than the meta row names, so the meta row is out of date. That row
-         * also holds this node's term and vote, which no other node can restore. */
+        /* The database has a "meta" row, from which replica->base.index was read. If the stored sum belongs to a newer
+         * base snapshot, the meta row is out of date. The meta row also holds this node's term and vote. No other node
+         * can restore those, so a repair would not help. */
         if (replica->stored.sum.index > replica->base.index)
                 return false;
         if (!is_well_formed && !replica_skip_bad_row(replica))
@@ -114,7 +115,8 @@ bool replica_verify_loaded(struct replica *replica)
 
 /* --- writing --- */
 
-/* Makes the row "sum" from the table and this node's own two rows. more is added to the result. */
+/* Makes the row "sum". It adds up the sum of the lock table, the hashes of the two rows that struct stored_rows
+ * describes, and the parameter "more". */
 static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t more, struct raft_record *ret_row)
 {
         struct bytes *body = &replica->sum_body;
@@ -136,8 +138,8 @@ static bool write_sum(struct replica *replica, const struct raft_base *base, uin
         return true;
 }
 
-/* The sum includes the rows of the addresses. A node that has just become damaged adds 1 to make the sum wrong, so that
- * it is still damaged after a restart (U5). */
+/* The sum also includes the rows with the addresses of the members. A node that has just become damaged adds 1 to make
+ * the sum wrong, so that it is still damaged after a restart (U5). */
 bool damage_write_sum(struct replica *replica, struct raft_record *ret_row)
 {
         uint64_t more = replica->must_spoil_sum ? 1 : 0;

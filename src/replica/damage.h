@@ -4,8 +4,9 @@
  * nothing from its table. It reports the damage to the other members (compare.c), and the leader repairs it by sending
  * a snapshot (raft/repair.h). The requests of its clients wait until then.
  *
- * The damage must also survive a restart. If the rows on disk do not show it already, the node stores a wrong sum with
- * them on purpose, so that the next start finds them damaged. */
+ * The damage must also survive a restart. The rows on disk are stored with a checksum, the row "sum" (raft/base_sum.h).
+ * If that checksum is not wrong already, the node stores a wrong one on purpose. So the next start finds the damage
+ * again. */
 #pragma once
 
 #include "raft/base_sum.h"
@@ -25,7 +26,8 @@ bool replica_is_beyond_repair(const struct replica *replica);
 /* The number of repairs since this process started. */
 uint64_t replica_repair_count(const struct replica *replica);
 /* Call this if the rows on disk turn out to be wrong while the node runs. The node then counts as damaged, so that a
- * snapshot replaces them. If it is the only voter, nobody could send one, so it goes on with its table in memory. */
+ * snapshot replaces those rows. If the node is the only voter, nobody could send a snapshot, so it goes on with its
+ * table in memory. */
 void replica_distrust_disk(struct replica *replica);
 
 /* --- loading --- */
@@ -38,14 +40,16 @@ bool replica_skip_bad_row(struct replica *replica);
 bool replica_verify_loaded(struct replica *replica);
 /* True if the loaded rows match their stored sum. The answer is valid only until the next base snapshot is taken. */
 bool replica_has_right_sum(const struct replica *replica);
-/* For a restore or a recovery, after replica_apply_log. Makes the row "sum" for the base snapshot of the new cluster,
- * which has the same table but no addresses of members. Returns false if the feature level of base has no such row. */
+/* Call this in a restore or a recovery, after replica_apply_log. It makes the row "sum" for the base snapshot of the
+ * new cluster, which has the same table but no addresses of members. Returns false if that base snapshot is below
+ * LEVEL_SUM, and so needs no such row. */
 bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row);
 
 /* --- for the files of replica/ --- */
 
-/* The sum of a base snapshot also covers two rows that are neither in the lock table nor in the directory of addresses:
- * those of clock.c and rollback_guard.c. This struct keeps their hashes. */
+/* The sum of a base snapshot also covers two rows that hold neither a record of the lock table nor the address of a
+ * member. One has the birth of the cluster (clock.c), and the other has the acked indexes (rollback_guard.c). This
+ * struct keeps their hashes. */
 struct stored_rows {
         struct base_sum sum; /* over the rows that were loaded */
         uint32_t born_hash, acked_hash;
@@ -56,5 +60,6 @@ void damage_begin(struct replica *replica, enum damage damage);
 void damage_end(struct replica *replica);
 /* Call this with each row that is loaded. */
 void damage_count_row(struct stored_rows *stored, const struct raft_record *row);
-/* Makes the row "sum" for the base snapshot that was just taken. Returns false if its feature level has no such row. */
+/* Makes the row "sum" for the base snapshot that was just taken. Returns false if that base snapshot is below
+ * LEVEL_SUM, and so needs no such row. */
 bool damage_write_sum(struct replica *replica, struct raft_record *ret_row);

@@ -1,15 +1,16 @@
-/* evict.c - the leader ends everything that one user has, at an operator's request.
+/* evict.c - an operator can "evict" a user. The leader then ends all sessions, waiters, holds and periods of that user.
  *
  * A user can have millions of records, so an eviction takes many iterations. It has four stages, which scan the
  * sessions, the waiters, the holds and the periods. Each iteration looks at a batch of records, and proposes one entry
  * for each that belongs to the user. Anything that the user acquires after the start of the eviction stays.
  *
- * A stage begins only when all entries that were appended before it are applied. So it sees what the previous stage has
- * left: for example, a lock that its holder has just taken out of its session, or a lock that a waiter of the user was
- * granted in the meantime.
+ * A stage begins only when all entries that were appended before it are applied. So the stage sees what the previous
+ * stage has left. One example is a lock that was detached from the user's session just before that session ended.
+ * Another is a lock that one of the user's waiters was granted in the meantime.
  *
- * Only the leader's memory has the progress. If the leader changes, a request that still waits for its answer starts
- * again on the new leader. If the operator was already told that the eviction goes on, the operator must ask again. */
+ * The progress of an eviction is kept only in the leader's memory, so it is lost if the leader changes. If the
+ * operator's request still waits for its answer then, the new leader starts the eviction again. But a long eviction is
+ * answered early, with the news that it is still running. After such an answer, the operator must ask again. */
 #include <string.h>
 
 #include "format/principal.h"
@@ -33,19 +34,19 @@ void replica_evict(const struct replica *replica, const struct admin_request *re
         eviction->until = eviction->from = raft_last(replica->raft);
 }
 
-/* Returns false while the eviction waits for entries to be applied. It needs no extra iteration then, because their
- * commit wakes the node anyway. */
+/* Returns false while the eviction waits for entries to be applied. The event loop may sleep then, because the commit
+ * of those entries wakes it anyway. */
 bool replica_eviction_has_more(const struct replica *replica, const struct eviction *eviction)
 {
         return eviction->stage != COMMIT && replica->applied >= eviction->from && replica_may_decide(replica);
 }
 
-/* Proposes the entry that ends one record. Pass session for a session, token for a waiter, and both name and token for
- * a hold or a period. */
+/* Proposes the entry that ends one record. For a session, pass its id as "session". For a waiter, pass its id as
+ * "token". For a hold or a period, pass both "name" and "token". */
 static void propose_eviction(struct replica *replica, struct eviction *eviction, const char *client, uint64_t session,
                              uint64_t token, const struct lock_name *name)
 {
-        /* This cannot fail, because the id comes from the table. */
+        /* This cannot fail, because the client id comes from the table. */
         (void)client_id_set(&eviction->change.client, client, strlen(client));
         eviction->change.session = session;
         eviction->change.token = token;
@@ -55,14 +56,16 @@ static void propose_eviction(struct replica *replica, struct eviction *eviction,
         eviction->proposed++;
 }
 
-/* True if a record belongs to the evicted user, and is older than the eviction. id is the index that created it. */
+/* True if a record belongs to the evicted user, and is older than the eviction. id is the index of the entry that
+ * created the record. */
 static bool is_evicted(const struct eviction *eviction, const char *principal, uint64_t id)
 {
         return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
 }
 
 /* True if the record's session is ending. The leader then frees the session's locks with entries of its own, and
- * nothing else may touch them (T7). So the eviction waits for the entries so far, and looks at the record again. */
+ * nothing else may touch them (T7). So the eviction waits until all entries that are now in the log are applied, and
+ * then looks at the record again. */
 static bool is_being_freed(const struct replica *replica, struct eviction *eviction, uint64_t session)
 {
         if (!lock_flight_is_ending(replica->flight, replica->table, session))

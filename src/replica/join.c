@@ -10,8 +10,8 @@
  *
  * If a member already has the name, the candidate may replace it, but never while that member is connected (K6).
  *
- * One entry adds the candidate as a learner and counts the use of its invite, so an invite admits no more nodes than it
- * says (K2). The candidate gets its welcome when that entry is committed. */
+ * One entry adds the candidate as a learner and also counts the use of its invite. So an invite for three nodes can
+ * never admit a fourth (K2). The candidate gets the reply JOIN_WELCOME when that entry is committed. */
 #include <stdio.h>
 #include <string.h>
 
@@ -24,7 +24,8 @@
  * timeouts. */
 #define NAME_KEPT_TIMEOUTS 3
 
-/* A request to join that waits for its entry to commit. */
+/* A request to join that waits for its entry to commit. "reply" is the kind of message that will answer it, and "node"
+ * is the new member's id. */
 struct join {
         struct question question;
         enum node_message_kind reply;
@@ -85,8 +86,9 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
         return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
 }
 
-/* True if a member had this name in the cluster that was restored or recovered into this one. The name is kept for that
- * member's host, which may still join again (K7). Such former members are recorded without a key. */
+/* A restore or a recovery makes a new cluster from the data of an old one. True if a member of the old cluster had this
+ * name. The name is kept for that member's host, which may still join again (K7). Such former members are in the list
+ * revoked[], with a null key. */
 static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
 {
         for (size_t i = 0; i < configuration->revoked_count; i++)
@@ -95,10 +97,12 @@ static bool is_kept_name(const struct raft_configuration *configuration, const c
         return false;
 }
 
-/* Chooses the name "STEM-N" or "follower-N" with the lowest free number. It skips the names of members, the names that
- * are kept for a host, and the numbers of other followers on the candidate's host. It also skips a name that a rule
- * singles out, because the candidate would get that rule's rights by accident (G6). Returns false if no name is
- * left. */
+/* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
+ * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
+ *
+ * It skips the names of members, and the names for which is_kept_name is true. Without a stem, it skips the numbers of
+ * other followers on the candidate's host. It also skips a name to which a rule gives rights, as "@web-3" does, because
+ * the candidate would get those rights by accident (G6). */
 static bool choose_name(const struct replica *replica, const struct candidate *candidate,
                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -156,15 +160,15 @@ static enum join_outcome take_place(struct replica *replica, struct candidate *c
                 return configuration->count < LIMIT_MEMBERS ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         if (is_connected(replica, holder) || (!candidate->invite && !is_on_host_of(replica, candidate, holder->id)))
                 return JOIN_NAME_TAKEN;
-        /* The member may only be restarting, so wait a little. With an invite, an operator has decided to replace
-         * it. */
+        /* The member may only be restarting, so wait a little. A candidate with an invite need not wait, because an
+         * operator has decided to replace the member. */
         if (!candidate->invite &&
             raft_silent_ms(replica->raft, holder->id) < NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
                 return JOIN_LATER;
         return JOIN_WELCOME;
 }
 
-/* Returns the member with this key, or NULL if there is none or it is connected. */
+/* Returns the member with this key, if that member is not connected. Otherwise it returns NULL. */
 static const struct raft_member *find_former(const struct replica *replica, const struct digest *key)
 {
         const struct raft_member *member =
@@ -176,9 +180,9 @@ static const struct raft_member *find_former(const struct replica *replica, cons
 /* Returns the newest former member that ran on the candidate's host, or NULL if none is known.
  *
  * A host that joined with a code is recognized by a secret of that host. The first host of a cluster never joined, so
- * it is recognized by its machine id instead. That id is weak evidence, so it is ignored in three cases: the candidate
- * is a guest, which could claim any id; the candidate asks for a name of its own; or former members with different
- * names share the id, as cloned hosts do. */
+ * it is recognized by its machine id instead. The machine id is weak evidence, so it is ignored in three cases. The
+ * first is a candidate that is a guest, because a guest could claim any id. The second is a candidate that asks for a
+ * name of its own. The third is an id that former members with different names share, as cloned hosts do. */
 static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
                                                       const struct candidate *candidate)
 {
@@ -200,7 +204,7 @@ static const struct raft_revoked *find_earlier_member(const struct raft_configur
 }
 
 /* After a restore or a recovery, returns the name that the candidate's host had in the old cluster, if that name is
- * free. Rules name a host by its node, so the host must get the same name to keep its rights (K7). */
+ * free. Rules identify a host by the name of its node, so the host must get the same name to keep its rights (K7). */
 static const char *find_earlier_name(const struct raft_configuration *configuration, const struct candidate *candidate)
 {
         const struct raft_revoked *former = find_earlier_member(configuration, candidate);
@@ -212,7 +216,7 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
 
 /* Finds the name of an invited candidate. The first of these that applies gives the name:
  * - The invite names a member.
- * - The key of a member that is not connected has signed for the candidate. That member has lost its database.
+ * - The candidate's key is signed by a member that is not connected. The candidate takes that member's name.
  * - The candidate's host had a name before a restore or a recovery.
  * - The candidate asks for a name, and the invite has no stem. A guest may not ask, because its name is shown as the
  *   host of its users.
@@ -267,9 +271,10 @@ static enum join_outcome make_uninvited(struct replica *replica, struct candidat
         return take_place(replica, candidate);
 }
 
-/* A member can invite its own successor, with a code that names its key and a signature by that key (K6). Returns that
- * member, or NULL if the candidate has no such code. A guest may not do this: each successor adds a key to the list of
- * revoked keys, so a guest could push all other keys out of that list. */
+/* A member can invite its own successor (K6). The successor then shows two things: a code that names the member's key,
+ * and a signature that was made with the member's key. Returns that member, or NULL if the candidate lacks either. A
+ * guest may not do this: each successor adds a key to the list of revoked keys, so a guest could push all other keys
+ * out of that list. */
 static const struct raft_member *find_predecessor(const struct replica *replica, const struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -281,7 +286,7 @@ static const struct raft_member *find_predecessor(const struct replica *replica,
 }
 
 /* The candidate takes over the name and the role of the former member. That member was stopped only a moment ago, so
- * its link may still be open. Then the candidate must ask again. */
+ * its link may still be open. In that case the candidate is told to ask again. */
 static enum join_outcome make_successor(const struct replica *replica, struct candidate *candidate,
                                         const struct raft_member *former)
 {
@@ -344,8 +349,9 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
                 return 0;
         if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
                 candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
-        /* First put this node's own address into the log. The members need it to dial this node after they have lost
-         * the link, even if this node has lost its database by then. */
+        /* First put this node's own address into the log. If the members lose their links to this node, they need the
+         * address to dial it. This node cannot be relied on to dial them, because it may have lost its database by
+         * then. */
         replica_propose_own_address(replica);
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "",
                        candidate->member.name, candidate->invite ? ", invited" : uninvited);
@@ -379,8 +385,9 @@ static struct node_message describe_member(const struct raft_member *member, enu
         return reply;
 }
 
-/* Adds the member's address to the reply, if the member is connected. The process that asked has the same key, so it
- * may run on a copy of the member's files. It can find that out by calling the address. */
+/* Adds the member's address to the reply, if the member is connected. The process that asked has the same key as the
+ * member, so it may be running on a copy of the member's files. It can find out whether it is such a copy by connecting
+ * to the address. */
 static void add_member_address(const struct replica *replica, const struct raft_member *member,
                                struct node_message *reply)
 {
@@ -395,8 +402,8 @@ static bool may_choose_name(const struct candidate *candidate)
                !*candidate->invite->stem;
 }
 
-/* The candidate's database belongs to a member already, so this is a repeated request. It gets the same welcome, unless
- * it has another key. */
+/* The candidate's database belongs to a member already, so this is a repeated request. The candidate gets JOIN_WELCOME
+ * again, unless its key differs from that member's. */
 static enum join_outcome check_same_key(const struct raft_member *member, const struct digest *key)
 {
         return digest_is_null(key) || digest_is_null(&member->key) || digest_equal(key, &member->key) ? JOIN_WELCOME

@@ -1,14 +1,14 @@
 /* process.c - makes sure that only one process acts as each member (P9).
  *
  * If somebody copies a state directory, as by cloning a virtual machine, two processes claim to be the same member.
- * Together they could vote twice in one term. So each start of dlockd picks a random number, called its run, and this
- * node accepts only one run for each member at a time.
+ * Together they could vote twice in one term. So each start of dlockd picks a random number, called its "run id" (the
+ * variable run). This node accepts only one run id for each member at a time.
  *
- * When a process with another run appears, it is either the member after a restart, or a copy. This node tells them
+ * When a process with another run id appears, it is either the member after a restart, or a copy. This node tells them
  * apart by the address. A process is "at home" if it is at the address that the log has for the member. Such a process
- * is accepted as soon as the old link has ended, and it displaces a linked process that is not at home. A process at
- * another address, called a stray, must wait. It is accepted as a member that has moved only if no process at home
- * links in the meantime. */
+ * is accepted as soon as the link to the previous process has ended. If the previous process is still linked but is not
+ * at home, it is disconnected. A process at another address, called a stray, must wait. It is accepted as a member that
+ * has moved only if no process at home links in the meantime. */
 #include <string.h>
 
 #include "base/parse.h"
@@ -25,8 +25,8 @@
 #define COPY_MS 60000
 
 /* Returns the record of this member. A member without one gets an unused record, or else the record of the member that
- * has been unlinked longest. Unused records go first, because an accepted member may not have its link up yet. Returns
- * NULL if all records belong to linked members. */
+ * has been unlinked longest. Unused records are taken first, because a record without a link may belong to a process
+ * that was just accepted. Returns NULL if all records belong to linked members. */
 static struct member_process *find_process(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;
@@ -55,7 +55,8 @@ void replica_process_gone(struct replica *replica, uint64_t node)
 }
 
 /* A copy of a database is usually started at another address, while a member usually restarts at its own. If the
- * addresses cannot be compared, the process counts as being at home. */
+ * addresses cannot be compared, the process counts as being at home. The parameter "says" is the address that the
+ * process gives for itself, or "". The parameter "host" is the IP address that it connects from. */
 bool replica_is_at_home(const struct replica *replica, uint64_t node, const char *says, const char *host)
 {
         const char *known = replica_address(replica, node);
@@ -75,9 +76,12 @@ static bool has_copy(const struct member_process *process)
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several processes may want to become the member, but only one is remembered as the next. Returns true if that is the
- * process with this run. The first one to ask stays the next while it keeps asking. But it gives way to a process at
- * home. And a copy gives way to any later process, which may be the real member at a new address. */
+/* Several processes may claim to be the member, but only one of them is remembered as waiting, in process->stray.
+ * Returns true if the process with this run id is, or now becomes, that waiting process.
+ *
+ * The first process to ask keeps the place as long as it keeps asking. There are two exceptions. A process at home
+ * always takes the place. And if the waiting process is a known copy, any later process takes the place, because the
+ * later one may be the real member at a new address. */
 static bool is_next(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
 {
         bool is_silent = replica->now - process->asked_ms >= STRAY_MS || id128_is_null(process->stray);

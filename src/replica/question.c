@@ -1,7 +1,7 @@
 /* question.c - the queues of the questions. question.h explains them.
  *
- * Each question is in two trees. One is the queue that it waits in, sorted by number. The other has all questions,
- * sorted by who asked, so that those of a closed connection are easy to find.
+ * Each question is in two trees. One is the queue that it waits in, sorted by number. The other tree has all questions,
+ * sorted by who asked, so that the questions of a closed connection are easy to find.
  *
  * The queue FOR_LEADER is fair between users (F7). There, the number of a question is its lap. A lap has at most one
  * question of each user, and the leader takes the laps in order. If one user sends 1,000 requests, they fill the next
@@ -64,8 +64,8 @@ void question_wait(struct replica *replica, struct question *question, enum wait
         (void)RB_INSERT(number_tree, &replica->waiting[waits], question);
 }
 
-/* Returns the lap for a new question: the one after its user's previous question, but not earlier than the current lap.
- * A question without a user gets lap 0, and so goes first. */
+/* Returns the lap for a new question: the lap after that of the same user's previous question, but not earlier than the
+ * current lap. A question without a user gets lap 0, and so goes first. */
 static uint64_t next_lap(struct replica *replica, const struct question *question)
 {
         uint64_t *last = &replica->users[question->user].last_lap;
@@ -83,7 +83,8 @@ uint64_t question_queue(struct replica *replica, struct question *question, enum
         return question->number;
 }
 
-/* Hashes a user to an index of replica->users, which is never 0. Users with the same hash share their turns. */
+/* Hashes a user to an index of replica->users, which is never 0. Users with the same hash count as one user in the
+ * laps. */
 static unsigned user_of(const struct replica *replica, const struct principal *principal)
 {
         struct principal account = principal_account(principal);
@@ -199,9 +200,12 @@ void questions_done(struct replica *replica)
                 question_drop(replica, question);
 }
 
-/* True if the leader may decide this question now. Each new entry has to wait for the commit of the entries before it,
- * so their number is limited, both in total and for each user (F7). A user has at most one entry in each lap. So the
- * user's limit is kept by going no more than share laps beyond the last committed lap. */
+/* True if the leader may decide this question now. Each new entry has to wait for the commit of the entries before it.
+ * So the number of uncommitted entries is limited, both in total and for each user (F7).
+ *
+ * The variable "share" is the limit of one user. It is lower until company_until, which means that several users have
+ * asked recently. A user has at most one entry in each lap. So it is enough to check that the question's lap is at most
+ * that many laps after the last committed lap. */
 static bool has_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
@@ -240,14 +244,15 @@ static void wake(struct replica *replica, enum waits_for waits, uint64_t reached
                 question->kind->wake(replica, question);
 }
 
-/* The order matters. A waiter that has just got its lock waits FOR_INDEX, and is answered first, because others may be
- * waiting for its release. A woken question may move to a queue that is further down, so FOR_INDEX also comes last. */
+/* The order of the queues matters. FOR_INDEX comes first, because it has the waiters that have just got their locks,
+ * and other clients may be waiting for those locks to be released again. FOR_INDEX also comes last, because a question
+ * that is woken in another queue may move there, and may be ready at once. */
 void questions_wake(struct replica *replica)
 {
         bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
 
-        /* A damaged node answers nothing from its table (U5). It passes on only the replies to renewals, which do not
-         * depend on the table, and so wait for index 0. */
+        /* A damaged node answers nothing from its table (U5). It passes on only the leader's replies to renewals. Those
+         * do not depend on the table, so they wait in FOR_INDEX with the number 0. */
         if (replica->damage != DAMAGE_NONE) {
                 wake(replica, FOR_INDEX, 0);
                 return;
@@ -272,8 +277,8 @@ void questions_sweep(struct replica *replica)
 }
 
 /* The questions that were asked on this node go to the next leader (F3). If this node was the leader, it drops the
- * questions that other nodes forwarded, because those nodes forward them again. A question that has the leader's answer
- * already, and only waits FOR_INDEX, keeps that answer. */
+ * questions that other nodes forwarded, because those nodes send them to the next leader. A question that has the
+ * leader's answer already, and only waits FOR_INDEX, keeps that answer. */
 void questions_leader_changed(struct replica *replica, bool was_leader)
 {
         struct question *question, *next;

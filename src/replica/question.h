@@ -6,7 +6,7 @@
  * Most questions cannot be answered at once. A request for a lock, for example, first waits for a leader, and then for
  * the commit of its entry. So each question is in exactly one queue, which says what it waits for. Within the queue it
  * has a number, such as the log index that it needs. In each iteration, replica.c takes the questions whose wait is
- * over, and calls their functions. These either answer the question, or move it to another queue.
+ * over, and calls their functions. Such a function either answers the question, or moves it to another queue.
  *
  * This file has what all questions share. A struct question_kind has the functions of one kind of question. */
 #pragma once
@@ -27,9 +27,11 @@ enum waits_for {
         FOR_COMMIT, /* on the leader: the entry at this index is committed and applied */
         /* A change of the leader does not affect these. */
         FOR_INDEX, /* this node applies the entry at this index */
-        FOR_START, /* this node hears the leader after a start or an idle time; the number is a deadline for that */
-        FOR_NEWS,  /* something happens to the waiter or session with this id */
-        FOR_NAME,  /* this node has looked up the name of the user on this connection */
+        /* This node has started or was idle, and now hears the leader. The number is the time at which the question
+         * stops waiting for that. */
+        FOR_START,
+        FOR_NEWS, /* something happens to the waiter or session with this id */
+        FOR_NAME, /* this node has looked up the name of the user on this connection */
         FOR_END
 };
 
@@ -61,7 +63,9 @@ struct question {
         uint64_t deadline;
         enum waits_for waits;
         uint64_t number;
-        unsigned user;     /* a hash of its user, who takes turns with others; 0: it needs no turn */
+        /* A hash of the user who asked. The leader takes the questions of different users in turn (question.c). It is 0
+         * if question_share_leader was not called, and such a question goes before all others. */
+        unsigned user;
         uint64_t retry_at; /* if the leader sent it back, it is not forwarded again before this time */
         bool goes_on;      /* its work continues even if nobody waits for the answer */
 };
@@ -69,15 +73,15 @@ struct question {
 RB_HEAD(origin_tree, question);
 RB_HEAD(number_tree, question);
 
-/* Adds a question to the queue FOR_LEADER. Returns a zeroed struct of size bytes, which begins with the struct
- * question. */
+/* Adds a question to the queue FOR_LEADER. The parameter "size" is the size of the kind's own struct, which begins with
+ * a struct question. Returns that struct, with the kind's own fields set to zero. */
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
                    const struct replica_origin *origin, uint64_t deadline);
 /* Call this for a new question that may add an entry to the log. The leader allows only a limited number of such
  * entries in flight. It takes these questions from each user in turn, so that a busy user cannot make others wait
  * (F7). */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
-/* True if this user already has LIMIT_USER_QUESTIONS such questions waiting. */
+/* True if this user already has LIMIT_USER_QUESTIONS waiting questions that went through question_share_leader. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);
 /* Moves the question to this queue, with this number. */
 void question_wait(struct replica *replica, struct question *question, enum waits_for waits, uint64_t number);
@@ -104,8 +108,11 @@ size_t question_count(const struct replica *replica, const struct question_kind 
 
 /* --- for replica.c --- */
 void questions_done(struct replica *replica);
+/* Takes the questions that wait FOR_LEADER. It decides them if this node leads, and otherwise forwards them. */
 void questions_ask(struct replica *replica);
+/* Calls the function "wake" of each question whose index, round or time has been reached. */
 void questions_wake(struct replica *replica);
+/* Calls the function "expire" of each question whose deadline has passed, and "sweep" of the others. */
 void questions_sweep(struct replica *replica);
 /* Call it when this node stops leading, the leader changes, or the link to the leader goes up or down. */
 void questions_leader_changed(struct replica *replica, bool was_leader);

@@ -1,11 +1,12 @@
 /* reach.h - finds voters that are absent, and voters that run but have no link to each other.
  *
  * Two followers may be unable to reach each other, for example because of a firewall. That is called a gap. The cluster
- * works as long as the leader reaches both, so nobody would notice the gap until the leader fails and they cannot elect
- * a new one. To find gaps early, each voter reports to all members which voters it is linked to.
+ * works as long as the leader reaches both, so nobody would notice the gap until the leader fails and the two followers
+ * cannot elect a new leader. To find gaps early, each voter reports to all members which voters it is linked to.
  *
  * A voter is absent if none of the reporting voters has a link to it, or if it does not answer the leader. The reports
- * also say for how long. So a node that has just started knows how long a voter has been absent (O2).
+ * also say how long each absence has lasted. So even a node that has just started knows how long a voter has been
+ * absent (O2).
  *
  * All this only serves the status and the list of problems. Elections and locks do not depend on it. */
 #pragma once
@@ -28,9 +29,13 @@ struct reach_gap {
 };
 
 struct reach_absence {
-        uint64_t node;    /* the absent voter; 0: this element is unused */
-        int64_t since_ms; /* on this node's clock; negative if that was before the clock began */
-        bool was_seen;    /* true: since_ms is when it was last seen; false: when the search for it began */
+        uint64_t node; /* the absent voter; 0: this element is unused */
+        /* When the absence began, on this node's clock. It is negative if the absence began before that clock
+         * started. */
+        int64_t since_ms;
+        /* If true, since_ms is when the voter was last seen. If false, the reporting node has never seen the voter, and
+         * since_ms is when that node first missed it. */
+        bool was_seen;
 };
 
 struct reach {
@@ -39,6 +44,7 @@ struct reach {
                 uint64_t linked[LIMIT_VOTERS]; /* the voters that it is linked to; unused elements are 0 */
                 struct reach_absence absent[LIMIT_VOTERS];
         } own, others[2 * LIMIT_VOTERS];
+        /* The index of the configuration for which this node's report was computed, and when to compute it again. */
         uint64_t configuration_index, next_look_ms;
         struct reach_gap gaps[REACH_GAPS];
         size_t gap_count;
@@ -50,8 +56,8 @@ size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH
 /* Returns how long the oldest gap of this voter has lasted, even if it is too young to be reported. The result is at
  * least 1, or 0 if the voter has no gap. */
 uint64_t reach_apart_ms(const struct replica *replica, uint64_t node);
-/* Returns how long this voter has been absent, which is at least 1. Returns 0 if it is not absent, or is not a
- * voter. */
+/* Returns for how many milliseconds this voter has been absent, but at least 1. Returns 0 if it is not absent, or is
+ * not a voter. */
 uint64_t reach_absent_ms(const struct replica *replica, uint64_t node);
 
 /* --- for replica.c --- */

@@ -2,7 +2,8 @@
  *
  * A voter that was restored from an older copy of its disk has forgotten entries, and does not know that. So a leader
  * remembers the acked index of each voter: the newest committed entry that the voter has acknowledged. Whenever the
- * voter links again, it is sent that index, and compares it with its log. raft/rollback_guard.h says what it does then.
+ * voter links again, this node sends it that index, and the voter compares the index with its own log.
+ * raft/rollback_guard.h says what a voter does if it lacks the entry.
  *
  * This file sends those messages. It also stores the acked indexes in one row of the base snapshot, so that they
  * survive a restart of this node. */
@@ -10,8 +11,9 @@
 
 #include "replica/internal.h"
 
-/* The key of that row, in the table "promise". The row's label is the id of the cluster. A recovery copies the row into
- * a new cluster, where the indexes mean nothing, and the label tells the node to ignore it there. */
+/* The key of the row with the acked indexes, in the database table "promise". The row's label is the id of the cluster.
+ * A recovery copies the row into a new cluster, where the indexes mean nothing. A node of the new cluster sees the old
+ * id in the label, and ignores the row. */
 #define KEY "acknowledged"
 #define FORMAT 1
 
@@ -29,7 +31,8 @@ void replica_remind(struct replica *replica, uint64_t node)
         if (raft_level_of(replica->raft, node) >= LEVEL_ACKED_INDEX)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *acked });
         else if (!raft_is_linked(replica->raft, node))
-                /* The voter has just gone, and its host may now be rolled back. So store its acked index at once. */
+                /* The link to the voter has just ended, and somebody may now restore its host from an older copy. So
+                 * ask for a base snapshot at once, which stores the voter's acked index. */
                 replica->promises.is_due = has_acked_level(replica);
 }
 

@@ -8,8 +8,8 @@
 
 #include "replica/internal.h"
 
-/* Returns the name of a member, or "" if it is unknown. node is the member that forwarded a question, or 0 for this
- * node. */
+/* Returns the name of a member, or "" if it is unknown. The parameter "node" is the id of the member that forwarded a
+ * question, or 0 for this node. */
 static const char *name_of(const struct replica *replica, uint64_t node)
 {
         const struct raft_member *member = replica_find_member(replica, node != 0 ? node : raft_id(replica->raft));
@@ -18,8 +18,8 @@ static const char *name_of(const struct replica *replica, uint64_t node)
 }
 
 /* For the rules, the host of a request is the name of the member that the client asked. That member has proved its
- * identity on its link, so a client cannot claim another host (G2). Below LEVEL_RULES, both fields stay empty, because
- * older nodes could read neither a refusal by a rule nor an entry that names a node. */
+ * identity on its link, so a client cannot claim another host (G2). Below LEVEL_RULES, asker.node and asker.host stay
+ * empty. Older nodes would understand neither a refusal by a rule, nor an entry that contains asker.node. */
 void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
 {
         bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
@@ -55,8 +55,9 @@ static uint64_t propose_rule(struct replica *replica, uint64_t node, const struc
         return raft_propose(replica->raft, RAFT_ENTRY_RULE, body->data, body->size);
 }
 
-/* The leader calls this in each iteration, until it returns an outcome other than 0. It proposes only one rule at a
- * time. So no other rule is in flight when it checks the table for the name and for the limit of rules. */
+/* The leader calls this in each iteration, until it returns an outcome other than 0. *index is 0 at first, and then
+ * remembers the entry that was proposed. Only one rule may be in flight at a time. So the table's rules are up to date
+ * when this function checks whether the rule exists, and whether there are too many rules. */
 enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
                                     uint64_t *index)
 {

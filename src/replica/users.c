@@ -16,8 +16,9 @@ static bool has_guest(const struct raft_configuration *configuration, uint64_t g
         return false;
 }
 
-/* Takes over the guest id and the machine id of an earlier member. Two members must never share a guest id, and the
- * machine id must be the one that the newcomer reports. */
+/* Copies the guest id and the machine id of an earlier member into *users. The guest id is the node id that appears in
+ * the principals of a guest's users. It is copied only if no other member has it, apart from the member that is being
+ * replaced. The machine id is copied only if the newcomer reports the same one. */
 static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
                     uint64_t guest, uint32_t machine, struct raft_users *users)
 {
@@ -27,7 +28,8 @@ static void inherit(const struct raft_configuration *configuration, const struct
                 users->machine = machine;
 }
 
-/* True if both joined from the same host. entrance.host is a hash of that host's secret and of its address. */
+/* True if the former member and the new member joined from the same host. entrance.host is a hash of that host's secret
+ * and of its address. */
 static bool is_same_host(const struct raft_revoked *former, const struct raft_member *member)
 {
         return former->entrance.host != 0 && former->entrance.host == member->entrance.host;
@@ -88,8 +90,8 @@ bool users_inherits(const struct raft_configuration *configuration, const char *
 
                 if (!is_user_of(member, principal))
                         continue;
-                /* The test of the address ignores the user. That gives a guest no new rights, because any of its users
-                 * could use those client ids over TCP anyway. */
+                /* principal_is_from compares only the address, and not the user. That gives a guest no new rights,
+                 * because any user of the guest could use those client ids over TCP anyway. */
                 if ((is_same && is_user_of(member, owner)) || principal_is_from(owner, member->users.address))
                         return true;
         }

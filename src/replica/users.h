@@ -1,8 +1,9 @@
 /* users.h - lets users keep their client ids and locks when their host gets another node (K5).
  *
  * A client id belongs to a principal, which names a user and its host. The host is identified in one of three ways: by
- * its machine id, by the node id of a guest, or by its address if the client uses TCP. So the same user gets a new
- * principal when its host becomes a guest or stops being one, and could then no longer release its own locks.
+ * its machine id, by the id of its node if that node is a guest, or by its address if the client uses TCP. So the same
+ * user gets a new principal when its host becomes a guest or stops being one, and could then no longer release its own
+ * locks.
  *
  * To prevent that, the configuration records for each member all the ways in which its host has been identified (struct
  * raft_users). A new member inherits them from the earlier members on its host. The leader then accepts the new
@@ -22,10 +23,11 @@ struct users_newcomer {
 /* Returns how the host of a new member is identified, including what it inherits from earlier members. */
 struct raft_users users_of_newcomer(const struct raft_configuration *configuration,
                                     const struct users_newcomer *newcomer);
-/* True if principal may use a client id that belongs to owner. Both must be on the same host, and principal must be the
- * same user or root. Any user of a guest may also use the ids that came over TCP from that guest's address. */
+/* True if "principal" may use a client id that belongs to the principal "owner". Both must be on the same host, and
+ * "principal" must be the same user as "owner", or root. Any user of a guest may also use the client ids of clients
+ * that connected over TCP from that guest's address. */
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner);
-/* Returns a member on the principal's host that is not a witness, or NULL if none is known. */
+/* Returns a member that runs on the principal's host, or NULL if none is known. Witnesses are skipped. */
 const struct raft_member *users_find_member(const struct raft_configuration *configuration, const char *principal);
 /* True if the principal is a user of a guest, and that guest's host no longer has a member. */
 bool users_is_left_behind(const struct raft_configuration *configuration, const char *principal);
