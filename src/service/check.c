@@ -1,7 +1,7 @@
 /* check.c - forks a child that gives up all rights, runs the command, and writes the result into a pipe.
  *
- * The command has the same user as that child, so it could stop or kill the child. The parent therefore enforces its
- * own time limit, and treats the text from the pipe as untrusted. */
+ * The command runs as the same user as that child, so it could stop or kill the child. The calling process, the parent,
+ * therefore enforces its own time limit, and treats the text from the pipe as untrusted. */
 #include "check.h"
 
 #include <errno.h>
@@ -23,7 +23,8 @@
 #include "bus/systemd.h"
 
 #define GROUPS_MAX 256
-/* The parent waits this much longer than the limit, so that the child has time to kill a late command. */
+/* The parent waits this much longer than the command's time limit, so that the child has time to kill a command that
+ * runs too long. */
 #define SPARE_MS 3000
 #define RESULT_FD 3
 #define PASSED "passed"
@@ -63,8 +64,8 @@ static int change_user(const struct check_user *user)
         return 0;
 }
 
-/* Changes the user, and drops all capabilities. A program of root would normally regain them at exec, but no_new_privs
- * prevents that. */
+/* Changes the user, and drops all capabilities. A process that runs as root would normally regain its capabilities at
+ * exec, but no_new_privs prevents that. */
 static int drop_privileges(const struct check_user *user)
 {
         struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };

@@ -12,11 +12,12 @@
 #include "base/phrase.h"
 #include "disk.h"
 
-/* Returns the ids of those mounts of the file system that this process sees.
+/* Returns the ids of the file system's mounts that the process pid can see, each between two spaces.
  *
  * A btrfs has a device number that differs from that of its block device. So this function also compares the source of
- * each btrfs mount with the device, and corrects system->number if they match. "seen" collects the numbers that have
- * been compared already. It is NULL if system->number is known to be right. */
+ * each btrfs mount with the parameter "device". If they match, it sets system->number to the device number of that
+ * mount. *seen collects the device numbers that have been compared already. Pass NULL for "seen" if system->number is
+ * known to be right. */
 static char *list_mounts(struct file_system *system, pid_t pid, const char *device, char **seen)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
@@ -41,8 +42,9 @@ static char *list_mounts(struct file_system *system, pid_t pid, const char *devi
         return ids;
 }
 
-/* Returns true if one of the links in /proc that match the pattern leads to the file system. A link may lead to a
- * network file system whose server does not answer. So AT_STATX_DONT_SYNC asks only for cached data. */
+/* Returns true if one of the links in /proc that match the pattern leads to the file system, or into one of the mounts
+ * whose ids are in "mounts". A link may lead to a network file system whose server does not answer. So
+ * AT_STATX_DONT_SYNC asks only for cached data. */
 static bool has_link(const struct file_system *system, const char *mounts, const char *pattern)
 {
         _cleanup_(globfree) glob_t links = { 0 };
@@ -71,7 +73,7 @@ static bool has_mapping(const struct file_system *system, const char *thread)
 }
 
 /* Each thread can have its own working directory and root, so these are checked for all threads. Open and mapped files
- * are shared, so one thread is enough for them. It must be a live one, because a thread that has ended shows no
+ * are shared, so one thread is enough for them. That thread must be alive, because a thread that has ended shows no
  * files. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid)
 {
@@ -81,8 +83,9 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         const char *mounts = "";
         char letter;
 
-        /* For btrfs, use the mounts that the mounter sees as well as this process's own. After chroot(2), a process
-         * does not see the mount that contains its root. */
+        /* The major number 0 means btrfs here, so the ids of the mounts are needed. Use the mounts that the process
+         * system->mounter sees, as well as those that the process pid sees. The latter are not enough: after chroot(2),
+         * a process does not see the mount that contains its root. */
         if (major(system->number) == 0)
                 mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
         if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
@@ -125,8 +128,8 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 system->mounter = next_process(processes, device);
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
         } while (system->mounter != 0 && !*system->mounts);
-        /* Refuse the host's root file system. disk_of_mount normally excludes it, but misses it if systemd knows its
-         * device only as /dev/root. */
+        /* Refuse the host's root file system. disk_of_mount normally excludes the root disk, but does not recognize
+         * that disk if systemd knows it only as /dev/root. */
         return !has_link(system, system->mounts, "/proc/1/{root,exe}");
 }
 

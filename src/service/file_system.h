@@ -1,11 +1,11 @@
 /* file_system.h - finds the processes that use the file system of a block device, by searching /proc.
  *
- * Such processes keep the disk of a service from being unmounted, so the guard ends them (V19). They are called the
+ * Such processes keep the disk of a service from being unmounted, so dlock-disk ends them (V19). They are called the
  * "users" of the file system here.
  *
- * A file is on that file system if both have the same device number. Paths prove nothing, because each mount namespace
- * has its own. btrfs gives each subvolume a different device number. So on btrfs, a file also counts if it was opened
- * through a mount of that file system.
+ * A file is on the file system if the file has the file system's device number. Paths prove nothing, because the same
+ * path can lead to different files in different mount namespaces. But btrfs gives each subvolume a different device
+ * number. So on btrfs, a file also counts if it was opened through a mount of that file system.
  *
  * The caller needs CAP_SYS_PTRACE, which also shows the processes that hidepid= hides. All texts are phrases
  * (base/phrase.h). */
@@ -16,20 +16,23 @@
 
 struct file_system {
         const char *device;
-        dev_t number;       /* its device number, as /proc/PID/mountinfo and /proc/PID/maps show it */
-        pid_t mounter;      /* the first process that sees a mount of it; 1: the host has it mounted; 0: none */
+        dev_t number; /* its device number, as /proc/PID/mountinfo and /proc/PID/maps show it */
+        /* The process with the lowest pid that sees a mount of the file system. If it is 1, the host itself has the
+         * file system mounted. It is 0 if no such process was found. */
+        pid_t mounter;
         const char *mounts; /* the ids of those mounts that the mounter sees, each between two spaces */
 };
 
 /* Finds the file system of this device. Returns false if the device is gone, or if the host itself runs from that file
  * system. */
 bool file_system_find(const char *device, struct file_system *ret_system);
-/* Calls visit for each process that uses the file system, as soon as it finds that process. Returns the pid of the last
- * one, or 0. */
+/* Calls the function "visit" for each process that uses the file system, as soon as that process is found. The search
+ * ends early if the disk becomes free. Returns the pid of the last process found, or 0. */
 pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pid_t pid, void *data), void *data);
 /* Returns true if the process has an open or mapped file, its program, its working directory or its root on the file
- * system. It is not enough that the process sees a mount of it, for example in its sandbox. */
+ * system. It is not enough that the process sees a mount of the file system, for example in its sandbox. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
-/* Checks again, just before a signal, that a process uses the file system. For a btrfs, it first reads the device
- * number and the mount ids anew, because the kernel reuses them for the next mount as soon as the disk is unmounted. */
+/* Checks again, just before a signal is sent, that a process uses the file system. For a btrfs, it first reads the
+ * device number and the mount ids anew, because the kernel reuses them for the next mount as soon as the disk is
+ * unmounted. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid);

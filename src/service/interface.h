@@ -10,12 +10,12 @@
 
 #include "base/floating.h"
 
-/* Adds the address, or renews its lifetime. The kernel deletes it after this many seconds, or somewhat later. Programs
- * can bind to it at once. Returns 0 or -errno. */
+/* Adds the address, or renews its lifetime. The kernel deletes the address after this many seconds, or somewhat later.
+ * Programs can bind to the address at once. Returns 0 or -errno. */
 int interface_add(const struct floating *floating, uint32_t seconds);
 /* Deletes the address. Returns 0, even if the address was not there, or -errno. */
 int interface_delete(const struct floating *floating);
-/* Tells the neighbours that this host has the address now. 0 or -errno. */
+/* Tells the neighbours that this host has the address now. Returns 0 or -errno. */
 int interface_announce(const struct floating *floating);
 /* Asks the neighbours whether the address is in use, which takes up to a second. Returns 1 if another machine has it, 0
  * if none has answered, or -errno. */
@@ -24,5 +24,6 @@ int interface_probe(const struct floating *floating);
 /* Returns a socket on which the kernel reports changes of addresses, for interface_lost_address. Returns -errno after a
  * failure. */
 int interface_watch(void);
-/* True if any address of this host was deleted since the last call. Never waits. */
+/* True if any address of this host was deleted since the last call. "watch" is the socket from interface_watch. The
+ * call never waits. */
 bool interface_lost_address(int watch);

@@ -1,10 +1,11 @@
-/* dlock-address - keeps floating IP addresses on this host while the hold, dlock-hold@, has its lock.
+/* dlock-address - keeps floating IP addresses on this host while the hold unit, dlock-hold@, has the lock of the
+ * service.
  *
- * The hold writes the deadline of its lease into a file, its record. This program gives each address a lifetime that
- * ends before that deadline. So the kernel deletes the address in time, even if all processes hang. With a lease of 10
- * s:
+ * The hold unit writes the deadline of its lease into a file, called its record. This program gives each address a
+ * lifetime that ends before that deadline. So the kernel deletes the address in time, even if all processes hang. This
+ * example has a lease of 10 seconds:
  *
- *    0.0 s  the hold sends a renewal, which moves the deadline to 9.9 s
+ *    0.0 s  the hold unit sends a renewal, which moves the deadline to 9.9 s
  *    0.2 s  this program reads the record, and sets a lifetime of 8 s
  *    7.8 s  without another renewal, it sets a last lifetime of 1 s
  *    8.8 s  the kernel deletes the address, up to a second late
@@ -40,7 +41,7 @@ static uint64_t read_deadline_ms(const char *record)
 }
 
 /* Returns the longest lifetime, in seconds, that an address can get now. It leaves a reserve, because a kernel timer
- * can be late by an eighth of its time, or by KERNEL_MS. */
+ * can be late by an eighth of its duration or by KERNEL_MS, whichever is more. */
 static uint32_t lifetime_until(uint64_t deadline_ms)
 {
         uint64_t now_ms = clock_boottime_ms(), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
@@ -49,8 +50,8 @@ static uint32_t lifetime_until(uint64_t deadline_ms)
         return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
 }
 
-/* Lifetimes are whole seconds, so rounding down loses up to a second, which is much for a short lease. To use that
- * rest, the address gets a last lifetime of one second at the latest safe moment. Returns true if that moment has
+/* Lifetimes are whole seconds, so rounding down loses up to a second, which is much for a short lease. To win back that
+ * time, the address gets a last lifetime of one second at the latest safe moment. Returns true if that moment has
  * come. */
 static bool is_last_lifetime_due(uint64_t deadline_ms)
 {
@@ -72,8 +73,8 @@ static int follow_deadline(const struct floating *floating, uint64_t deadline_ms
         } while (r == 0 && lifetime_until(deadline_ms) < seconds);
         if (r < 0 || seconds == 0)
                 return r;
-        /* Announce the address after each renewal. An earlier announcement may have been lost, and a former holder that
-         * was paused may have misled the neighbours since. */
+        /* Announce the address after each renewal. An earlier announcement may have been lost, or the previous host of
+         * the service may have woken from a pause and sent an outdated announcement. */
         r = interface_announce(floating);
         if (r < 0)
                 diag_warning("cannot announce %s: %s", floating->text, strerror(-r));

@@ -84,8 +84,8 @@ static size_t signal_here(int directory, int number)
         return count;
 }
 
-/* Counts the processes of one cgroup that are outside the given session. The process whose pid is the session's id is
- * left out too, because a command that has just been forked may not have created its session yet. */
+/* Counts the processes of one cgroup that are outside the process session except_session. The process whose pid is
+ * except_session is left out too, because it may just have been forked, and may not have called setsid(2) yet. */
 static size_t count_here(int directory, int except_session)
 {
         pid_t pids[LISTED_MAX];
@@ -102,7 +102,8 @@ static size_t count_here(int directory, int except_session)
         return count;
 }
 
-/* Returns the sum for this cgroup and all below it. Closes directory. */
+/* Calls the function "visit" for this cgroup and for all cgroups below it, and returns the sum of the results. It
+ * closes the descriptor "directory". */
 static size_t visit_tree(int directory, visitor visit, int argument, int depth)
 {
         DIR *entries = fdopendir(directory);

@@ -7,9 +7,10 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Returns true if the cgroup has a process outside the session except_session. If that is 0, all processes count. */
+/* Returns true if the cgroup has a process outside the session except_session. This is a session in the sense of
+ * setsid(2), and not a session of dlock. If except_session is 0, all processes count. */
 bool processes_exist(const char *cgroup, pid_t except_session);
-/* Sends the signal once to the processes, but to at most 256 of each cgroup. */
+/* Sends the signal with this number once to each process. In each cgroup, it reaches at most 256 processes. */
 void processes_signal(const char *cgroup, int number);
 /* Sends SIGKILL to the processes of the cgroup. It repeats that, to catch processes that are forked meanwhile. */
 void processes_kill(const char *cgroup);

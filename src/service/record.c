@@ -1,4 +1,5 @@
-/* record.c - reads the file in which a hold notes the deadline of its lease and its units. See record.h. */
+/* record.c - reads the file in which a hold unit notes the deadline of its lease, and the units of its service. See
+ * record.h. */
 #include "record.h"
 
 #include <fcntl.h>
@@ -10,12 +11,13 @@
 #include "base/os/clock.h"
 #include "base/text.h"
 
-/* A file system with fewer free blocks or inodes counts as full. This is more than the files of all holds need.
- * Otherwise a hold that deletes its own file would make the file system look usable again. */
+/* A file system counts as full if it has fewer free blocks or inodes than this. The number is higher than what the
+ * records of all hold units need together. Otherwise a full file system would look usable again as soon as a hold unit
+ * deletes its own record. */
 #define FREE_BLOCKS_MIN 64
 
-/* The hold's user owns the directory, and could put a link or a pipe there. The caller may be root, so this follows no
- * link, and does not block on a pipe. */
+/* The directory belongs to the user that the hold unit runs as. That user could put a symbolic link or a named pipe
+ * there. The caller may be root, so this function follows no symbolic link, and does not block on a pipe. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
 {
         int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -31,7 +33,7 @@ FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
         return TAKE_POINTER(file);
 }
 
-/* It uses lstat, because root should follow no link that the hold's user has made. */
+/* This uses lstat, because root should not follow a symbolic link that the hold unit's user has made. */
 bool record_has_gate(const char *path, const char *gate)
 {
         struct stat status;
@@ -66,8 +68,9 @@ FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
         return TAKE_POINTER(record);
 }
 
-/* Two kinds of unit are skipped. A unit without a daemon may be running its stop command, which must not be killed
- * (V9). dlock-address need not be killed, because the kernel deletes its addresses in time. */
+/* Two kinds of unit are skipped. A unit with the flag no_daemon has no process except its stop command, and a stop
+ * command must not be killed (V9). dlock-address need not be killed, because the kernel deletes its addresses in
+ * time. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])
 {
         struct hold_record_unit unit;

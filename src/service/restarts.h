@@ -11,8 +11,8 @@ struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;      /* the unit's NRestarts= at the last call */
         uint64_t started_ms; /* when that count last rose */
-        uint64_t ended_ms;   /* when the run before that restart ended */
-        unsigned short_runs; /* the number of short runs in a row */
+        uint64_t ended_ms;   /* when the unit exited before that restart */
+        unsigned short_runs; /* how many times in a row the unit has exited soon after its start */
         bool is_clean;       /* its last exit was clean, and it is not in a restart loop */
 };
 
