@@ -115,7 +115,7 @@ def test_a_btrfs_on_two_devices_is_one_disk_unless_it_is_the_hosts_own(labs):
 
         a.write("/etc/fstab", f"{one} /pool btrfs device={two}\n")
         a.run("systemctl daemon-reload && systemctl start pool.mount && dlockctl service add right")
-        holds_for(8, lambda: "both have" not in str(problems(a)), "two services may have subvolumes of the host's own disk")
+        holds_for(8, lambda: not problems(a), "two services may have subvolumes of the host's own disk")
 
 
 @layer.needs("disks")
