@@ -1,10 +1,13 @@
 """dlockctl recover and restore, and the join that follows them."""
 import itertools
 import json
+import os
 import re
 import shutil
 import signal
+import unittest.mock
 
+from days import own_clock
 from kinds import needs_root, takes_long
 from machines import Machines, make_cluster
 from network import address
@@ -234,7 +237,9 @@ def test_a_new_host_restores_a_backup_once_and_never_repeats_tokens():
 
         new.cut_power()
         (new.state / "leader").rename(new.top / "lost")
-        said = new.tool("restore", backup, "--yes", "--grants-after", "0s").stdout
+        # With a clock that is a day behind, only the host's note knows of the first restore.
+        with unittest.mock.patch.dict(os.environ, own_clock(-86400)):
+            new.tool("restore", backup, "--yes", "--grants-after", "0s")
         assert acquire(new, "later") > later
 
         # The operator remembers the tokens of a cluster on another host.
