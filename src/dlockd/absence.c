@@ -7,8 +7,8 @@
 #define LOOK_MS 2000
 /* After this time without a leader, this node assumes that it is cut off. An election takes less time. */
 #define CUT_OFF_MS 30000
-/* A learner is silent after this many election timeouts without an answer. The limit for a voter is the same. Even an
- * idle learner answers at least twice in each timeout (C7). */
+/* A learner counts as silent after this many election timeouts without an answer. Voters have the same limit. A working
+ * learner never reaches it, because it answers at least twice in each timeout, even when it is idle (C7). */
 #define SILENT_TIMEOUTS 10
 
 bool absence_is_silent(const struct daemon *daemon, uint64_t node)
@@ -33,6 +33,8 @@ static bool is_present(const struct daemon *daemon, uint64_t node)
         return daemon_is_connected(daemon, node) && !absence_is_silent(daemon, node);
 }
 
+/* Returns the time at which this node first found the member absent. Returns the current time if the last check did not
+ * find it absent. */
 static uint64_t find_since(const struct daemon *daemon, uint64_t node)
 {
         for (size_t i = 0; i < daemon->absences.count; i++)
@@ -54,8 +56,8 @@ static void look_at_members(struct daemon *daemon)
                 found.all[found.count++].since_ms = find_since(daemon, members->members[i].id);
         }
         /* When a learner falls silent, the leader must send new gossip without that learner. But the link stays open,
-         * so no event triggers this. Moving calm_at into the future makes members.c check the members again, and send
-         * the gossip. */
+         * so no event triggers this. members.c keeps checking the members and sending gossip until the time calm_at, so
+         * move that time into the future. */
         if (found.count != daemon->absences.count)
                 daemon->calm_at = MAX(daemon->calm_at, daemon->now + LOOK_MS);
         daemon->absences = found;

@@ -1,6 +1,8 @@
 /* absence.h - measures for how long each member has been absent.
  *
- * The voters tell each other how long a voter has been absent (replica/reach.h), so this file only passes that time on.
+ * The voters tell each other how long a voter has been absent (replica/reach.h), so for a voter this module only
+ * returns that time.
+ *
  * A member without a vote is absent while it has no link to the leader, or does not answer the leader. Each node
  * measures the absence of such a member by itself, and counts from zero when it restarts. So the reported time may be
  * too short, but is never too long. */
@@ -14,6 +16,8 @@
 
 struct daemon;
 
+/* The members that were absent at the last check. since_ms is when this node first found the member absent, and
+ * next_look_ms is the time of the next check. Both are on the clock of daemon->now. */
 struct absences {
         struct {
                 uint64_t node, since_ms;

@@ -63,6 +63,8 @@ static int refuse_directory(const char *path, int r)
         return r;
 }
 
+/* Creates a temporary directory, and sets the address of the socket in it. It uses $TMPDIR, or /tmp if $TMPDIR is unset
+ * or gives no usable path for a socket. */
 static int make_scratch(char ret_scratch[PATH_MAX], struct address *address)
 {
         const char *parent = getenv("TMPDIR");
@@ -158,8 +160,8 @@ int dev_run(const char *directory)
         return status;
 }
 
-/* Sets a rule that lets everybody use the locks of dlock-redis. The request comes from no connection, so its answer is
- * dropped. */
+/* Sets a rule that lets everybody use the locks of dlock-redis. "@*" stands for all users on all hosts. No client has
+ * sent this request, so its answer is dropped. */
 static void allow_redis(struct daemon *daemon)
 {
         struct admin_request request = { .kind = ADMIN_RULE, .who = "@*", .by = principal_of_uid(geteuid()) };
@@ -173,6 +175,7 @@ void dev_iterate(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
 
+        /* Wait until this node leads and has applied its whole log. After allow_redis, that includes the new rule. */
         if (daemon->dev_is_ready || daemon->stopping || raft_role(raft) != RAFT_LEADER ||
             replica_applied(daemon->replica) < raft_last(raft))
                 return;

@@ -5,6 +5,7 @@
 
 #include "format/line.h"
 
+/* The upper bound of each bucket: in nanoseconds, and as the text for the label "le". */
 static const struct {
         uint64_t ns;
         const char *seconds;

@@ -2,7 +2,8 @@
  *
  * A node that was away may not know the current leader, or may have old addresses in its log. So each member sends
  * "news" over its links whenever its view changes. With the news, a node that reaches any member can find the leader
- * (D2). News are only hints: they are not in the log, and are forgotten when their link ends. */
+ * (D2). News are only hints. They are not in the log, and a node forgets a member's news when the link to that member
+ * ends. */
 #pragma once
 
 #include "dlockd/daemon.h"
@@ -23,5 +24,6 @@ bool gossip_is_linked(const struct gossip *gossip, uint64_t node);
  * which may be NULL. Returns NULL if there is no other address. */
 const char *gossip_address(const struct gossip *gossip, uint64_t node, const char *known);
 
-/* Sends this node's news to the linked members, if the news have changed. Returns true if they have. */
+/* Sends this node's news to the linked members, if the news have changed. Returns true if they have. The parameter
+ * "gossip" has the news of the others, from gossip_collect. */
 bool daemon_send_gossip(struct daemon *daemon, const struct gossip *gossip);

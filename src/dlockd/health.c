@@ -19,8 +19,10 @@
 #define TEXT_BYTES sizeof(((struct trouble *)NULL)->text)
 
 /* Reports a trouble, or ends it if the parameter "text" is empty. The trouble is listed when it has lasted for
- * after_ms, and "command" is what a person should run to learn more. The message begins with the node's name. The key
- * that identifies the trouble has that name too, because a host can have several nodes. */
+ * after_ms. "command" is what a person should run to learn more.
+ *
+ * "topic" names the check. A host can have several nodes, so the trouble's key also has the node's name, as in
+ * "log/follower-1". */
 static void report(const struct daemon *daemon, const char *topic, uint64_t after_ms, const char *command,
                    const char *text)
 {
@@ -35,8 +37,8 @@ static void report(const struct daemon *daemon, const char *topic, uint64_t afte
 }
 
 /* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80% (O4). A full
- * node also turns away the alarm program of its own host. So it is a trouble, which the alarms of the other hosts see
- * too. */
+ * node also refuses the connection of "dlockctl alarm" on its own host. But troubles are sent to all members, so the
+ * alarms on other hosts can report it. */
 static void check_connections(const struct daemon *daemon)
 {
         char text[TEXT_BYTES] = "";
@@ -56,6 +58,8 @@ static void check_connections(const struct daemon *daemon)
  * reports. */
 static void check_log(const struct daemon *daemon)
 {
+        /* "goal" stays fixed until this node has applied it, and then moves to the newest commit. So a busy node that
+         * always lags a little keeps reaching its goal, and is not reported. */
         static uint64_t goal; /* a committed index, which this node must apply in time */
         bool is_behind = replica_applied(daemon->replica) < goal && !daemon_is_removed(daemon) &&
                          replica_damage(daemon->replica) == DAMAGE_NONE &&
@@ -63,7 +67,8 @@ static void check_log(const struct daemon *daemon)
         const char *leader = peer_hub_host(daemon->hub, daemon->likely_leader);
         char command[TROUBLE_COMMAND_BYTES] = "";
 
-        /* With the headers of IPv6 or IPv4, the advised ping sends packets of 1500 bytes. */
+        /* The advised ping tests whether packets of 1500 bytes, the usual MTU, get through. Its headers take 48 bytes
+         * with IPv6, and 28 bytes with IPv4. The rest is the size after -s. */
         (void)text_add(command, sizeof(command), "ping -c 3 -M do -s %d %s", strchr(leader, ':') ? 1452 : 1472, leader);
         if (!is_behind)
                 goal = replica_heard_commit(daemon->replica);
@@ -72,8 +77,8 @@ static void check_log(const struct daemon *daemon)
                          : "");
 }
 
-/* Reports a node that listens on an address that its host does not have. A socket unit allows that without an error. No
- * other node can then reach this one, so it has only the links that it dials itself. */
+/* Reports a node that listens on an address that its host does not have. systemd binds the socket to such an address
+ * without an error. No other node can then reach this one, so it has only the links that it dials itself. */
 static void check_address(const struct daemon *daemon)
 {
         const struct address *peers = &daemon->config.peers;

@@ -26,5 +26,6 @@ struct latency {
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns);
 /* Records that all entries up to "last" have been answered. */
 void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns);
-/* The node has lost its leadership, and will not answer the remaining entries. */
+/* Drops the entries that have not been answered, without counting them. Call it when the node has lost its
+ * leadership. */
 void latency_forget(struct latency *latency);

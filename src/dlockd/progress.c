@@ -34,6 +34,8 @@ static bool has_stalled(const struct daemon *daemon, const struct stall *stall)
         return stall->lasted_ms >= stall_limit_ms(daemon);
 }
 
+/* Updates how long "number" has been stuck. step_ms is the time since the last call. The count starts again from zero
+ * if the number has changed, or if should_rise is false because there is no work to do. */
 static void time_stall(struct stall *stall, uint64_t number, bool should_rise, uint64_t step_ms)
 {
         stall->lasted_ms = should_rise && number == stall->seen ? stall->lasted_ms + step_ms : 0;
@@ -56,6 +58,7 @@ static bool is_damaged(const struct daemon *daemon, uint64_t node)
         return report && report->is_damaged;
 }
 
+/* Returns true if this voter can write entries: it is not absent, and its disk does not hang. */
 static bool writes(const struct daemon *daemon, uint64_t node)
 {
         return reach_absent_ms(daemon->replica, node) == 0 && !progress_is_disk_hung(daemon, node);
@@ -92,6 +95,7 @@ bool progress_can_commit(const struct daemon *daemon)
         if (!raft_has_quorum(raft) || replica_damage(daemon->replica) != DAMAGE_NONE ||
             is_damaged(daemon, raft_leader(raft)))
                 return false;
+        /* The stall was measured at the last tick. It is already over if an entry has been applied since then. */
         if (has_stalled(daemon, log) && log->seen == replica_applied(daemon->replica))
                 return false;
         return !do_hung_disks_take_majority(daemon);
@@ -127,6 +131,8 @@ static void log_disks(struct daemon *daemon)
                 diag_notice("no connected node has a hung disk any more");
 }
 
+/* Measures how long the current write has lasted, and makes an idle voter test its disk. The variable "token" is not a
+ * fencing token. It is the store's number for its newest finished write. */
 static void time_disk(struct daemon *daemon, uint64_t step_ms)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -134,6 +140,8 @@ static void time_disk(struct daemon *daemon, uint64_t step_ms)
         uint64_t token = store_durable_token(daemon->store);
         bool is_writing = store_is_writing(daemon->store);
 
+        /* Postpone the test if there are real writes, if this node is stopping, or if it has no vote. probe_at is 0
+         * only at the first tick. */
         if (is_writing || token != progress->disk.seen || daemon->stopping ||
             !raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || progress->probe_at == 0)
                 progress->probe_at = daemon->now + PROBE_MS;

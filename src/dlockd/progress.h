@@ -26,6 +26,7 @@ struct node_progress {
         char logged[1024];      /* the last log message about hung disks; "": no disk hangs */
 };
 
+/* Updates the measurements, and logs when a disk or the log stalls or recovers. */
 void progress_tick(struct daemon *daemon);
 /* Returns true if the disk of this node, or of a linked member, is known to hang. */
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);

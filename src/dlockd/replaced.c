@@ -41,6 +41,7 @@ static bool systemctl(const char *verb, const char *first, const char *second, c
                waitpid(pid, &status, 0) == pid && status == 0;
 }
 
+/* Moves the state directory of a disabled node to another name, and prints the result. */
 static void move_away(const struct replaced *replaced, const struct config *config, const char *unit)
 {
         char kept[RETIRE_STATE_PATH_BYTES];
@@ -77,6 +78,8 @@ static void end_node(const struct replaced *replaced, const struct config *confi
                       unit, units[0], units[1], units[2], config->directory);
 }
 
+/* The main loop of the child. Each byte from the socket is the number of a node to disable. The loop ends when the main
+ * process closes the socket. */
 static int serve_requests(const struct replaced *replaced, int fd)
 {
         struct config config;

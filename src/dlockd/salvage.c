@@ -16,6 +16,7 @@
 
 #define KEY_BYTES (sizeof("database-of-") + LIMIT_NODE_NAME_BYTES)
 
+/* Writes the key that identifies this node's problem among the troubles of its host. */
 static const char *make_key(const struct daemon *daemon, char key[KEY_BYTES])
 {
         (void)snprintf(key, KEY_BYTES, "database-of-%s", daemon->config.name);
@@ -76,6 +77,7 @@ int salvage_database(struct daemon *daemon, char error[512])
         int r;
 
         daemon->store = store_close(daemon->store);
+        /* A node that waits for a repair calls this again and again. Only the first call makes a copy. */
         if (has_tried)
                 return -EBADMSG;
         has_tried = true;

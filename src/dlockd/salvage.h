@@ -1,7 +1,8 @@
 /* salvage.h - lets a node start although the history in its database is damaged.
  *
- * Most of a database is old log entries, which no lock depends on. If only those are damaged, the node copies the other
- * rows to a new file, and starts from that file if it loads. The damaged file is kept under another name (U7). */
+ * Most of a database is "history": old log entries, which no lock depends on. If only those are damaged, the node
+ * copies the other rows to a new file, and starts from that file if it loads. The damaged file is kept under another
+ * name (U7). */
 #pragma once
 
 #include <stdbool.h>

@@ -1,4 +1,7 @@
-/* scratch.h - a temporary directory for "dlockd --facts", which reads copies so that it changes no file of a node. */
+/* scratch.h - a temporary directory for "dlockd --facts".
+ *
+ * That command examines a node before a restore or a recovery. It must change no file of the node, so it works on
+ * copies in this directory. */
 #pragma once
 
 #define SCRATCH_BYTES 64

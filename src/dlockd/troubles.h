@@ -13,5 +13,6 @@ int troubles_start(void);
 void troubles_tick(struct daemon *daemon);
 /* Tells the members at once, for a report that must not wait for the next tick. */
 void troubles_tell_now(struct daemon *daemon);
-/* Appends the list of troubles of a member's host. The list has no spaces: see format/trouble.h. */
+/* Appends the list of troubles of a member's host to "text". It appends TROUBLES_UNKNOWN if this node has no such list.
+ * The list has no spaces: see format/trouble.h. */
 void troubles_write(const struct daemon *daemon, uint64_t node, struct bytes *text);

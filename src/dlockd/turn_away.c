@@ -12,6 +12,7 @@
 #include "net/listen.h"
 #include "wire/wire.h"
 
+/* How long to wait for the hello, which is a client's first message. */
 #define HELLO_MS 100
 
 static bool is_unix_socket(int fd)
@@ -32,6 +33,7 @@ static void write_reason(const char *cause, char reason[LIMIT_REASON_BYTES + 1])
                         end--;
                 *end = 0;
         }
+        /* A client accepts only clean UTF-8 text. Drop bytes from the end until the reason is clean. */
         for (size_t size = strlen(reason); !name_is_clean_utf8(reason, size);)
                 reason[--size] = 0;
 }

@@ -1,7 +1,8 @@
 /* copy_check.c - detects a copied database by the creation time of its file.
  *
- * The node writes the creation time of dlock.db into the file "origin". A copy of dlock.db has another creation time,
- * whatever program made it. A snapshot of the whole disk keeps the time, so only other nodes can notice that case.
+ * The node writes the creation time of dlock.db into the file "origin". A copy of dlock.db is a new file, so it has
+ * another creation time. The time does not change if the whole disk is rolled back to a snapshot, or if dlock.db is
+ * overwritten in place. Only other nodes can notice those cases.
  *
  * If all voters are copies, no node knows which entries they have lost. The first leader that they elect then creates
  * the file "all-copies", and lists a problem while that file exists (P14). */
@@ -48,6 +49,8 @@ static bool find_birth(const char *directory, char text[TEXT_BYTES])
         return true;
 }
 
+/* Compares the creation time of dlock.db with the time in the file "origin". Returns ORIGIN_OWN if they are equal,
+ * ORIGIN_COPY if they differ, and ORIGIN_UNKNOWN if one of them cannot be read. */
 static enum origin find_origin(const char *directory)
 {
         char path[PATH_BYTES], birth[TEXT_BYTES], known[TEXT_BYTES];
@@ -91,6 +94,8 @@ void copy_check_pass_on_trust(const char *directory)
                 (void)unlink(path_of(directory, FILE_NAME, path));
 }
 
+/* Logs that all voters have started from copies. If keeps_problem is true, this node also creates the file
+ * "all-copies", and lists the problem. Only one node does that: the leader, or the only member. */
 static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
 {
         const char *directory = daemon->config.directory;
@@ -108,6 +113,7 @@ static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
         troubles_tell_now(daemon);
 }
 
+/* Returns true if every other voter has told this node that its database is a copy (gossip.h). */
 static bool are_all_voters_copies(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -132,10 +138,18 @@ void copy_check_start(struct daemon *daemon)
         daemon->lists_all_copies = true; /* makes the first tick look for the file "all-copies" */
         if (origin == ORIGIN_OWN)
                 return;
-        /* A node with a copied database restricts its vote (P11) only if it knows other members. A node that has just
-         * joined knows none yet, and has acknowledged no entries that it could have lost. The restriction also applies
-         * if the copy says that this node is a learner, because the node may have become a voter after the copy was
-         * made. */
+        /* If the database is a copy, the next step depends on the number of members in its configuration.
+         *
+         * No member: this node has just joined. It has acknowledged no entries, so it cannot have lost any. It accepts
+         * the database as its own.
+         *
+         * One member: this node is the only voter, so all voters are copies (P14). It lists that problem, except under
+         * "dlockd --dev". Then it accepts the database.
+         *
+         * More members: this node restricts its vote until it has caught up (P11). It does so even if the copy says
+         * that this node is a learner, because the node may have become a voter after the copy was made.
+         *
+         * A database of unknown origin is always accepted. */
         daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
         if (!daemon->is_copy) {
                 if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)
@@ -157,6 +171,8 @@ void copy_check_iterate(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         struct raft_acked acked;
+        /* "witness" is the id of the node that remembers an entry that this node has lost, or 0 if there is no such
+         * node. "acked" gets the position of that entry. The name does not mean a voter without clients here. */
         uint64_t witness = raft_set_back(raft, &acked);
 
         if (witness != 0 && !daemon->is_set_back)
@@ -169,6 +185,7 @@ void copy_check_iterate(struct daemon *daemon)
         if (!daemon->is_copy)
                 return;
         daemon->saw_all_copies = daemon->saw_all_copies || are_all_voters_copies(daemon);
+        /* Raft doubts the copied log until this node has caught up with a leader, or has become the leader. */
         if (raft_doubts_log(raft))
                 return;
         daemon->is_copy = false;

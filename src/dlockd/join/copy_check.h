@@ -1,7 +1,8 @@
 /* copy_check.h - notices that the database is not the one that this node wrote last.
  *
  * If somebody puts back an older copy of the database, the node has lost entries that it once acknowledged. Its vote
- * could then elect a leader that lacks committed entries, and tokens would repeat. There are three cases:
+ * could then elect a leader that lacks committed entries, and tokens would repeat. There are three cases. In the first
+ * one, "set back" means rolled back.
  *
  *   set back     Another node remembers an acknowledged entry that this node lacks. This node then votes only for
  *                nodes that have the entry (P10).
@@ -9,7 +10,8 @@
  *                where the logs of all other voters end (P11).
  *   all copies   All voters have started from copies. Their leader lists a problem for a person to judge (P14).
  *
- * raft/ enforces the rules for votes. This file detects a copy, and tells people. */
+ * raft/ enforces the rules for votes. This module detects a copy by the creation time of the database file. It logs all
+ * three cases. */
 #pragma once
 
 #include <stdbool.h>
@@ -19,16 +21,21 @@ struct daemon;
 /* Returns true if the database in this directory is a copy, or if all voters of its cluster have started from copies
  * (P14). */
 bool copy_check_may_repeat_tokens(const char *directory);
-/* Call it after an operator has restored or recovered the cluster. The next start trusts the database, and lists no
- * problem. */
+/* Deletes the files "origin" and "all-copies". Call it after an operator has restored or recovered the cluster. The
+ * next start then trusts the database, and lists no problem. */
 void copy_check_forget(const char *directory);
 /* Call it before a damaged database is replaced by a new file with the data that could be saved. The new file has
  * another creation time, so it would look like a copy. After this call, it counts as a copy only if the old file
  * did. */
 void copy_check_pass_on_trust(const char *directory);
-/* Checks whether the database is a copy. Call it after the database is loaded. */
+/* Checks whether the database is a copy. If it is, and the cluster has other members, this restricts the node's vote.
+ * Otherwise it records the database as this node's own, in the file "origin". Call it after the database is loaded. */
 void copy_check_start(struct daemon *daemon);
-/* Logs that the node was set back, or that a copy has caught up. */
+/* Call it in each iteration. It logs a warning when this node learns that it was set back.
+ *
+ * It also notices when a node with a copied database has caught up or has become the leader. It then records the
+ * database as this node's own, in the file "origin". If all voters were copies, it logs a warning, and the leader
+ * creates the file "all-copies". */
 void copy_check_iterate(struct daemon *daemon);
 /* Call it every second. If all voters have started from copies, it lists that problem until a person removes the file
  * "all-copies" (P14). */

@@ -4,7 +4,10 @@
  * there. Then it writes the node's settings, and moves the files to its state directory. Each step can be repeated, so
  * the operator can run the command again after an interruption.
  *
- * Root runs only the steps that need it. The others run in a child process, as the user of the nodes (as_owner). */
+ * Only the steps that need root's rights run as root. The others run in a child process (as_owner), as the "user of the
+ * nodes". That is the Unix user "dlock".
+ *
+ * Each node of a host has a "number", which selects its systemd unit: N for follower N, or 0 for dlock-leader. */
 #include "dlockd/join/join.h"
 
 #include <err.h>
@@ -57,6 +60,8 @@ int join_read_code(struct invite_code *ret_code, struct digest *ret_secret)
         return EXIT_SUCCESS;
 }
 
+/* Creates the directory for the settings, the parent of the state directories, and the directory "joining". It also
+ * locks that parent, so that only one join runs at a time. *ret_fd gets the descriptor that holds the lock. */
 static int prepare_directories(struct work *work, int *ret_fd)
 {
         const char *state = work->join->state_directory, *config = work->join->config_directory;
@@ -105,6 +110,8 @@ static void drop_file(const struct work *work, const char *name)
         (void)unlink(path);
 }
 
+/* Prints the identity of a node of this host that is a member already, as lines of KEY=VALUE for "dlockctl join". The
+ * line "here=yes" says that no new node was made. */
 static int print_neighbour(const struct with_code_answer *entered, struct node_message *reply)
 {
         const struct config *config = &entered->neighbour;
@@ -150,7 +157,8 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
         return fail("%s", entered->problem);
 }
 
-/* Chooses which unit of this host runs the new node: the number of a follower, or 0 for dlock-leader. */
+/* Chooses the number of the new node from the cluster's reply. A node that the cluster prefers as its leader gets 0,
+ * unless it is a witness. A node named follower-N gets N. For any other node, neighbour_number_for chooses. */
 static unsigned number_of(const struct join *join, const struct node_message *reply)
 {
         uint64_t number;
@@ -161,7 +169,8 @@ static unsigned number_of(const struct join *join, const struct node_message *re
             number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
                 return (unsigned)number;
         number = neighbour_number_for(join, reply->cluster, reply->name);
-        /* No number is free. Return a used one, so that the check of its directory fails with a message. */
+        /* 0 means that all numbers are in use. Return a used one then, so that the check of its directory fails with a
+         * message. */
         return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;
 }
 
@@ -188,9 +197,9 @@ static int check_node(const struct join *join, const struct with_code_answer *en
 /* Before the code is used up, the cluster makes an offer, which says what name and role the node would get. This
  * function returns true if the node could run that way.
  *
- * The cluster offers a name such as follower-2, unless it has a particular name for this node. The host's ini files may
- * give follower 2 another name. This function then writes that name into the parameter "name", and the node asks for
- * it. */
+ * The parameter "name" has the name that this node asks for, or "" if any name will do. This function may fill in an
+ * empty name. For example, the cluster offers follower-2, but the host's ini files say that follower 2 is called "db".
+ * If the cluster leaves the choice to the node (name_is_free), the function writes "db" into "name". */
 static bool accept_offer(const struct join *join, const struct with_code_answer *offer,
                          char name[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -214,6 +223,9 @@ static bool has_vote(const struct with_code_answer *entered)
         return members && raft_configuration_votes(members, entered->reply.node);
 }
 
+/* Asks the cluster to admit the new node, and stores the answer in *entered. If the node's key cannot be used, it makes
+ * a new key and asks once more. "former" is the key of the node that the new one replaces, or NULL. Returns an exit
+ * status, or EXIT_MEMBER. */
 static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
 {
         struct with_code options = {
@@ -228,9 +240,8 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 options.key = key;
-                /* "former" is the key of the node that the new one replaces. An earlier join may have left that same
-                 * key in the directory "joining". It must not be used again, because a node with an empty disk must
-                 * join as a new member (P7). */
+                /* An earlier join may have left the key of the replaced node in the directory "joining". That key must
+                 * not be used again, because a node with an empty disk must join as a new member (P7). */
                 if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
                         outcome = with_code_join(&options, entered);
                 if (outcome == WITH_CODE_DONE && has_vote(entered))
@@ -246,6 +257,8 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
         return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+/* Creates the new node's database in the directory "joining". It has only the node's identity. The node gets the log
+ * from the leader when it runs. */
 static int write_database(const struct work *work, const struct with_code_answer *entered)
 {
         struct store_identity identity = { .cluster = entered->reply.cluster,
@@ -291,6 +304,7 @@ static int join_cluster(struct work *work)
         return r;
 }
 
+/* Fails if the node in work->place has no database of a member, or has a damaged one. */
 static int check_database(struct work *work)
 {
         struct neighbour found;
@@ -440,6 +454,7 @@ static int finish_join(struct work *work)
         return state_dir_make(&work->place, work->user) == EXIT_SUCCESS ? as_owner(work, fill_place) : EXIT_FAILURE;
 }
 
+/* Joins, unless this host has already joined with this code. In that case it only writes the node's settings again. */
 static int join_once(struct work *work)
 {
         int r;

@@ -1,4 +1,5 @@
-/* join.h - how a node gets into a cluster. There are two ways, and both use joining.c to ask the cluster.
+/* join.h - how a node gets into a cluster. There are two ways, with an invite code and without one. Both use joining.c
+ * to ask the cluster.
  *
  * With a code, the node joins before it runs. "dlockctl join" starts "dlockd --join" (join.c), and afterwards the
  * node's unit. First member_query.c and neighbour.c examine the nodes that the host already has, and state_dir.c checks
@@ -29,6 +30,7 @@ int join_read_code(struct invite_code *ret_code, struct digest *ret_secret);
 int join_become_user(uid_t user, gid_t group);
 /* Joins with the code from standard input, and prints the new node's identity. */
 int join_run(const struct join *join);
-/* Writes two keys into the settings of a node: "peers" gets the parameter of that name, and "join" gets join->address.
- * The parameter "number" selects the node: N for follower N, or 0 for dlock-leader. */
+/* Writes two lines into the ini file of a node. The line "peers = ..." gets the parameter "peers", which is the address
+ * on which the node listens for other nodes. The line "join = ..." gets join->address. The parameter "number" selects
+ * the node: N for follower N, or 0 for dlock-leader. */
 int join_set_peers(const struct join *join, unsigned number, const char *peers);

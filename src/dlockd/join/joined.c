@@ -21,6 +21,7 @@ int joined_write_members(const char *directory, const struct node_message *reply
         struct bytes members = { 0 };
         int r;
 
+        /* The file has the voucher, then the log index of the configuration, and then the encoded configuration. */
         bytes_put(&members, reply->voucher.bytes, sizeof(reply->voucher.bytes));
         bytes_put_u64(&members, reply->configuration_index);
         bytes_put(&members, reply->configuration, reply->configuration_size);
@@ -31,6 +32,8 @@ int joined_write_members(const char *directory, const struct node_message *reply
 
 const char *joined_address(const struct with_code_answer *answer, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
 {
+        /* If the answer has no address, the node listens only on loopback. Each unit has its own default address
+         * there. */
         if (answer->address[0])
                 memcpy(text, answer->address, sizeof(answer->address));
         else if (number == 0)

@@ -14,6 +14,7 @@
 #define REFUSED_MS 5000
 #define ANSWER_MS 5000
 
+/* Advice that several messages end with. */
 #define NEW_CODE "; run \"dlockctl invite\" on a member for a new one"
 #define NEW_NODE ": empty its state directory to let it join as a new node"
 

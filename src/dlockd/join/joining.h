@@ -38,14 +38,17 @@ void joining_fail(struct joining *joining, const char *reason, bool is_permanent
  * NULL if its key is not known. */
 void joining_go_to(struct joining *joining, const char *address, const struct digest *key);
 
-/* Call it from the hub's callback join_up. Returns true if the dialled node is in a cluster, and can be asked. */
+/* Call it from the hub's callback join_up. "welcome" is the first message of the dialled node. Returns true if that
+ * node is in a cluster, and can be asked. If the node is in no cluster, this function ends the attempt. */
 bool joining_is_up(struct joining *joining, const struct peer_hello *welcome);
+/* Sends the request to the dialled node. */
 void joining_ask(struct peer_hub *hub, const struct node_message *request);
 /* Call it from the hub's callback join_message. Returns true if the message is the leader's decision, and stores the
  * decision in *ret_reply. The pointers in *ret_reply point into the buffer "data". For any other message, this function
  * ends the attempt and returns false. Another attempt then follows. */
 bool joining_read(struct joining *joining, const void *data, size_t size, struct node_message *ret_reply);
-/* Calls joining_fail with a message that explains the leader's refusal. */
+/* Calls joining_fail with a message that explains the leader's refusal. has_code says whether the request had an invite
+ * code, because the advice depends on that. */
 void joining_refused(struct joining *joining, const struct node_message *reply, bool has_code);
 /* Call it from the hub's callback join_down. */
 void joining_is_down(struct joining *joining, const char *reason);

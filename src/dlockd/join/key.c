@@ -25,8 +25,8 @@ static bool find_credential(char path[CONFIG_PATH_BYTES])
         return access(path, F_OK) == 0;
 }
 
-/* Writes the SHA-256 of the key to a file. Other programs read that file to identify this host. A failed write is
- * ignored, because those programs use the machine id if the file is missing. */
+/* Writes the SHA-256 of the public key to the file HOST_KEY_FILE. Other programs read that file to identify this host.
+ * A failed write is ignored, because those programs use the machine id if the file is missing. */
 static void write_digest(const struct daemon *daemon)
 {
         char text[DIGEST_TEXT_BYTES + 1], known[DIGEST_TEXT_BYTES];

@@ -1,7 +1,8 @@
 /* member_query.c - "dlockd --known", which finds the "standing" of an existing node of this host in a cluster.
  *
  * It reads the node's files, and asks the cluster about the node's key. From both, it judges whether the node is still
- * a member, was removed or replaced, has moved to another address, or is a copy of another host's node. */
+ * a member, was removed or replaced, has moved to another address, or is a copy of another host's node. The standing is
+ * one word that says which case applies, such as "member" or "removed". */
 #include "dlockd/join/member_query.h"
 
 #include <err.h>
@@ -25,6 +26,7 @@
 
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 
+/* What is known about the node that is examined. "This code" is the invite code on standard input. */
 struct node {
         struct config config;
         struct tls_key *key; /* NULL: it has no key file */
@@ -91,6 +93,8 @@ static int read_files(struct node *node)
 
 /* --- what the cluster says --- */
 
+/* Asks the cluster about the node's key, and stores the reply in node->answer. Only the part of the code that
+ * identifies the asked member is used. The secret is left out, so the code is not used up. */
 static int query_cluster(const struct join *join, struct node *node)
 {
         node->question = (struct with_code){
@@ -123,6 +127,7 @@ static bool is_named_by_code(const struct node *node)
         return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
 }
 
+/* Returns true if this host has the given IP address. It finds that out by trying to bind a socket. */
 static bool is_of_this_host(const struct address *address)
 {
         struct listen_sockets sockets = { 0 };
@@ -132,9 +137,9 @@ static bool is_of_this_host(const struct address *address)
         return r != -EADDRNOTAVAIL;
 }
 
-/* Returns true if a node at this address proves the same key as this node. That other node is then the original, and
- * this host is a clone of its host. Usually nobody answers there, which is no error, so stderr is silenced
- * meanwhile. */
+/* Returns true if a node at this address proves that it has the same key as this node. That other node is then the
+ * original, and this host is a clone of its host. Usually nobody answers there. That is no error, so stderr is silenced
+ * during the attempt. */
 static bool has_original(const struct node *node, const struct address *address)
 {
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -190,6 +195,7 @@ static bool lacks_settings(const struct node *node)
  * For "moved", this function also sets node->peers to the new address. */
 static const char *judge_member(struct node *node)
 {
+        /* is_whole: the node has both the key and the database that the cluster knows for this member. */
         bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
 
         if (is_copy(node))
@@ -206,6 +212,11 @@ static const char *judge_member(struct node *node)
         return "moved";
 }
 
+/* Returns the node's standing. judge_member handles a member's key. The other results are:
+ *   none      there is neither a key nor a database
+ *   keyless   there is a database, but no key
+ *   removed   the key belongs to a member that was removed
+ *   unknown   the cluster does not know the key */
 static const char *judge_standing(struct node *node)
 {
         if (!node->key)

@@ -26,6 +26,7 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
         int r;
 
         *ret_config = (struct config){ .role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, .instance = number };
+        /* config_load takes the default state directory from this variable, which systemd sets for a real node. */
         (void)setenv("STATE_DIRECTORY", neighbour_usual_directory(join, number, ret_config->directory), 1);
         r = config_load(join->config_directory, ret_config->role, number, ret_config, error);
         (void)unsetenv("STATE_DIRECTORY");
@@ -41,6 +42,9 @@ static const char *keep_identity(void *context, const struct store_content *cont
 
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found)
 {
+        /* No node has the id UINT64_MAX. If this value is still there after the load, keep_identity was never called,
+         * and the database counts as damaged. The id 0 cannot serve as this mark, because it means a sound database
+         * that is in no cluster. */
         struct store_identity identity = { .node = UINT64_MAX };
         const struct store_loader loader = { .context = &identity, .begin = keep_identity };
         char path[CONFIG_PATH_BYTES + 16];
@@ -64,6 +68,7 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
         return identity.node == UINT64_MAX ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
 }
 
+/* Loads the settings of the node with this number into *ret_config, and inspects its database. */
 static enum neighbour_kind look_at(const struct join *join, unsigned number, struct config *ret_config,
                                    struct neighbour *ret_found)
 {
@@ -90,6 +95,11 @@ bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char 
         return false;
 }
 
+/* Returns true if a new node of the given cluster may not take this number. That is so if the node with this number is
+ * running, has an unreadable database, or is a stopped member that does not give way (neighbour_gives_way). *ret_config
+ * gets the settings of that node.
+ *
+ * "cluster" may be the null id. Then no member gives way, so the number of every stopped member counts as used. */
 static bool is_used(const struct join *join, struct id128 cluster, unsigned number, struct config *ret_config)
 {
         struct neighbour found;
@@ -110,8 +120,9 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
                         ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
                 else
                         has_capacity = true;
-        /* All numbers seem to be in use if the settings give all followers the same directory. Report them as free, so
-         * that the cluster makes an offer. The check of that offer then says what is wrong with the directory. */
+        /* All numbers seem to be in use if the settings give all followers the same directory. The cluster would then
+         * refuse the join, and the message would not show the cause. So report all numbers as available. The cluster
+         * then proposes a name for the node, and state_dir_check says what is wrong with the directory. */
         if (!has_capacity)
                 memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
@@ -129,6 +140,8 @@ struct tls_key *neighbour_former_key(const struct join *join, const struct invit
                 (void)snprintf(path, sizeof(path), "%s/node.key", config.directory);
                 if (tls_key_load(path, &key) < 0)
                         continue;
+                /* With NULL, invite_code_replaces tells whether any node made the code for its own successor. With a
+                 * key, it tells whether the node with that key made it. */
                 if (invite_code_replaces(code->secret, NULL) ? invite_code_replaces(code->secret, tls_key_digest(key))
                                                              : kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED)
                         return key;
@@ -145,6 +158,7 @@ unsigned neighbour_number_for(const struct join *join, struct id128 cluster, con
         for (unsigned number = 1; number <= CONFIG_INSTANCE_MAX; number++) {
                 if (!is_used(join, cluster, number, &config) && strcmp(config.name, name) == 0)
                         return number;
+                /* Pass the null id here, so that a stopped member with another name keeps its number. */
                 if (lowest == 0 && !is_used(join, (struct id128){ { 0 } }, number, &config))
                         lowest = number;
         }

@@ -1,7 +1,7 @@
 /* neighbour.h - examines the nodes that this host already has, by reading their settings and state directories.
  *
- * A host can run one unit dlock-leader and several numbered follower units. A join must find a free number for the new
- * node, and must not overwrite a node that is still needed.
+ * A host can run one unit dlock-leader and several numbered follower units. These nodes are the "neighbours" of a new
+ * node. A join must choose a number for the new node, and must not overwrite a neighbour that is still needed.
  *
  * A "rescue" is "dlockctl restore" or "dlockctl recover". It creates a new cluster that replaces an old one. */
 #pragma once
@@ -13,6 +13,8 @@
 #include "dlockd/join/join.h"
 #include "replica/message.h"
 
+/* The result of a look at a node's database. NEIGHBOUR_MEMBER is a stopped node that belongs to some cluster.
+ * NEIGHBOUR_RUNS is a running node, whose database is locked and cannot be inspected. */
 enum neighbour_kind {
         NEIGHBOUR_NONE, /* there is no database, or one that is not a member of a cluster */
         NEIGHBOUR_MEMBER,
@@ -42,21 +44,32 @@ bool neighbour_gives_way(const struct neighbour *member, struct id128 cluster);
 /* If a rescue created the given cluster, this host may still have a node of the old cluster. Finds the name of that
  * node. Returns false if the host has no such node. */
 bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char ret_name[LIMIT_NODE_NAME_BYTES + 1]);
-/* Sets a bit for each follower number that is in use. The number of a member that gives way counts as free. */
+/* Fills a bitmap with the follower numbers that a new node of this cluster may not take. The lowest bit of the first
+ * byte stands for follower 1. The new node may take the number of a stopped member that gives way, so that bit stays
+ * 0. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
-/* Loads the key of the old node that the new node replaces. If a node has made the code for its own successor
- * (rejoin.h), the function loads the key of that node. For any other code, it loads the key of a node whose database is
- * lost or damaged. Returns NULL if there is no such key. The caller frees the key. */
+/* Loads the key of the old node that the new node replaces. Returns NULL if there is none. The caller frees the key.
+ * There are two kinds of invite code.
+ *
+ * A damaged node can make a code for its own successor (rejoin.h). For such a code, the function loads the key of the
+ * node that made it.
+ *
+ * An ordinary code comes from "dlockctl invite". For such a code, the function loads the key of the first node of this
+ * host whose database is lost or damaged. */
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code);
-/* Chooses the number for a new follower with this name. It prefers a free number whose settings already have the name.
- * Otherwise it takes the lowest free number. Returns 0 if all numbers are in use. */
+/* Chooses the number for a new follower with this name. Returns 0 if there is none.
+ *
+ * The first choice is a number whose settings already have this name. A stopped member may have that number, if it
+ * gives way. The second choice is the lowest number that has no running node, no member and no unreadable database. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
+/* Returns true if these settings make a node listen for other nodes at this address. A wildcard such as 0.0.0.0 matches
+ * every address with the same port. */
 bool neighbour_listens_at(const struct config *config, const struct address *address);
 /* Returns true if some process already listens at this address. The buffer "problem" then gets a message with advice.
  * If a node of this host has the address in its settings, *ret_config gets those settings. Otherwise the name in
  * ret_config is empty. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
                         char problem[512]);
-/* Writes the command that stops and disables this node. A node that was only stopped would start again at the next
- * boot. */
+/* Writes the command that stops and disables the node with these settings into "text", and returns "text". A node that
+ * was only stopped would start again at the next boot. */
 char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES]);

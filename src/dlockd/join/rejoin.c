@@ -44,8 +44,11 @@ static bool may_ask(const struct daemon *daemon, const char *text)
                (!address_is_local(&address) || address_is_local(&daemon->config.peers));
 }
 
-/* Chooses a linked voter for the file. If this node is the only member, *voter stays empty, and the file is then
- * deleted. Returns false if the file should stay as it is, for example because no other voter is linked now. */
+/* Chooses a linked voter for the file, and writes it to *voter. Returns true if the file should get that content. If
+ * this node is the only member, the result is true and *voter stays empty, which deletes the file.
+ *
+ * Returns false if the file should stay as it is. That is so if no suitable voter is linked now. It is also so if this
+ * node is a guest, or if the cluster is too old to accept a code that a node makes for its successor. */
 static bool find_voter(const struct daemon *daemon, struct rejoin_voter *voter)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -95,6 +98,7 @@ void rejoin_tick(struct daemon *daemon)
                 rejoin->unchanged_at = daemon->now;
                 return;
         }
+        /* The first voter is written at once. Only a change waits. */
         if (*rejoin->voter.address && daemon->now - rejoin->unchanged_at < SETTLE_MS)
                 return;
         rejoin->voter = voter;

@@ -1,9 +1,9 @@
 /* rejoin.h - prepares the "dlockctl join" command that replaces this node if its database gets damaged.
  *
- * A member may invite the node that replaces it, and proves that right by signing with its private key (K6). The join
- * command for this needs the address and the key of another voter, which a damaged database can no longer supply. So a
- * healthy node keeps both in the file "rejoin". The code in the command is no secret, because it works only together
- * with this node's private key. */
+ * A member may invite its "successor", which is the node that replaces it. The member proves that right by signing with
+ * its private key (K6). The join command for this needs the address and the key of another voter, which a damaged
+ * database can no longer supply. So a healthy node keeps both in the file "rejoin". The code in the command is no
+ * secret, because it works only together with this node's private key. */
 #pragma once
 
 #include <pthread.h>
@@ -30,6 +30,7 @@ struct rejoin {
         bool is_writing;
 };
 
+/* Reads the file from the node's state directory, if it exists. */
 void rejoin_load(struct rejoin *rejoin, const char *directory);
 /* Deletes the file. */
 void rejoin_forget(const char *directory);

@@ -14,6 +14,8 @@
 #include "base/diag.h"
 #include "base/os/file.h"
 
+/* LOOK_MS is the time between two checks of whether the file is up to date. AGAIN_MS is the pause after a failed
+ * write. */
 #define LOOK_MS 100
 #define AGAIN_MS 5000
 
@@ -73,6 +75,7 @@ static void add_members(struct replica *replica, bool are_local, struct config_a
         }
 }
 
+/* Builds the content of the file. An empty list gives an empty text, for which write_file deletes the file. */
 static void format_file(const struct config_addresses *list, bool bootstrap_now, char text[SAVED_PEERS_TEXT_BYTES])
 {
         char *end = text;
@@ -99,11 +102,15 @@ static void *write_file(void *context)
         return NULL;
 }
 
+/* Builds the content that the file should have now. If the file has another content, or the last write failed, it
+ * starts a thread that writes the file. */
 static void start_writer(struct saved_peers *saved, const struct config *config, struct replica *replica)
 {
         struct config_addresses list = { .count = 0 };
         char text[SAVED_PEERS_TEXT_BYTES];
 
+        /* Members on other hosts come first, because the list has a limited size, and only they keep an empty node from
+         * creating a cluster. */
         add_members(replica, false, &list);
         saved->is_needed = list.count > 0 && (config->bootstrap_now || config->join.count == 0);
         add_members(replica, true, &list);
@@ -114,6 +121,8 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
         if (saved->error == 0 && strcmp(text, saved->text) == 0)
                 return;
         memcpy(saved->text, text, strlen(text) + 1);
+        /* The thread overwrites this error with its result. If the thread cannot start, the error stays, and the next
+         * check tries again. */
         saved->error = -EAGAIN;
         saved->is_writing = pthread_create(&saved->writer, NULL, write_file, saved) == 0;
 }

@@ -16,7 +16,8 @@
 #define SAVED_PEERS_TEXT_BYTES (CONFIG_JOIN_MAX * (LIMIT_ADDRESS_BYTES + 16) + 512)
 
 struct saved_peers {
-        /* These three fields have what the file said when the node started.
+        /* These three fields have what the file said when the node started. discovery.c may add more addresses to
+         * "members".
          *
          * The setting "bootstrap = now" normally makes an empty node create a cluster at once. had_bootstrap_now is
          * true if the setting was already there in the old cluster. Somebody then forgot to remove it, and the node
@@ -35,6 +36,7 @@ struct saved_peers {
         int error;      /* the result of the last write */
 };
 
+/* Reads the file, if it exists. *saved must be zeroed before. */
 void saved_peers_load(struct saved_peers *saved, const char *config_directory);
 /* Keeps the file up to date while this node is a member. A thread writes it, so that the event loop does not wait for
  * the disk. */

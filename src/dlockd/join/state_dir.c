@@ -18,6 +18,7 @@
 #include "dlockd/daemon.h"
 #include "dlockd/join/neighbour.h"
 
+/* The files of an earlier node are moved to a directory with this word in its name. */
 #define KEPT "before-join"
 #define PATH_BYTES (CONFIG_PATH_BYTES + 64)
 
@@ -126,6 +127,7 @@ int state_dir_make(const struct place *place, const struct passwd *user)
         char path[CONFIG_PATH_BYTES];
         bool is_new;
 
+        /* Create the missing parents. The chmod undoes the umask, so that the node's user can enter them. */
         for (const char *end = strchr(directory + 1, '/'); end && end[1]; end = strchr(end + 1, '/')) {
                 (void)snprintf(path, sizeof(path), "%.*s", (int)(end - directory), directory);
                 if (mkdir(path, 0755) == 0)
@@ -172,6 +174,7 @@ static int copy_file(const char *from, const char *to, const char *name)
 
 int state_dir_fill(const struct place *place, const char *unfinished)
 {
+        /* "joined" is copied last, because that file marks the join as complete. */
         static const char *const names[] = { "dlock.db", "members", "node.key", "joined" };
         int r = keep_earlier_files(place->config.directory);
 

@@ -13,6 +13,7 @@
 #include "dlockd/join/join.h"
 #include "replica/message.h"
 
+/* The place where a new node will run. */
 struct place {
         struct config config; /* the settings of the node that will run there */
         bool is_usual;        /* its state directory is the default one of its unit */
@@ -30,7 +31,8 @@ bool state_dir_can_be_renamed(const struct place *place);
 /* Renames the unfinished directory to the state directory. If a state directory with files exists already, it is kept
  * under another name. */
 int state_dir_rename(const struct place *place, const char *unfinished);
-/* Creates the directory if it is missing. It will belong to "user", or to the calling user if that is NULL. */
+/* Creates the state directory if it is missing, and gives it to "user". If "user" is NULL, no owner is changed. An
+ * existing directory also keeps its owner, unless it is the default one. */
 int state_dir_make(const struct place *place, const struct passwd *user);
 /* Copies the files of the unfinished directory into the state directory. Earlier files are moved to a subdirectory.
  * Call it as the Unix user that runs the nodes. */

@@ -1,3 +1,6 @@
+/* with_code.c - runs the exchange of with_code.h, in an event loop of its own.
+ *
+ * joining.c times the connections, and the hub (peer/hub.h) makes them. Both report to the callbacks in this file. */
 #include "dlockd/join/with_code.h"
 
 #include <err.h>
@@ -23,6 +26,7 @@
 /* If attempts keep failing, the reason is printed only after this time. So a short delay prints nothing. */
 #define QUIET_MS 1000
 
+/* The state of one call of with_code_join. It lasts through all connections and retries of that call. */
 struct attempt {
         const struct with_code *options;
         struct with_code_answer *answer;
@@ -47,8 +51,8 @@ static void end_attempt(struct attempt *attempt, enum with_code_outcome outcome)
 
 /* --- one node after the other --- */
 
-/* Each attempt begins again with the node that made the code, because the leader may have changed since the last
- * one. */
+/* Chooses the node to dial after a failure, and at the start. That is always the node that made the code, because the
+ * leader may have changed meanwhile. The "pin" is the part of that node's key that the code contains. */
 static bool choose_code_node(void *context)
 {
         struct attempt *attempt = context;
@@ -67,13 +71,15 @@ static struct address dialled_address(const struct attempt *attempt)
         return address;
 }
 
-/* The host or its port does not answer. */
+/* Returns true if the connection failed because the host or its port does not answer. */
 static bool is_silence(int error, const char *reason)
 {
         return error == ECONNREFUSED || error == EHOSTUNREACH || error == ENETUNREACH || error == ETIMEDOUT ||
                strcmp(reason, PEER_REASON_SILENT) == 0;
 }
 
+/* Is called when a connection or a request has failed. It ends the join if the node has the wrong key, if only a person
+ * can remove the cause, or if the time is up. Otherwise joining.c tries again. */
 static void on_failed(void *context, const char *reason, bool is_permanent)
 {
         struct attempt *attempt = context;
@@ -155,6 +161,8 @@ static uint64_t hash_host(const char *local_host)
         return bytes_load_u64(digest.bytes);
 }
 
+/* The dialled node has answered, so this function sends it the request to join. "welcome" is that node's first message.
+ * local_host is the IP address of this end of the connection. */
 static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
                        const struct link_proof *proof)
 {
@@ -184,6 +192,8 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                  * cannot always recognize the host, so the host itself asks for the name of its old node. */
                 request->wants_name =
                         options->accepts && neighbour_earlier_name(options->join, welcome->cluster, request->name);
+                /* Sign the new key with the key of the replaced node. This proves to the cluster that the new node is
+                 * its successor. */
                 if (options->former)
                         tls_vouch(options->former, welcome->cluster, 0, &request->key, &request->voucher);
         }
@@ -212,6 +222,8 @@ static void check_leader(struct attempt *attempt, const struct address *member)
         }
 }
 
+/* Copies the reply into the caller's answer. The configuration needs a copy of its own, because it points into the
+ * received message. */
 static void take_answer(struct attempt *attempt, const struct node_message *reply)
 {
         struct with_code_answer *answer = attempt->answer;
@@ -223,10 +235,13 @@ static void take_answer(struct attempt *attempt, const struct node_message *repl
         memcpy(answer->join, attempt->joining.at, sizeof(answer->join));
 }
 
+/* Handles the leader's offer (with_code.h). If the callback accepts() agrees, the request is sent again, this time to
+ * be admitted. */
 static void take_offer(struct attempt *attempt)
 {
         struct node_message *request = &attempt->request;
 
+        /* If the offer has another name than this host has asked for, stop asking for that name. */
         if (strcmp(request->name, attempt->answer->reply.name) != 0)
                 request->name[0] = 0;
         if (!request->wants_offer) {

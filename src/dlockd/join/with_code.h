@@ -5,7 +5,7 @@
  *
  * A code has two parts: the first bytes of that member's key, and a secret. The member tells the new node the leader's
  * key. So the new node knows which key to expect at each step, and sends the secret only to a node that proves that it
- * owns this key. Nobody in between learns the secret.
+ * owns this key. Nobody in between learns the secret. The key is not checked if both nodes are on the same host.
  *
  * If the new node asks twice with the same key, the cluster gives the same answer. So an interrupted join can be
  * repeated. */
@@ -61,4 +61,6 @@ enum with_code_outcome {
         WITH_CODE_NO_ADDRESS, /* another process of this host listens on the new node's address */
 };
 
+/* Asks the cluster, and blocks until it has decided or the time is up. ret_answer->members must be initialized, and the
+ * caller frees it. */
 enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer);

@@ -8,8 +8,10 @@
  * name. */
 #define CALL_MS 5000
 
-/* If our hello named a cluster and a node id, the other node may take us for a fellow member, and accept. Refuse its
- * hello in that case, so that this short connection does not become a permanent link. */
+/* The hub calls this with the other node's hello. It returns the reason to refuse that hello, or NULL to accept it.
+ *
+ * If our own hello named a cluster and a node id, the other node may take us for a fellow member. Its hello is refused
+ * in that case, so that this short connection does not become a permanent link. */
 static const char *judge_answer(void *context, _unused_ const struct peer_hello *hello,
                                 _unused_ const struct link_proof *proof)
 {
@@ -42,6 +44,8 @@ void call_start(struct call *call, const struct caller *caller, const char *addr
                                               .join_up = on_up,
                                               .join_message = ignore_message,
                                               .join_down = on_down };
+        /* An incarnation is the id of a node's database. This connection belongs to no database, so it uses a random
+         * one. */
         struct peer_hello self = { .cluster = caller->cluster,
                                    .node = caller->node,
                                    .incarnation = id128_random(),

@@ -33,8 +33,11 @@ struct caller {
         uint64_t node;
 };
 
+/* Starts to connect to the address. A struct call can be used again after call_tick has returned true. If the
+ * connection cannot even be set up, is_open stays false. */
 void call_start(struct call *call, const struct caller *caller, const char *address, uint64_t now);
 /* Advances the connection. Invoke this function several times a second. It returns true exactly once, when the
  * connection has a result or has timed out. */
 bool call_tick(struct call *call, uint64_t now);
+/* Closes the connection, and frees the hub. */
 void call_done(struct call *call);

@@ -21,7 +21,8 @@
 #define LOOK_MS 2000
 #define CALL_AGAIN_MS 500
 
-/* Keep this text short. Clients get it too, in a refusal whose size is limited. */
+/* Writes the message that says why this node does not run. Keep it short, because clients get it too, in a refusal
+ * whose size is limited. */
 static const char *explain(const struct successor *successor, char text[TEXT_BYTES])
 {
         *text = 0;
@@ -63,6 +64,8 @@ static void on_timer(void *context, _unused_ uint32_t events)
                 call_start(&look->call, &look->caller, look->address, now);
 }
 
+/* Returns true if the recovered node answers with its known key, and is in the old cluster again. This function blocks
+ * while it dials. */
 static bool is_undone(const struct daemon *daemon, const struct successor *successor)
 {
         struct look look = { .caller = { .key = daemon->key, .name = daemon->config.name },

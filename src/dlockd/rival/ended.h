@@ -1,5 +1,5 @@
-/* ended.h - stops a node for good, because "dlockctl recover" on another member has replaced its cluster (B5). That
- * other member is the "recovered node".
+/* ended.h - stops a node and keeps it from starting again, because "dlockctl recover" on another member has replaced
+ * its cluster (B5). That other member is the "recovered node".
  *
  * Suppose that this node is started again while the recovered node is down. Nobody could tell it then that it has been
  * replaced, and the old cluster could come back to life. To prevent that, this node writes the file "replaced" into its
@@ -25,6 +25,9 @@ struct successor {
 
 /* Writes the file, and ends this node with a message that says how to join the new cluster. */
 void ended_end_node(struct daemon *daemon, const struct successor *successor);
-/* Call it before the database is opened. Returns 0 if the node may start, and -EINTR if it was told to stop while it
- * waited. With another -errno, the node may not start, and the reason has been logged. */
+/* If the file "replaced" exists, waits until the recovery is undone or somebody removes the file. Call it before the
+ * database is opened.
+ *
+ * Returns 0 if the node may start, and -EINTR if it was told to stop while it waited. With another -errno, the node may
+ * not start, and the reason has been logged. */
 int ended_wait_for_undo(struct daemon *daemon);

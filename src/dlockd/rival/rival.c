@@ -31,6 +31,7 @@ static struct caller caller_of(const struct daemon *daemon)
 
 /* --- while two rivals reach each other, both list a problem (B6) --- */
 
+/* Returns true if the given cluster has replaced this node's cluster, or the other way round. */
 static bool is_rival(const struct daemon *daemon, struct id128 cluster)
 {
         struct id128 own = daemon->identity.cluster;
@@ -75,6 +76,7 @@ static void load_voters(const char *directory, struct id128 cluster, struct form
                 ret_former->addresses[i][LIMIT_ADDRESS_BYTES] = 0;
 }
 
+/* Adds the address to the list, unless it is there already or the list is full. Adding "" changes nothing. */
 static void add_voter(struct former_voters *former, const char *address)
 {
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
@@ -165,6 +167,8 @@ void rival_on_refused(void *context, uint64_t node)
         call_start(&rival->member_call, &caller, address, daemon->now);
 }
 
+/* A node of another cluster has dialled this one. If that cluster is a rival, list the problem. If the node also has
+ * the key of one of our members, that member may have been recovered, so ask it for the proof. */
 void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof)
 {
         struct daemon *daemon = context;
@@ -180,6 +184,8 @@ void rival_on_foreign(void *context, struct id128 cluster, const char *host, con
                 rival_on_refused(daemon, member->id);
 }
 
+/* Evaluates the connection that rival_on_refused has started. The answer is the proof if it comes from a cluster that
+ * replaces this one, and from a node that owns the member's key. */
 static void judge_answer(struct daemon *daemon)
 {
         struct rival *rival = &daemon->rival;

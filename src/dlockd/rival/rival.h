@@ -46,11 +46,14 @@ struct rival {
         uint64_t seen_at;                         /* when that rival was last seen; 0: no problem is listed */
 };
 
-/* Saves the addresses of the old cluster's voters, during a rescue. "own" is the id of the rescued member, which is
- * left out. Returns 0 or -errno. */
+/* Saves the addresses of the old cluster's voters, during a rescue. "old" is the replica of the old cluster. "own" is
+ * the id of the rescued member, which is left out. Returns 0 or -errno. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster);
 
+/* Loads the file "former-voters", if a rescue has written one. */
 void rival_start(struct daemon *daemon);
+/* Advances the connections to the old voters, and the one that asks for the proof. It also ends the problem when no
+ * rival has been seen for a while. */
 void rival_tick(struct daemon *daemon);
 /* Stops this node if it has the proof that it was replaced. Run it in each iteration before any request is decided.
  * Otherwise a node that has just become the leader could grant locks although it has the proof. */
