@@ -5,7 +5,12 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <linux/sock_diag.h>
+#include <linux/unix_diag.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -42,6 +47,48 @@ static char *list_mounts(struct file_system *system, pid_t pid, const char *devi
         return ids;
 }
 
+/* A bound Unix socket keeps its file system busy, but its descriptor does not show that. So this asks sock_diag(7), and
+ * returns those sockets as " DEVICE:INODE ". It sees only the network namespace of the host. */
+static char *list_sockets(dev_t number)
+{
+        const struct {
+                struct nlmsghdr head;
+                struct unix_diag_req body;
+        } request = { { sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP, 0, 0 },
+                      { .sdiag_family = AF_UNIX, .udiag_states = UINT32_MAX, .udiag_show = UDIAG_SHOW_VFS } };
+        struct {
+                struct unix_diag_msg socket;
+                struct rtattr attribute; /* the file comes first, if the socket has one */
+                struct unix_diag_vfs file;
+        } reply;
+        _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+        struct nlmsghdr buffer[2048];
+        struct stat own;
+        char *sockets = "";
+
+        if (fd < 0 || fstat(fd, &own) < 0 || send(fd, &request, sizeof(request), 0) < 0)
+                return sockets;
+        for (ssize_t size; (size = recv(fd, buffer, sizeof(buffer), 0)) > 0;)
+                for (struct nlmsghdr *head = buffer; NLMSG_OK(head, (size_t)size); head = NLMSG_NEXT(head, size)) {
+                        if (head->nlmsg_type != SOCK_DIAG_BY_FAMILY)
+                                return sockets;
+                        if (head->nlmsg_len < NLMSG_LENGTH(sizeof(reply)))
+                                continue;
+                        memcpy(&reply, NLMSG_DATA(head), sizeof(reply));
+                        /* The kernel's own device numbers have 20 bits for the minor. */
+                        if (reply.attribute.rta_type == UNIX_DIAG_VFS &&
+                            reply.file.udiag_vfs_dev == (major(number) << 20 | minor(number)))
+                                phrase_add(&sockets, " %u:%u ", minor(own.st_dev), reply.socket.udiag_ino);
+                }
+        return sockets;
+}
+
+static bool is_listed_socket(const struct file_system *system, const struct statx *status)
+{
+        return system->sockets && S_ISSOCK(status->stx_mode) && status->stx_dev_major == 0 &&
+               strstr(system->sockets, phrase(" %u:%u ", status->stx_dev_minor, (unsigned)status->stx_ino));
+}
+
 /* Returns true if one of the links in /proc that match the pattern leads to the file system, or into one of the mounts
  * whose ids are in "mounts". A link may lead to a network file system whose server does not answer. So
  * AT_STATX_DONT_SYNC asks only for cached data. */
@@ -54,6 +101,7 @@ static bool has_link(const struct file_system *system, const char *mounts, const
         for (size_t i = 0; i < links.gl_pathc; i++)
                 if (statx(AT_FDCWD, links.gl_pathv[i], AT_STATX_DONT_SYNC, 0, &status) == 0 &&
                     (makedev(status.stx_dev_major, status.stx_dev_minor) == system->number ||
+                     is_listed_socket(system, &status) ||
                      (*mounts && strstr(mounts, phrase(" %u ", (unsigned)status.stx_mnt_id)))))
                         return true;
         return false;
@@ -128,6 +176,7 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 system->mounter = next_process(processes, device);
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
         } while (system->mounter != 0 && !*system->mounts);
+        system->sockets = list_sockets(system->number);
         /* Refuse the host's root file system. disk_of_mount normally excludes the root disk, but does not recognize
          * that disk if systemd knows it only as /dev/root. */
         return !has_link(system, system->mounts, "/proc/1/{root,exe}");
@@ -142,7 +191,10 @@ bool file_system_confirm_user(const struct file_system *system, pid_t pid)
         if (major(system->number) != 0)
                 return file_system_is_used_by(system, pid);
         fresh.mounts = list_mounts(&fresh, system->mounter, device, &seen);
-        return (*fresh.mounts || *list_mounts(&fresh, pid, device, &seen)) && file_system_is_used_by(&fresh, pid);
+        if (!*fresh.mounts && !*list_mounts(&fresh, pid, device, &seen))
+                return false;
+        fresh.sockets = list_sockets(fresh.number);
+        return file_system_is_used_by(&fresh, pid);
 }
 
 pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pid_t pid, void *data), void *data)

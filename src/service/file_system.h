@@ -20,7 +20,8 @@ struct file_system {
         /* The process with the lowest pid that sees a mount of the file system. If it is 1, the host itself has the
          * file system mounted. It is 0 if no such process was found. */
         pid_t mounter;
-        const char *mounts; /* the ids of those mounts that the mounter sees, each between two spaces */
+        const char *mounts;  /* the ids of those mounts that the mounter sees, each between two spaces */
+        const char *sockets; /* the Unix sockets that are bound there; NULL: none */
 };
 
 /* Finds the file system of this device. Returns false if the device is gone, or if the host itself runs from that file
@@ -29,8 +30,9 @@ bool file_system_find(const char *device, struct file_system *ret_system);
 /* Calls the function "visit" for each process that uses the file system, as soon as that process is found. The search
  * ends early if the disk becomes free. Returns the pid of the last process found, or 0. */
 pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pid_t pid, void *data), void *data);
-/* Returns true if the process has an open or mapped file, its program, its working directory or its root on the file
- * system. It is not enough that the process sees a mount of the file system, for example in its sandbox. */
+/* Returns true if the process has an open or mapped file, a bound socket, its program, its working directory or its
+ * root on the file system. It is not enough that the process sees a mount of the file system, for example in its
+ * sandbox. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
 /* Checks again, just before a signal is sent, that a process uses the file system. For a btrfs, it first reads the
  * device number and the mount ids anew, because the kernel reuses them for the next mount as soon as the disk is

@@ -6,6 +6,7 @@ import ctypes
 import mmap
 import os
 import signal
+import socket
 import sys
 import threading
 import time
@@ -50,6 +51,10 @@ if way == "mapping":
     # Python's own mmap would keep a descriptor.
     assert libc.mmap(None, ctypes.c_size_t(1), mmap.PROT_READ, mmap.MAP_SHARED, opened, ctypes.c_long(0)) != -1
     os.close(opened)
+if way == "socket":
+    listener = socket.socket(socket.AF_UNIX)
+    listener.bind(f"{directory}/socket-{time.time_ns()}")
+    listener.listen()
 if way == "thread":
     threading.Thread(target=stay_in_a_thread).start()
     time.sleep(3600)

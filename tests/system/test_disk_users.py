@@ -51,7 +51,7 @@ RemainAfterExit=yes
 ExecStart=true
 ExecStop=python3 -c 'import os; os.open("{DISK}", os.O_EXCL)'
 """
-WAYS = ("cwd", "root", "file", "mapping", "thread", "container", "nobody")
+WAYS = ("cwd", "root", "file", "mapping", "thread", "container", "nobody", "socket")
 # All hosts have one kernel, which would refuse a second xfs with the same id. Real hosts do not.
 OPTIONS = {"ext4": "", "xfs": ",nouuid", "btrfs": ""}
 
@@ -136,6 +136,8 @@ def start_bystanders(host):
         "hung": "sh -c 'cd /srv/hung && exec sleep infinity <file'",
         "beside": "sh -c 'cd /srv/app-old && exec sleep infinity'",
         "sandbox": "-p ProtectSystem=strict -p PrivateTmp=yes sleep infinity",
+        "socket": "python3 -c 'import os, socket; s = socket.socket(socket.AF_UNIX); s.bind(\"/srv/app-old/socket\"); "
+                  "s.set_inheritable(True); os.execlp(\"sleep\", \"sleep\", \"infinity\")'",
         "device": f"sh -c 'exec sleep infinity <{DISK}'",
         "same-path": f"unshare -m sh -c 'umount {APP.mount} && mount -t tmpfs none {APP.mount} && mkdir {DATA} && "
                      f"cd {DATA} && exec sleep infinity'",
@@ -281,17 +283,16 @@ def mounts_by_hand_delay_no_reboot(watcher, hosts):
 
 
 def advice_names_no_unit_that_does_not_keep_the_disk_busy(_, hosts):
-    """A socket keeps it busy, which /proc does not show. Hundreds of processes see the mount of the host."""
+    """A descriptor that waits in a socket keeps it busy, which /proc does not show. Hundreds of processes see the mount of the host."""
     holder, _, other = settle(hosts, APP)
     start_crowd(holder, 300)
     start_sleeper(holder, "bystander-sandbox", "-p ProtectSystem=strict sleep infinity")
-    holder.run(f"rm -f {DATA}/socket")
-    start(holder, "listener", "python3 -c 'import socket, time; s = socket.socket(socket.AF_UNIX); "
-                              f"s.bind(\"{DATA}/socket\"); time.sleep(3600)'")
-    wait_until(lambda: holder.ok(f"test -S {DATA}/socket"), "the socket")
+    start_sleeper(holder, "listener", "python3 -c 'import os, socket; a, b = socket.socketpair(); "
+                                      f"socket.send_fds(a, [b\"x\"], [os.open(\"{DATA}\", os.O_RDONLY)]); "
+                                      "b.set_inheritable(True); os.execlp(\"sleep\", \"sleep\", \"infinity\")'")
     moving = other.start("dlockctl service move app", bound=180)
     problem = wait_for_problem(other, "service-not-stopped", f"On {holder.name}, the disk ")
-    assert ".service" not in problem["text"] + problem["command"] and "a socket" in problem["text"], problem
+    assert ".service" not in problem["text"] + problem["command"] and "no process has a file" in problem["text"], problem
     assert holder.is_active("bystander-crowd", "bystander-sandbox", "listener")
     holder.run("systemctl stop listener 'bystander-*'")
     assert " has it after " in moving.communicate()[0]
