@@ -9,22 +9,24 @@
 #include "dlockd/daemon.h"
 #include "wire/wire.h"
 
-/* Reserves a backup for the connection, until backup_forget. Returns false if the node has too many backups. */
+/* Reserves a backup for the connection, and drops its previous backup. Returns false if the node has too many backups,
+ * or if the connection's previous backup still has an unanswered request. */
 bool backup_begin(struct daemon *daemon, uint64_t connection);
 /* Tells the store to make the copy. When it is done, connection_backup is called with the result and the tag. */
 void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);
-/* Tells the store to read a piece, and to pass it to connection_backup. Returns false if the connection has no such
- * backup. */
+/* Tells the store to read the piece at request->offset. The store's answer goes to connection_backup. Returns false if
+ * request->backup is not the id of this connection's backup, if the offset is beyond its end, or if the store is still
+ * reading the previous piece. */
 bool backup_read(struct daemon *daemon, uint64_t connection, const struct wire_request *request, uint64_t tag);
 
-/* Turns the store's answer into the piece for the client. The caller sets the piece's tag. If the store failed, the
- * parameter "event" is NULL, and "why" has the reason. If the connection has closed meanwhile, this function deletes
- * the backup and returns false. */
+/* Turns the store's answer (the parameter "event") into the piece for the client. The parameter "read" describes what
+ * the store was asked. The caller sets the piece's tag. If the store failed, the parameter "event" is NULL, and "why"
+ * has the reason. If the connection has closed meanwhile, this function deletes the backup and returns false. */
 bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event,
                   const char *why, struct wire_piece *ret_piece);
 
 /* Ends the backup of a connection. Call it when the connection closes, or no longer needs the backup. */
 void backup_forget(struct daemon *daemon, uint64_t connection);
-/* Drops idle backups. */
+/* Drops each backup whose client has not asked for a piece for LIMIT_BACKUP_IDLE_MS. */
 void backup_tick(struct daemon *daemon);
 void backup_forget_all(struct daemon *daemon);

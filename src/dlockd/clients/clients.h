@@ -4,9 +4,9 @@
  *
  *   connection.c       accepts the client, and answers its hello
  *   host.c             finds the client's user and host
- *   flow.c             reads requests, from each user in turn (fair.c) and within the limits for one user (share.c)
+ *   flow.c             reads requests, round-robin among users (fair.c) and within each user's limits (share.c)
  *   dispatch.c         passes each request to the replica or the store, and keeps it until the answer comes
- *   dispatch_pages.c   queues long answers, and writes them for each user in turn
+ *   dispatch_pages.c   queues long answers, and writes them round-robin among users
  *
  * These files write the answers:
  *
@@ -34,7 +34,8 @@ void connection_backup(struct connection_table *table, const struct read_request
 /* The store has read a page of the log. If the read failed, event is NULL. */
 void connection_history(struct connection_table *table, const struct read_request *request,
                         const struct store_event *event);
-/* Handles a message in which another node asks for the name of a user, or answers such a question. */
+/* Handles a NODE_USER message. With such a message, another node asks for the name of a user, or replies with that
+ * name. The parameter "from" is the id of the node that sent it. */
 void connection_user_message(struct connection_table *table, uint64_t from, const struct node_message *message);
 /* Sends the queued answers, and takes requests that had to wait. Call it once per iteration. */
 void connection_flush(struct connection_table *table);
@@ -47,7 +48,7 @@ void connection_stop(struct connection_table *table);
 size_t connection_count(const struct connection_table *table);
 /* The highest number of connections that the node accepts. */
 size_t connection_count_max(const struct connection_table *table);
-/* The node has several limits for connections. This computes how much of each limit is used, and returns the highest
- * percentage. From 100 on, the node turns clients away. *ret_user gets the user or remote host with the most
- * connections, or "". */
+/* Returns how close the node is to refusing new clients, as a percentage. From 100 on, it refuses some. The result is
+ * the higher of two usages: that of the limit for all connections, and that of the limit for one user. It is 100 while
+ * the node lacks file descriptors. *ret_user gets the user or remote host with the most connections, or "". */
 size_t connection_percent_used(struct connection_table *table, const char **ret_user);

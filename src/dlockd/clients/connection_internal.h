@@ -7,6 +7,9 @@
  * A "page" is one long answer, such as a part of a list. An "await" is a request of the type AWAIT. The node answers it
  * when a given waiter gets its lock, or when a given session ends. A watch is "parked" while it waits for a change.
  *
+ * A client is "behind a relay" if it runs on another machine, and "dlockctl relay" forwards its connection to this
+ * node. A principal looks like "uid:1000@web1.1a2b3c4d", and its last part is called the host's tag.
+ *
  * If the comment of a field has a type of request in capitals, such as WATCH, only such requests use the field. */
 #pragma once
 
@@ -21,8 +24,8 @@
 #include "net/stream.h"
 #include "wire/wire.h"
 
-/* A request that waits for its answer. The replica gets the address of this struct as a tag, and returns the tag with
- * the answer. */
+/* A request that waits for its answer. The node passes the address of this struct to the replica as origin.tag, and
+ * gets it back with the answer. That is unrelated to the field "tag" below. */
 struct waiting {
         TAILQ_ENTRY(waiting) link, page_link;
         struct connection *connection;
@@ -30,9 +33,9 @@ struct waiting {
         enum wire_type type;
         struct wire_request *request; /* a copy of the request if it is a read; NULL for a change */
         /* These two are for pages. "due" means that the request is in connection->pages. "fresh" means that this node's
-         * table of locks is new enough to answer it. */
+         * table of locks has reached the state that the request demands, for example its min_index. */
         bool due, fresh;
-        bool parked;      /* WATCH: it waits for a change, in table->watch */
+        bool parked;      /* WATCH: it is in table->watch, and waits for a change */
         bool counted_out; /* WATCH, AWAIT: it no longer counts in waiting_count */
         /* AWAIT: the id of the waiter or session that must end if the client's process ends; 0: none */
         uint64_t bound;
@@ -70,8 +73,8 @@ struct connection {
         bool greeted, assigning, dirty, closing;
         bool backlog; /* it may have sent requests that were not taken yet */
         bool backup;  /* the client has asked for a backup */
-        /* It got one of the last free connections. So its hello is refused, unless the client holds or waits for a
-         * lock. */
+        /* The node was nearly full when it accepted this connection, and the client is not root. So the hello is
+         * refused, unless the client holds or waits for a lock. */
         bool uses_reserve;
         bool is_relayed;   /* the client is behind "dlockctl relay", on another machine */
         bool lacks_name;   /* behind a relay: the hello waits for the name of the user */
@@ -83,13 +86,13 @@ struct connection {
         uint16_t version;  /* of the protocol */
         struct client_id client;
         struct principal principal;
-        struct lock_asker asker;          /* who asks, for the rules; the user's name is added for each request */
+        struct lock_asker asker;          /* what rules need to know about the client, except its user name */
         uid_t uid;                        /* of a client on this host */
         char address[LIMIT_IP_BYTES + 1]; /* of a client on another host; else "" */
         TAILQ_HEAD(, waiting) waiting;
         size_t waiting_count;
-        size_t watches;    /* the watches in the list "waiting"; waiting_count leaves out the parked ones */
-        size_t awaits;     /* the awaits in that list; waiting_count leaves them out */
+        size_t watches;    /* how many watches the list "waiting" has; waiting_count omits the parked ones */
+        size_t awaits;     /* how many awaits the list "waiting" has; waiting_count omits them */
         pid_t pid;         /* the client's process, confirmed by the kernel; 0: not known */
         uint64_t *waiters; /* ids of the client's waiters that have no AWAIT yet */
         size_t waiter_count, waiter_capacity;
@@ -102,6 +105,8 @@ struct connection {
         TAILQ_ENTRY(connection) dirty_link, ungreeted_link, unread_link;
 };
 
+/* One element of table->slots. The id of a connection consists of the position of its slot and of the generation, which
+ * rises each time the slot is reused. Unused slots form a list through next_free. */
 struct slot {
         struct connection *connection;
         uint32_t generation;
@@ -132,7 +137,10 @@ struct connection_table {
         struct fair_queue pages, histories;   /* connections whose client has room for its next page */
         bool reads_history;                   /* the store is reading a page of the history */
         size_t work, accepted;                /* the work done and the clients accepted in this iteration */
+        /* dirty has the connections with new output. ungreeted has those whose hello the node has not accepted yet. */
         TAILQ_HEAD(, connection) dirty, ungreeted;
+        /* All times here are milliseconds of the monotonic clock. next_scan is when flow_tick next looks at all
+         * connections. The two fields for warnings say when the node may log each warning again. */
         uint64_t now, next_scan, next_unread_warning;
         uint64_t accept_again, next_accept_warning; /* accept_again is 0 while the node accepts clients */
         uint64_t lacks_files_until;                 /* until then, the node reports that it lacks descriptors */
@@ -157,8 +165,8 @@ struct bytes *connection_out(struct connection *connection);
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
 /* Answers the hello. The client may then send requests. */
 void connection_welcome(struct connection *connection);
-/* Continues a hello that has been read. For a client behind a relay, it does nothing until the name of the user is
- * known, and must be called again then. */
+/* Answers a hello that has been read, or first asks the leader for a client id. For a client behind a relay, the name
+ * of its user may be unknown yet. This function then only starts the lookup, and must be called again later. */
 void connection_finish_hello(struct connection *connection);
 /* Handles the hello or a request. */
 void connection_take(struct connection *connection, const struct wire_frame *frame);
@@ -172,9 +180,10 @@ struct user *share_join(const struct connection *connection);
 void share_leave(const struct connection *connection);
 /* Returns the user whose unsent answers take the most memory. */
 struct user *share_most_unread(struct connection_table *table);
-/* A local user other than root may use at most half of the node's connections, watches and awaits. "count" is how many
- * of one kind the connection's user has, and "most" is the node's limit for that kind. Returns true if the user exceeds
- * its half. Always returns false for root and for remote clients. */
+/* A local user other than root may use at most half of the node's connections, half of its watches, and half of its
+ * awaits. This function checks one of these limits. The parameter "count" is the user's number of watches, for example,
+ * and the parameter "most" is the node's limit for watches. Returns true if count is more than half of that limit.
+ * Always returns false for root and for remote clients. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most);
 /* Finds the local user other than root that has the most connections. Returns their number as a percentage of what one
  * user may have. *ret_user gets the name of the struct user with the most connections, or "". That may also be root or
@@ -198,7 +207,8 @@ void flow_forget(struct connection *connection);
 /* Finds the tag that marks the principals of this host's users. It comes from the machine id, so it stays the same when
  * the host is renamed. Hosts with the same machine id have the same tag. */
 void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
-/* Finds the user of the client. */
+/* Asks the kernel who the client is. Sets connection->principal, and also uid and asker for a local client, or address
+ * for a remote one. */
 void host_find_user(struct connection *connection);
 /* Returns true if the client's socket has the name that "dlockctl relay" gives its own socket. */
 bool host_is_relay(const struct connection *connection);
@@ -219,17 +229,21 @@ void rules_recall_name(const struct connection *connection, struct lock_asker *a
 /* Call it when the replica needs the user's name to apply a rule to this request. It passes the name to the replica,
  * either at once or when the lookup has ended. */
 void rules_name_user(struct waiting *waiting);
+/* Writes the answer to a RULES request: all rules, or only the rule for the lock that the request names. */
 void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
-/* Answers a USER_NAME and forgets it, now or later. */
+/* Looks up the name that a USER_NAME request asks for. Answers the request and frees *waiting, either now or later. */
 void rules_begin_naming(struct waiting *waiting);
-/* Answers a TEST_RULE and forgets it, now or later. */
+/* Checks whether the rules let this client acquire the lock that a TEST_RULE request names. Answers the request and
+ * frees *waiting, either now or later. */
 void rules_test(struct waiting *waiting);
 /* The steps of a PREVIEW: prepare it, ask the store for a page of the log, and take that page. After the last page,
  * rules_take_log begins the answer. */
 void rules_prepare_preview(struct waiting *waiting, const struct wire_request *request);
 void rules_read_log(const struct waiting *waiting);
 void rules_take_log(struct waiting *waiting, const struct store_event *event);
+/* Frees waiting->rule_wait, if there is one, so that rules.c no longer retries the request. */
 void rules_forget(struct waiting *waiting);
+/* Frees table->rule_desk. */
 void rules_done(struct connection_table *table);
 
 /* --- dispatch.c --- */
@@ -244,9 +258,9 @@ enum dispatch_access {
 enum dispatch_access dispatch_find_access(enum wire_type type);
 /* Starts to serve a request. Returns false if it is malformed, and the caller must close the connection. */
 bool dispatch_request(struct connection *connection, const struct wire_frame *frame);
-/* Sends the result, and forgets the request. */
+/* Sends the result to the client, and frees *waiting. */
 void dispatch_finish(struct waiting *waiting, struct wire_result *result);
-/* Writes the answer to a request that waited among the pages. */
+/* Writes the page that answers this request into the buffer "out". */
 void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
 
 /* --- dispatch_waiting.c --- */
@@ -254,11 +268,13 @@ void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
 /* Records a request that waits for its answer. If keep is true, waiting->request gets a copy of the request. The
  * pointers in that copy point into the received frame, and must not be used later. */
 struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep);
+/* Removes the request from all lists and counts, and frees *waiting. It sends no answer. */
 void dispatch_forget(struct connection *connection, struct waiting *waiting);
 /* Moves an await from the counts of waiting requests to the counts of awaits, which have their own limits. Awaits can
  * last long. If they counted as waiting requests, they could use up the user's share and block the renewal of leases.
  * Returns false, and changes nothing, if a limit for awaits is reached. */
 bool dispatch_count_await(struct waiting *waiting);
+/* Adds one to the counts of watches of the connection, of its user and of the node. */
 void dispatch_count_watch(struct connection *connection);
 /* Lets the watch wait for a change. A parked watch costs no work, so it no longer counts as a waiting request, and the
  * connection's next requests are taken. */
@@ -276,9 +292,11 @@ extern const struct watch_owner dispatch_watch_owner;
 
 /* --- dispatch_pages.c --- */
 
+/* Appends the request to connection->pages. dispatch_write_pages answers it later. */
 void dispatch_queue_page(struct waiting *waiting);
+/* Removes the request from connection->pages, and the connection from the table's queue for pages. */
 void dispatch_leave_pages(struct connection *connection, struct waiting *waiting);
 /* Queues the connection for its next page, if a page is ready and the client has room for it. */
 void dispatch_offer_page(struct connection *connection);
-/* Writes a limited number of pages, for each user in turn. Call it once per iteration. */
+/* Writes a limited number of pages, round-robin among users. Call it once per iteration. */
 void dispatch_write_pages(struct connection_table *table);

@@ -1,7 +1,7 @@
 /* dispatch_pages.c - decides when the node writes a page, which is a long answer such as a part of a list.
  *
  * A page costs much time and memory, so it is not written at once. The request waits in the list of its connection.
- * When the client has read enough of its earlier answers, the connection joins a queue that serves users in turn
+ * When the client has read enough of its earlier answers, the connection joins a queue that serves users round-robin
  * (fair.h). Each iteration writes a few pages from that queue. Pages of the history have a second queue, because the
  * store must read them first. */
 #include "base/cleanup.h"
@@ -9,7 +9,8 @@
 #include "dlockd/clients/page.h"
 #include "store/history.h"
 
-/* An iteration writes a limited number of bytes. A smaller page counts as this many bytes towards that limit. */
+/* An iteration stops writing pages after LIMIT_PAGES_PER_TURN_BYTES. Each page counts as at least this many bytes, so
+ * that the number of small pages is limited too. */
 #define PAGE_BYTES_MIN 1024
 
 void dispatch_queue_page(struct waiting *waiting)
@@ -32,13 +33,14 @@ void dispatch_offer_page(struct connection *connection)
 
         if (!waiting || !flow_has_capacity(connection))
                 return;
+        /* A HISTORY request that is not fresh gets only a failure as its answer, so it needs no read from the store. */
         if (waiting->type == WIRE_HISTORY && waiting->fresh)
                 fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
         else
                 fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
 }
 
-/* Takes the next request from the queue, or returns NULL. A connection whose client has no room is dropped from the
+/* Takes the next request from the queue, or returns NULL. A connection with too many unread answers is dropped from the
  * queue. It joins again when the client has read more. */
 static struct waiting *take_page(struct fair_queue *queue)
 {
@@ -57,6 +59,8 @@ static struct waiting *take_page(struct fair_queue *queue)
         return NULL;
 }
 
+/* Asks the store for the log entries that a HISTORY request wants. The result goes to connection_history. With
+ * request->exact, the store adds the grants to waiters and the older entries of operators (store/history.h). */
 static void read_history(const struct connection *connection, const struct waiting *waiting)
 {
         const struct wire_request *request = waiting->request;
@@ -76,8 +80,9 @@ static void read_history(const struct connection *connection, const struct waiti
 /* A page may have a thousand rows, so an iteration writes only a few pages.
  *
  * The store serves reads in the order of their arrival. If it got all HISTORY requests at once, one user with many
- * requests could make all others wait. So this function passes on the next one only when the store has answered a read
- * of the log. Previews of rules also read the log, but do not use this queue (rules_read_log). */
+ * requests could make all others wait. So this function gives the store one HISTORY request, and holds back the next
+ * until the store has answered a read of the log. Previews of rules also read the log, but do not use this queue
+ * (rules_read_log). */
 void dispatch_write_pages(struct connection_table *table)
 {
         struct waiting *waiting;
@@ -87,6 +92,8 @@ void dispatch_write_pages(struct connection_table *table)
                 struct bytes *out = connection_out(waiting->connection);
                 size_t before = out->size;
 
+                /* This is a watch that was put off until its client had read more (watch_has_room in
+                 * dispatch_waiting.c). It has no page of its own, and watch.c writes its answer. */
                 if (waiting->parked) {
                         watch_resume(table->watch, &waiting->watcher);
                         continue;

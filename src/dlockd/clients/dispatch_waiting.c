@@ -1,14 +1,17 @@
 /* dispatch_waiting.c - keeps the requests that wait for their answers, and counts them for each connection and user.
  *
- * The counts enforce the limits that keep one user from filling the node. Awaits and watches can wait for a long time,
- * and cost no work meanwhile. So they are taken out of the count of waiting requests, and have limits of their own.
- * connection_internal.h explains the terms. */
+ * The counts enforce the limits that keep one user from filling the node.
+ *
+ * Two kinds of requests can wait for a long time, and cost no work meanwhile. An "await" waits until a waiter gets its
+ * lock, or until a session ends. A "watch" waits until a lock changes. Both kinds are taken out of the count of waiting
+ * requests, and have limits of their own. */
 #include <stdlib.h>
 
 #include "base/alloc.h"
 #include "dlockd/clients/connection_internal.h"
 
-/* How many rows the page for this request may have. request may be NULL. */
+/* Returns the most rows that the answer to a LIST or HISTORY request may have. Returns 0 for other requests, and if
+ * request is NULL. */
 static size_t count_rows(const struct wire_request *request)
 {
         return request && (request->type == WIRE_LIST || request->type == WIRE_HISTORY) ? request->limit : 0;
@@ -102,6 +105,8 @@ void dispatch_park_watch(struct waiting *waiting)
         count_out(connection, waiting);
         watch_add(connection->table->watch, &connection->user->watchers, &waiting->watcher, waiting->request,
                   waiting->deadline);
+        /* The connection may have been paused because of too many waiting requests. Mark it as dirty, so that flow.c
+         * checks whether it may take the next request now. */
         if (connection->backlog)
                 (void)connection_out(connection);
 }
@@ -111,8 +116,9 @@ static struct waiting *waiting_of(struct watcher *watcher)
         return (struct waiting *)(void *)((char *)watcher - offsetof(struct waiting, watcher));
 }
 
-/* If the client has too many unread answers, the watch joins the queue of pages. It continues when the client has read
- * more. */
+/* Returns true if watch.c may write the answer to this watch now. If the client has too many unread answers, it returns
+ * false, and puts the watch into the queue of long answers (dispatch_pages.c). That queue resumes the watch when the
+ * client has read more. */
 static bool watch_has_room(struct watcher *watcher)
 {
         struct waiting *waiting = waiting_of(watcher);
@@ -132,6 +138,7 @@ static void forget_watch(struct watcher *watcher)
 {
         struct waiting *waiting = waiting_of(watcher);
 
+        /* watch.c has answered the watch and removed it from its table, so dispatch_forget must not remove it again. */
         waiting->parked = false;
         dispatch_forget(waiting->connection, waiting);
 }
@@ -175,6 +182,9 @@ void dispatch_gone(const struct connection *connection)
                 count += waiting->bound != 0 || waiting->wants;
         if (count == 0)
                 return;
+        /* Collect two arrays for departed.c. "ids" gets the waiters and sessions whose ids are known: from
+         * connection->waiters, and from the field "bound" of each await. "pending" gets the preempts that have no
+         * answer yet, and may still create a waiter (the field "wants"). */
         ids = alloc_zeroed(count, sizeof(ids[0]));
         pending = alloc_zeroed(count, sizeof(pending[0]));
         for (; known < connection->waiter_count; known++)

@@ -15,7 +15,8 @@ struct fair_item {
         struct fair_lane *lane; /* NULL: it is not queued */
 };
 
-/* Returns the struct of this type in which the item is embedded as "member". */
+/* Like container_of: returns a pointer to the struct that contains the item. The parameter "type" is the type of that
+ * struct, and the parameter "member" is the name of its struct fair_item. */
 #define FAIR_OWNER(item, type, member) ((type *)(void *)((char *)(item)-offsetof(type, member)))
 
 /* The lanes that have items. Initialize it with TAILQ_INIT. */

@@ -2,12 +2,13 @@
  *
  * An iteration does a limited amount of work for clients. One request is one unit of work. While the limit is not
  * reached, a readable connection is served at once. Otherwise the connection has a "backlog": epoll stops reporting it,
- * and it waits in a queue that serves users in turn. Requests that the node cannot take yet stay in the kernel, so the
- * sender blocks.
+ * and it waits in a queue that serves users round-robin. Requests that the node cannot take yet stay in the kernel, so
+ * the sender blocks.
  *
  * A request is "waiting" from the time the node takes it until the node answers it. A user may have LIMIT_USER_REQUESTS
- * waiting requests, which is called the user's "share". The share also counts as used up while the whole node has
- * LIMIT_REQUESTS_WAITING of them. Requests that wait for a lock or for a change have other limits (dispatch_waiting.c).
+ * waiting requests, which is called the user's "share". While the whole node has LIMIT_REQUESTS_WAITING waiting
+ * requests, every user's share counts as used up. Requests that wait for a lock or for a change have other limits
+ * (dispatch_waiting.c).
  *
  * Answers that a client does not read use the node's memory. So the node takes no requests from a client with many
  * unread answers. There are also limits for the unread answers of one user, and of all users together. If one of these
@@ -21,11 +22,12 @@
 
 /* The node reads this much at a time, and buffers no more for a connection, unless a single request is longer. */
 #define READ_BYTES 2048
-/* After this much work for one connection, the next connection gets its turn. */
+/* After this much work for one connection, the node goes on to the next connection. */
 #define VISIT_WORK 32
 /* An answer that is written at once costs one more unit of work for each WORK_BYTES of its size. */
 #define WORK_BYTES 512
-/* If a user has many unread answers in total, each of its connections pauses above this many unsent bytes. */
+/* A stricter limit for a user whose connections have many unread answers in total. The node then takes no requests from
+ * a connection of that user that has more than this many unsent bytes. */
 #define TIGHT_BYTES 4096
 /* A client that has no further requests may leave this many bytes unread for any time, without being disconnected. */
 #define PAUSED_BYTES (128 * 1024)
@@ -33,6 +35,8 @@
 #define SCAN_MS 1000
 #define WARNING_INTERVAL_MS 60000
 
+/* One connection alone must never exceed its user's limit. Otherwise send_some could close the user's last connection,
+ * which frees the struct user that its loop still reads. */
 static_assert(LIMIT_USER_UNREAD_BYTES >= 4 * LIMIT_CONNECTION_UNSENT_BYTES, "a user keeps its last connection");
 
 bool flow_has_capacity(const struct connection *connection)
@@ -50,9 +54,9 @@ static enum wire_frame_status parse_frame(const struct connection *connection, s
         return wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, ret_frame);
 }
 
-/* Returns true if the next request has arrived completely, and must wait while the user's share is used up. A status
- * request need not wait. When an answer is late, libdlock asks for the status to see whether the node is alive. If it
- * got no reply, it would change to another node. */
+/* Returns true if the next request has arrived completely, and is not a status request. The node takes status requests
+ * even if the user's share is used up. When an answer is late, libdlock asks for the status to see whether the node is
+ * alive. If it got no reply, it would change to another node. */
 static bool next_needs_share(const struct connection *connection)
 {
         struct wire_frame frame;
@@ -97,7 +101,8 @@ static void resume_connection(struct connection *connection)
 
 /* --- requests --- */
 
-/* Reads once. Returns 1 if the kernel may have more bytes, 0 if it has none, or -errno if the client is gone. */
+/* Reads from the socket once. Returns 1 if the kernel may have more bytes, 0 if it has none, or -errno if the client is
+ * gone. */
 static int receive(struct connection *connection)
 {
         size_t size, limit;
@@ -112,7 +117,8 @@ static int receive(struct connection *connection)
         return size == limit;
 }
 
-/* Takes some requests, and reads at most once. It may close the connection. */
+/* Reads from the socket once, unless a whole request is buffered already. Then it takes buffered requests, up to
+ * VISIT_WORK units of work. It closes the connection if the client is gone. */
 static void serve_connection(struct connection *connection)
 {
         struct wire_frame frame;
@@ -250,6 +256,8 @@ bool flow_iterate(struct connection_table *table)
         return table->work > 0 || !TAILQ_EMPTY(&table->readers);
 }
 
+/* Returns true if the client has unsent answers, and has read nothing for LIMIT_STALL_MS. A client may pause for longer
+ * if it has at most PAUSED_BYTES unsent, has no backlog, and has not been refused. */
 static bool has_stalled(const struct connection *connection)
 {
         bool may_pause =
@@ -260,7 +268,8 @@ static bool has_stalled(const struct connection *connection)
 }
 
 /* Scans all connections once a second, and disconnects the stalled ones. The scan also resumes connections that wait
- * for their user's share, because no event tells them when other connections have freed a part of it. */
+ * for their user's share, because nothing else wakes such a connection when the requests of other connections are
+ * answered. */
 void flow_tick(struct connection_table *table)
 {
         if (table->now < table->next_scan)

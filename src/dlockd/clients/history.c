@@ -8,8 +8,11 @@
 #include "dlockd/clients/page.h"
 #include "replica/entry.h"
 
-/* Appends the extra part that a client gets if it sets request->exact. The part begins with a time, from which on the
- * history has all actions of operators. Then it lists the grants that the entries of this page caused. */
+/* Appends the extra part that a client gets if it sets request->exact. The part begins with a time: the history
+ * contains every action of an operator since then. If the store reports 0, that time is now.
+ *
+ * Then the part lists the grants to waiters that the entries of this page caused. The store has put them into
+ * event->data, in the order of the log. */
 static void write_exact_history(struct bytes *out, const struct store_event *event)
 {
         struct bytes_reader grants = bytes_reader_of(event->data, event->size);
@@ -69,6 +72,8 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
 
                 assert(valid);
                 (void)snprintf(row.kind, sizeof(row.kind), "%s", columns.kind);
+                /* One entry can name several locks: the first is in columns.lock, and the others are in
+                 * columns.further. If the client asked for the history of one lock, the row shows that lock. */
                 row.lock = columns.further.count > 0 && request->name.size > 0 ? request->name : columns.lock;
                 row.client = columns.client;
                 row.token = columns.token;

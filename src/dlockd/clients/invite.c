@@ -41,6 +41,8 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
         return buffer;
 }
 
+/* An invite can name a member whose place the new node takes. Returns true if this name is that of the preferred
+ * leader, the node that runs as dlock-leader. If no member has the name, only "leader" counts. */
 static bool is_for_leader(const struct daemon *daemon, const char *name)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
@@ -64,9 +66,13 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
                 *ret_cause = DLOCK_CAUSE_NOT_READY;
                 return "this node is not a member of a cluster yet";
         }
+        /* request->node is normally the name of the member to replace, or "". If is_stem is set, it is instead the
+         * prefix for the names of the new nodes: "web" gives web-1, web-2 and so on. */
         if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))
                 return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
                        "and invite the witness without a name";
+        /* Other hosts can join only if this node has an address that they can connect to. A local address or a wildcard
+         * such as 0.0.0.0 is of no use to them. In that case, the message below says what to change. */
         if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address)) {
                 if (!digest_is_null(&self->key))
                         return NULL;
@@ -91,6 +97,7 @@ void invite_make(const struct daemon *daemon, const struct wire_request *request
         static_assert(sizeof(random) >= INVITE_SECRET_BYTES, "all of the secret is random");
         memcpy(ret_code->key, own_member(daemon)->key.bytes, sizeof(ret_code->key));
         memcpy(ret_code->secret, random, sizeof(ret_code->secret));
+        /* until_cluster_ms holds only the duration here. The leader adds the current cluster time to it. */
         *ret_invite = (struct raft_invite){ .until_cluster_ms = request->invite_ms,
                                             .uses = request->limit,
                                             .witness = request->witness,
@@ -131,6 +138,8 @@ unsigned invite_count_of(const struct daemon *daemon, uint64_t node)
         return count;
 }
 
+/* Writes one line of the list. Its fields are: the invite's id, the role of the new nodes, the number of uses left, the
+ * milliseconds left, the name for the new nodes, and who made the invite. A missing value is "-". */
 static void write_open_invite(const struct raft_invite *invite, uint64_t now_ms, struct bytes *text)
 {
         const char *role = invite->witness ? "witness" : "voter";

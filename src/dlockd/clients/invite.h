@@ -1,8 +1,8 @@
 /* invite.h - makes the codes that let other hosts join.
  *
- * A code consists of the first bytes of the hash of this node's key, and a random secret. Only the operator gets the
- * code. The cluster stores an invite, which has the hash of the secret, and says how often and how long the code may be
- * used. */
+ * A code has two parts. The first is the beginning of the hash of this node's key, by which the joining host recognizes
+ * this node. The second is a random secret. Only the operator gets the code. The cluster stores an invite, which has
+ * the hash of the secret, and says how often and how long the code may be used. */
 #pragma once
 
 #include "dlockd/daemon.h"
@@ -16,7 +16,8 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
 /* Makes a code with a new secret, and the invite for the leader. */
 void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
                  struct raft_invite *ret_invite);
-/* Writes the answer after the invite is committed. */
+/* Writes the answer for the operator: the code, this node's address and the invite's id. Call it after the invite is
+ * committed. The parameter "tag" is the tag of the client's request. */
 void invite_write(const struct daemon *daemon, struct bytes *out, uint64_t tag, const struct invite_code *code);
 /* Counts the codes that were made on the given node and can still be used. Removing that node cancels them. */
 unsigned invite_count_of(const struct daemon *daemon, uint64_t node);

@@ -10,7 +10,8 @@
 #include "lock/rules.h"
 
 /* These tables translate each outcome of the replica into what the client gets: an outcome of the protocol, a cause and
- * a reason. If the reason contains numbers or names, it is empty here, and explain() writes it. */
+ * a reason. For changes, explain() may then replace parts of the result. In particular, it writes the reasons that
+ * contain values known only at run time. Some outcomes need no reason, and keep the empty one. */
 static const struct reply changes[] = {
         [LOCK_YES] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
         [LOCK_HELD] = { WIRE_NO, DLOCK_CAUSE_HELD, "" },
@@ -98,6 +99,8 @@ static struct wire_result result_of(const struct reply *reply)
         return result;
 }
 
+/* After a restore or a recovery, the cluster is "quiet": it grants no locks for a while. This writes the reason for
+ * that. The parameter "ms" is the remaining time, which is shown in seconds, rounded up. */
 static void explain_quiet(uint64_t ms, char reason[LIMIT_REASON_BYTES + 1])
 {
         (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
@@ -115,7 +118,8 @@ void outcome_tell_quiet(const struct daemon *daemon, char reason[LIMIT_REASON_BY
                 explain_quiet(until - now, reason);
 }
 
-/* The lock-delay may have ended since the leader refused, so at least 1 ms is reported. */
+/* Sets free_in_ms to the rest of the lock-delay, and writes the reason with that time rounded up to tenths of a second.
+ * The lock-delay may have ended since the leader refused the request. In that case, free_in_ms is 1. */
 static void explain_delay(const struct daemon *daemon, const struct replica_answer *answer, struct wire_result *result)
 {
         uint64_t until = answer->until_cluster_ms, now = replica_cluster_ms(daemon->replica);
@@ -126,7 +130,9 @@ static void explain_delay(const struct daemon *daemon, const struct replica_answ
                        (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
 }
 
-/* Writes which limit was reached. With LOCK_FULL, the answer's token identifies the limit. An older leader sends 0. */
+/* Writes which limit was reached. In an answer with LOCK_FULL, the field "token" is no fencing token. It is an enum
+ * lock_limit, plus the flag LOCK_LIMIT_OF_USER if the limit is the one for a single user. A leader of an older version
+ * sends 0. */
 static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
 {
         static const char *const names[LOCK_LIMIT_END] = {
@@ -155,7 +161,8 @@ static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
                                names[limit]);
 }
 
-/* Writes the causes and reasons that depend on more than the outcome. */
+/* Corrects the result from the table "changes" where it depends on more than the replica's outcome: for example on the
+ * type of the request, or on a value in the answer. */
 static void explain(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
                     struct wire_result *result)
 {
@@ -176,8 +183,8 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_QUIET:
-                /* After a restore, the cluster grants no locks for a while. That time may have ended since the leader
-                 * refused. So first write a reason with 1 s, which the second call replaces if time is left. */
+                /* outcome_tell_quiet writes nothing if the cluster has stopped being quiet since the leader refused. So
+                 * first write a fallback for 1 ms, which the text rounds up to "1 s". */
                 explain_quiet(1, result->reason);
                 outcome_tell_quiet(daemon, result->reason);
                 break;
@@ -194,6 +201,8 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
         case LOCK_FORBIDDEN:
                 lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name,
                                    result->reason);
+                /* In this answer, "token" identifies the rule, and "owner" is the name of the refused user, or empty
+                 * for a client over TCP. The client must not take them for a hold, so they are cleared. */
                 result->token = 0;
                 result->owner = (struct client_id){ .size = 0 };
                 result->holders = WIRE_HOLDERS_FORBIDDEN;

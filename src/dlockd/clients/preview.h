@@ -1,8 +1,9 @@
 /* preview.h - finds the users whom a changed rule would refuse, among those who have recently used the locks that the
  * rule covers.
  *
- * The node collects these users from the end of its log, and from the holds, waiters and periods in its table. Those
- * records have only uids, but rules name users. Only the node on a user's own host knows the name for a uid.
+ * The node collects these users from the end of its log, and from the holds, waiters and periods in its table of locks.
+ * A period records who last acquired a lock that is granted only once in a certain time. All these records have only
+ * uids, but rules name users. Only the node on a user's own host knows the name for a uid.
  *
  * So the caller works in three steps. It passes pages of the log to preview_take_log. It then asks other nodes for the
  * names that preview_next_nameless lists. Finally it calls preview_write. */
@@ -22,11 +23,13 @@ uint64_t preview_log_after(const struct preview *preview);
 /* Takes a page of the log. After the last page, it also reads the table. event is NULL if the log cannot be read. */
 void preview_take_log(struct preview *preview, const struct replica *replica, const struct store_event *event);
 
-/* Iterates over the users whose names are still needed. Set *at to 0 before the first call. Returns false at the
- * end. */
+/* Iterates over the users whose names are still needed. For each, it returns the uid and the id of the node to ask. Set
+ * *at to 0 before the first call. Returns false at the end. */
 bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at, uint64_t *ret_node,
                            uint32_t *ret_uid);
+/* Records the name of a user. The parameters "node" and "uid" are values that preview_next_nameless has returned. */
 void preview_take_name(struct preview *preview, uint64_t node, uint32_t uid, const char *name);
 
-/* Appends the text of WIRE_PREVIEW. */
+/* Appends one line for each user whom the changed rule would refuse. dlock.h describes the fields at
+ * DLOCK_OP_PREVIEW. */
 void preview_write(const struct preview *preview, const struct replica *replica, struct bytes *text);

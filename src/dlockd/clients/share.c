@@ -58,8 +58,8 @@ struct user *share_most_unread(struct connection_table *table)
         return most;
 }
 
-/* Root may use more than half of a limit. So may a remote host, because all remote clients may come through one
- * proxy. */
+/* A local user may have at most half of the node's connections, watches or awaits (connection_internal.h describes the
+ * parameters). Root is exempt. So is a remote host, because it may be a proxy through which all remote clients come. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most)
 {
         return !principal_is_root(connection->principal.text) && !is_remote(connection) && count > most / 2;
@@ -67,6 +67,8 @@ bool share_passes_half(const struct connection *connection, size_t count, size_t
 
 size_t share_percent_used(struct connection_table *table, const char **ret_user)
 {
+        /* Both are the highest number of connections that one user has. "most" looks at all users, and "limited" only
+         * at those to whom share_passes_half applies. */
         size_t most = 0, limited = 0;
         struct user *user;
 

@@ -21,16 +21,18 @@
 #define FRESH_MS 1000
 /* The number of users in the cache. */
 #define USERS_MAX 256
+/* At most this many lookups run at the same time. */
 #define THREADS_MAX 16
 
-/* The task and the result of one thread. The thread sends this struct back through its own duplicate of the descriptor
- * fds[1] (see below), so it shares no memory with the event loop. */
+/* The task and the result of one thread. The thread sends this struct to the event loop through a socket, so the two
+ * share no memory. The field "fd" is the thread's own duplicate of fds[1] in struct uid_lookup. */
 struct lookup {
         int fd;
         uid_t uid;
         struct client_id name;
 };
 
+/* One user in the cache. found_ms is when its last lookup ended. */
 struct known {
         uid_t uid;
         struct client_id name; /* size 0: no lookup has ended yet */
@@ -47,6 +49,7 @@ struct uid_lookup {
         struct known users[USERS_MAX];
 };
 
+/* The main function of a thread. If it finds no valid name, it sends a text such as "uid:1000" instead. */
 static void *look_up(void *context)
 {
         _cleanup_free_ struct lookup *lookup = context;
@@ -111,7 +114,8 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
         return NULL;
 }
 
-/* If the list is full, the new user replaces the user whose last lookup is longest ago. */
+/* Adds a user to the cache. If the cache is full, the new user replaces the one with the oldest result. A user whose
+ * lookup is still running is never replaced. */
 static struct known *add_user(struct uid_lookup *names, uid_t uid)
 {
         struct known *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;

@@ -1,7 +1,7 @@
 /* uid_lookup.h - finds the names of this host's users, without blocking the event loop.
  *
  * getpwuid(3) can wait long for LDAP, so each lookup runs in a thread. The result is cached for a second. If a user has
- * no name, or the lookup fails, the result is a text such as "uid:1000". No rule can allow that name. */
+ * no name, or the lookup fails, the result is a text such as "uid:1000". A rule cannot list such a text as a user. */
 #pragma once
 
 #include <sys/types.h>
