@@ -2,9 +2,10 @@
  * store.
  *
  * The base snapshot is the lock table as the database stores it, one row for each record. A bad disk can change or lose
- * a row without any error. So from LEVEL_SUM on, each base snapshot includes one more row, with the key "sum" in the
- * database table "promise", which holds various single rows. The field "number" of that row is the sum of the hashes of
- * all other rows. Its field "body" is a format byte and the index of the base snapshot.
+ * a row without any error. So from the feature level LEVEL_SUM on, each base snapshot includes one more row, with the
+ * key "sum". That row is in the database table "promise", which despite its name holds miscellaneous rows. The field
+ * "number" of the row is the sum of the hashes of all other rows. Its field "body" is a format byte and the index of
+ * the base snapshot.
  *
  * To check a base snapshot, a reader adds up the hashes again, and compares the result with that row. */
 #pragma once
@@ -27,6 +28,7 @@ struct base_sum {
         uint64_t stored, index;
 };
 
+/* True if this base snapshot must have the row "sum". Index 0 means that there is no base snapshot yet. */
 static inline bool base_has_sum(const struct raft_base *base)
 {
         return base->index != 0 && raft_configuration_level(base->configuration, base->configuration_size) >= LEVEL_SUM;
@@ -52,6 +54,7 @@ static inline void base_sum_add(struct base_sum *sum, const struct raft_record *
         }
 }
 
+/* True if the rows pass the check. A base snapshot from below LEVEL_SUM passes if it has no valid row "sum". */
 static inline bool base_sum_is_right(const struct base_sum *sum, const struct raft_base *base)
 {
         if (!base_has_sum(base))

@@ -10,10 +10,14 @@
 void raft_mark_damaged(struct raft *raft)
 {
         raft->is_damaged = true;
+        /* If the leader is just handing leadership over to this node, forget that request. */
         raft->asked_to_lead = 0;
 }
 
-/* A repair is expensive: it can cost an entry and a copy of the table. And if another member is just receiving an older
+/* True if the leader may start a repair of this member now. It may not if a repair of the member is under way
+ * (repair_index is set), or if the leader cannot append entries.
+ *
+ * A repair is expensive: it can cost an entry and a copy of the table. And if another member is just receiving an older
  * snapshot, that transfer has to start again. A guest is not trusted, and could report damage all the time. So a guest
  * is repaired at most once a minute, and only while no trusted member needs a snapshot (K4). */
 static bool may_repair(const struct raft *raft, const struct progress *progress)
@@ -31,6 +35,7 @@ void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied)
 
         if (!progress || applied > raft->log.last)
                 return;
+        /* Until this time, the leader does not make the member a voter, and does not hand leadership to it. */
         progress->damaged_until_ms = raft->now + raft->settings.election_timeout_ms;
         if (!may_repair(raft, progress))
                 return;

@@ -1,7 +1,10 @@
 /* rollback_guard.c - the three checks against a voter that was rolled back. rollback_guard.h explains them.
  *
- * In the names of fields here, a "promise" is an acked index: by acknowledging an entry, a voter promised to keep
- * it. */
+ * In the names of fields here, a "promise" is an acked index: by acknowledging an entry, a voter promised to keep it.
+ * The fields are:
+ * - raft->memories has one record for each other voter, with that voter's acked index in the field "promise".
+ * - raft->promised is this node's own acked index. It is set only when another node reports an acked index that this
+ *   node's log does not reach. raft->promised_to is the id of the reporting node. */
 #include "raft/rollback_guard.h"
 
 #include "base/cleanup.h"
@@ -36,7 +39,7 @@ void raft_remember(struct raft *raft, const struct progress *progress)
 
         if (!memory || index <= memory->promise.index)
                 return;
-        (void)raft_log_term(&raft->log, index, &term); /* if the entry is no longer in memory, the old term stays */
+        (void)raft_log_term(&raft->log, index, &term); /* leaves term at 0 if the entry is no longer in memory */
         memory->promise = (struct raft_acked){ .log_term = MAX(term, memory->promise.log_term), .index = index };
 }
 
@@ -66,6 +69,7 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
 
 /* --- this node hears what it has acknowledged (P10) --- */
 
+/* True if a log reaches the acked index. The parameters "log_term" and "index" describe the last entry of that log. */
 static bool covers_acked(const struct raft_acked *acked, uint64_t log_term, uint64_t index)
 {
         return log_term >= acked->log_term && index >= acked->index;
@@ -97,6 +101,8 @@ bool raft_doubts_log(const struct raft *raft)
         return raft->doubts_log;
 }
 
+/* True if a log whose last entry has this term and index is older than the log that ends at *other. This is Raft's
+ * usual comparison: the term decides first, and then the index. */
 static bool is_behind(uint64_t log_term, uint64_t index, const struct raft_acked *other)
 {
         return log_term < other->log_term || (log_term == other->log_term && index < other->index);
@@ -148,8 +154,11 @@ bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
 
 /* --- a leader that lacks committed entries was elected all the same --- */
 
-/* True if the leader's entry with this index and term cannot be the one that this node has committed. Terms never fall
- * along a log. So up to the commit index, no entry can have a later term than the entry at the commit index. */
+/* The parameters "index" and "term" describe an entry in the leader's log. Returns true if this term is too high for an
+ * entry that this node has committed at that index.
+ *
+ * Terms never fall along a log. So no committed entry has a later term than this node's entry at the commit index. Only
+ * that one term is compared, so a conflicting entry with the same or an earlier term is not noticed here. */
 static bool contradicts_commit(const struct raft *raft, uint64_t index, uint64_t term)
 {
         uint64_t own;

@@ -5,7 +5,8 @@
  * entry, and a lock could get two holders. Three checks guard against that:
  *
  * - A leader remembers each voter's acked index: the newest committed entry that the voter has acknowledged. It sends
- *   that index to the voter when they link again. A voter that lacks the entry votes only for nodes with it (P10).
+ *   that index to the voter whenever their link comes up again. If the voter lacks the entry, it then votes only for
+ *   candidates whose log reaches that entry (P10).
  * - A node that finds that its database file is a copy doubts its log. It votes for nobody until it has caught up with
  *   a leader, or knows where the logs of all other voters end (P11).
  * - If a wrong leader was elected all the same, it lacks a committed entry. A node that notices this stops. */
@@ -33,8 +34,8 @@ void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct 
 /* Restores one element that raft_all_acked returned before a restart. Call it before Raft handles its first message or
  * timer. The parameter "place" is the element's position in the arrays. */
 void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked);
-/* Call this when another node sends this node's acked index. If this node's log lacks that entry, this node was rolled
- * back. */
+/* Call this when another node reports what this node once acknowledged to it. The parameter "node" is the id of the
+ * reporting node. If this node's log does not reach *acked, this node was rolled back, and restricts its vote. */
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
 /* Returns the last node whose report proved that this node was rolled back, or 0 if none did. *ret_acked gets the acked
  * index that was reported. */
@@ -46,6 +47,6 @@ void raft_doubt_log(struct raft *raft);
 /* True from raft_doubt_log on, until the node has caught up with a leader or has become the leader. */
 bool raft_doubts_log(const struct raft *raft);
 
-/* True if the message comes from a leader whose log lacks an entry that this node knows to be committed. This node must
- * not follow such a leader. */
+/* True if the message proves that its sender, a leader, lacks an entry that this node knows to be committed. This node
+ * must not follow such a leader. The check does not find every conflict: see contradicts_commit. */
 bool raft_contradicts(const struct raft *raft, const struct raft_message *message);
