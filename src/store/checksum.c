@@ -12,9 +12,12 @@
 #include "base/cleanup.h"
 #include "store/header.h"
 
+/* The offset of the digest in the checksum line, and the length of the whole line. SHA256_DIGEST_STRING_LENGTH includes
+ * a byte for a NUL, which here counts the newline. */
 #define DIGEST_AT (sizeof("dlock backup 12345678 sha256 ") - 1)
 #define LINE_BYTES (DIGEST_AT + SHA256_DIGEST_STRING_LENGTH)
 
+/* Reads a big-endian number of "size" bytes from the header. */
 static uint32_t number_at(const uint8_t header[HEADER_BYTES], size_t offset, size_t size)
 {
         uint32_t number = 0;
@@ -72,7 +75,8 @@ int checksum_append(int fd)
  * line that the file has. The parameter wanted is the line that was computed from the file's pages.
  *
  * SQLite keeps its change counter in two places of the header, and raises both when it writes. Random damage would not
- * raise both to the same value. The counter has a fixed width in the line, so memcmp shows whether it has risen. */
+ * raise both to the same value. The counter has a fixed width in the line, so the first memcmp shows whether it has
+ * risen. The second checks that the digests differ. */
 static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
 {
         return number_at(header, HEADER_CHANGE_COUNTER, 4) == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) &&

@@ -16,8 +16,8 @@
 int checksum_append(int fd);
 
 /* Checks a backup against its checksum, and cuts the checksum off the file. So pass a copy, and not the user's file. A
- * file without a checksum stays as it is. Returns 0, -EBADMSG if the backup is damaged, or another error as
- * checksum_look does. */
+ * file without a checksum stays as it is. *ret_checksum says whether the checksum was right, was missing, or showed an
+ * edit with SQLite. Returns 0, -EBADMSG if the backup is damaged, or another error as checksum_look does. */
 int checksum_take(int fd, enum store_checksum *ret_checksum);
 /* A quick check that reads only the header and the size of a file. It returns:
  * - 0 if the file may be a backup;

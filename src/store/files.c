@@ -42,8 +42,8 @@ static bool fail_for_file(struct store *store, enum store_file file, const char 
         return true;
 }
 
-/* Reads the index of the base snapshot from the database file alone, without the WAL. That index never falls unless the
- * file was overwritten. Returns false if the file is no longer a database with a meta row.
+/* Reads the index of the base snapshot into *index, from the database file alone and without the WAL. That index never
+ * falls unless the file was overwritten. Returns false if the file is no longer a database with a meta row.
  *
  * Other errors leave *index as it is, and return true. They can be harmless: if a reader kept a checkpoint from
  * finishing, the pages in the file may not fit together without the WAL. */
@@ -63,6 +63,7 @@ static bool read_base_of_file(const struct store *store, uint64_t *index)
         return rc != SQLITE_NOTADB && rc != SQLITE_ERROR;
 }
 
+/* Records the inodes of the three files, and the index of the base snapshot. The later checks compare with these. */
 void files_remember(struct store *store)
 {
         for (enum store_file file = 0; file < STORE_FILE_COUNT; file++)
@@ -70,15 +71,21 @@ void files_remember(struct store *store)
         (void)read_base_of_file(store, &store->files.base_index);
 }
 
+/* Returns false, and fails the store, if a file was deleted or replaced. If only the ctime of the database file has
+ * changed, it sets files->looks_due, which is the number of calls of files_check_content that are due. */
 bool files_check_names(struct store *store)
 {
         struct files *files = &store->files;
 
+        /* st_nlink is 0 if files_remember has not seen the file. */
         for (enum store_file file = 0; file < STORE_FILE_COUNT && files->known[file].st_nlink > 0; file++) {
                 struct stat *known = &files->known[file], found;
                 int r = stat_file(store, file, &found);
 
                 if (r == -ENOENT || r == -ENOTDIR) {
+                        /* If only the WAL or the -shm file is gone, this process can still read it through its open
+                         * descriptor. A last checkpoint can then save its changes in the database file. That is not
+                         * allowed while a change of the database file is still unchecked. */
                         if (fail_for_file(store, file, "deleted or moved"))
                                 files->may_save_wal = file != STORE_FILE_DATABASE && files->looks_due == 0;
                         return false;
@@ -97,6 +104,8 @@ bool files_check_names(struct store *store)
         return true;
 }
 
+/* Fails the store, and returns SQLITE_ABORT, if the database was overwritten with an older copy. The file itself is not
+ * read during a checkpoint, because the checkpoint is writing to it. */
 int files_check_content(struct store *store)
 {
         struct writer *writer = &store->writer;

@@ -25,12 +25,13 @@ struct store_grant {
  * because the restart applies the entries after the base snapshot again, and so adds their grants again. */
 void store_add_grant(struct store *store, const struct store_grant *grant);
 
-/* Like store_read_history, but it reads no entry whose index is above the parameter applied. It also reads the extra
+/* Like store_read_history, but it reads no entry whose index is above the parameter "applied". It also reads the extra
  * tables, so the result has these things too:
  * - The operators' entries that were trimmed from the log.
- * - A time. The record of the operators' entries is complete from that time on.
- * - The entries that were trimmed while the log contained keys of dlock-redis.
- * - The grants that each entry caused.
+ * - The time audit_since_wall_ms. The node has every entry that an operator has caused since then.
+ * - Older entries that the node saved when it trimmed its log. It saves them while dlock-redis is in use, because the
+ *   many entries for Redis keys would otherwise push all others out of the history.
+ * - The grants to waiters that each entry caused.
  * - The entries that gave the lock to a waiter without naming the lock, such as the expiry of a session. */
 void store_read_exact_history(struct store *store, uint64_t cookie, const char *lock, uint64_t after, uint64_t applied,
                               size_t limit);

@@ -3,10 +3,13 @@
  * - "granted" has the grants to waiters.
  * - "audit" has copies of the operators' entries. An entry is copied when the base snapshot moves past it. Only then
  *   can the entry be trimmed from the log.
- * - "audit_span" has one row, with a time and an index. "audit" is complete from that time up to that index.
+ * - "audit_span" has one row, with a time and an index. They say which part of the history "audit" covers: it has every
+ *   operator's entry that was made after that time, up to the entry with that index.
  * - "displaced" has entries that were trimmed from the log while the log contained keys of dlock-redis. Each Redis key
- *   is a lock. Their entries can fill the log within minutes, and must not push out the history of other locks (O3).
- * - "last_key" has one row, with the index of the newest entry for a Redis key, up to the base snapshot. */
+ *   is a lock. The entries for these keys can fill the log within minutes, and must not push out the history of other
+ *   locks (O3).
+ * - "last_key" has one row, with the index of the newest entry for a Redis key. Entries after the base snapshot are not
+ *   considered. */
 
 #include "store/history.h"
 #include "store/internal.h"
@@ -83,10 +86,13 @@ static int copy_entries(struct store *store, size_t *ret_count)
 static int drop_oldest(struct writer *writer, bool evictions)
 {
         const struct parameter *surplus = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
+        /* First move the time in audit_span forward to the newest row that will be deleted. If there is no such row,
+         * the statement changes nothing. */
         int rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_SHORTEN, surplus);
 
         if (rc != SQLITE_OK || sqlite3_changes(writer->database.handle) == 0)
                 return rc;
+        /* The deleted entries may have grants, so trim_grants must look at all grants again. */
         writer->grants_trimmed = 0;
         return database_run_with(&writer->database, STATEMENT_AUDIT_TRIM, surplus);
 }
@@ -134,8 +140,10 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
         return trim_displaced(writer, 2 * rows_max);
 }
 
-/* Deletes the grants whose entry is gone. An entry is gone when it is in none of the tables log, audit and
- * displaced. */
+/* Deletes the grants whose entry is gone. An entry is gone when it is in none of the tables log, audit and displaced.
+ *
+ * bounds.first is the oldest index in the log. If the table displaced has rows, its oldest index replaces that value.
+ * Grants below writer->grants_trimmed were handled by an earlier call. */
 static int trim_grants(struct writer *writer)
 {
         struct row_bounds bounds;
@@ -152,6 +160,9 @@ static int trim_grants(struct writer *writer)
         return rc;
 }
 
+/* Updates the tables after the base snapshot has moved forward. It handles the entries after writer->audited, up to the
+ * new base snapshot. last_by_operator and last_of_key are upper bounds for the index of the newest entry of an
+ * operator, and for a Redis key. They save a search if the log has no new entry of that kind. */
 int history_follow_base(struct store *store)
 {
         struct writer *writer = &store->writer;
@@ -174,6 +185,8 @@ int history_follow_base(struct store *store)
         return rc == SQLITE_OK ? trim_grants(writer) : rc;
 }
 
+/* Empties the tables audit and displaced, and starts the history anew after this index. That is needed when the node
+ * has missed entries, because the history would otherwise have a gap. */
 int history_begin_after(struct writer *writer, uint64_t index)
 {
         int rc = database_run(&writer->database, STATEMENT_AUDIT_CLEAR);
@@ -187,10 +200,10 @@ int history_begin_after(struct writer *writer, uint64_t index)
         return rc;
 }
 
-/* Sets writer->audited to the index up to which the table audit is complete. That index may be far behind, because an
- * older dlockd may have run on this database, and older versions do not fill the table. If the log still has all
- * entries after that index, the caller copies the missing ones. Otherwise the table is emptied, and starts again at the
- * first entry of the log. */
+/* Sets writer->audited to the index up to which the table audit is complete. That index may be far behind the base
+ * snapshot, because an older dlockd may have run on this database, and older versions do not fill the table. If the log
+ * still has all entries after that index, the caller copies the missing ones. Otherwise the table is emptied, and
+ * starts again at the first entry of the log. */
 static int find_end(struct writer *writer)
 {
         struct audit_span span;

@@ -2,7 +2,8 @@
  *
  * How much damage is tolerated depends on the table:
  * - The meta row, with the term and the vote, must be sound.
- * - The log must be sound from the base snapshot to its end, unless salvage->rescues is set.
+ * - The log must be sound from the base snapshot to its end, unless salvage->rescues is set. That flag accepts the loss
+ *   of the newest entries, for a recovery of the cluster from this file.
  * - The tables of the base snapshot may lose rows if the base snapshot has a sum, because the sum reveals the loss.
  * - The tables of the history may be lost completely.
  *
@@ -39,8 +40,10 @@ static bool is_damage(int rc)
 
 /* --- rows --- */
 
-/* Prepares both statements of a table_copy. The INSERT has as many columns as the target's table. If an older dlockd
- * wrote the source, its log lacks the last columns, and those stay NULL in the target. */
+/* Prepares both statements of a table_copy. The parameter "condition" is SQL that is appended to the SELECT.
+ *
+ * The SELECT is first prepared on the target, only to count the columns that the INSERT needs. If an older dlockd wrote
+ * the source, its log lacks the last columns, and those stay NULL in the target. */
 static int begin_table(struct salvage *salvage, struct database *target, const char *table, const char *condition,
                        struct table_copy *copy)
 {
@@ -60,6 +63,7 @@ static int begin_table(struct salvage *salvage, struct database *target, const c
         return rc == SQLITE_OK ? sqlite3_prepare_v2(target->handle, sql, -1, &copy->insert, NULL) : rc;
 }
 
+/* Inserts the current row of copy->row into the target. A row that violates the target's schema counts as damage. */
 static int insert_row(const struct table_copy *copy)
 {
         int rc;
@@ -99,8 +103,9 @@ static bool has_sound_pages(struct salvage *salvage, const char *table)
 
 /* --- the log --- */
 
-/* Reads the next row of the log, and checks it without comparing it with its neighbours. *ret_term gets the term of its
- * entry. */
+/* Reads the next row of the log, and checks it without comparing it with its neighbours. *ret_link gets the row's index
+ * and its column next_term (verify.h). *ret_term gets the term of the row's own entry. Returns SQLITE_DONE if no row is
+ * left. */
 static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_chain *ret_link, uint64_t *ret_term)
 {
         _cleanup_free_ struct raft_entry *entry = NULL;
@@ -120,7 +125,9 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_c
 /* Copies the log from its last entry backwards, and stops at the first damage, because a log must have no gaps. Returns
  * SQLITE_CORRUPT if that damage is after the base snapshot, or if it is not certain where the log ends.
  *
- * In the loop, "link" is the row that was just read. "first" is the oldest row copied so far, and "last" the newest. */
+ * In the loop, "link" is the row that was just read. "first" is the oldest row copied so far, and "last" the newest. So
+ * "first" is the row that follows "link" in the log. Before any row is copied, first_term is 0, which is the next_term
+ * that the last row of a log must have. The parameter "base" is the index of the base snapshot. */
 static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -155,6 +162,8 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
                 return rc == SQLITE_DONE && has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
         if (first.index > base + 1 || last.index < base)
                 return SQLITE_CORRUPT;
+        /* If the newest row has a checksum, its next_term of 0 has proved that the log ends there. A row from an older
+         * dlockd has no such proof, so SQLite must check that no damaged page hides later rows. */
         return last.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
@@ -198,8 +207,8 @@ static int copy_state(struct salvage *salvage, struct database *target, const ch
  * The table audit_span says that the table audit is complete, so it is copied last. If the copy stops early, audit_span
  * stays empty. The store then empties the table audit when it opens the new file.
  *
- * The table displaced is not copied. Its entries come just before the oldest entry of the log. The oldest part of the
- * log may be lost, so the history would have a gap. */
+ * The table displaced is not copied. It has entries that were trimmed from the log, and continues the log into the
+ * past. The copy may lack the oldest part of the log, so there could be a gap between the two tables. */
 static int copy_history(struct salvage *salvage, struct database *target)
 {
         static const char *const tables[] = { "granted", "audit", "audit_span" };

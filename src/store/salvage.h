@@ -13,7 +13,7 @@ struct salvage {
         const char *source_path;
         /* Decodes an entry of the log. An entry that cannot be decoded counts as damaged. */
         store_describe describe;
-        bool rescues; /* go on even if entries after the base snapshot are lost; for a recovery from this file */
+        bool rescues; /* set for a recovery of the cluster: accept the loss of entries after the base snapshot */
         /* salvage_copy sets these: */
         bool is_end_lost; /* entries after the base snapshot may be lost; possible only if the field rescues is set */
         /* The index of the newest copied entry, or of the base snapshot if that is higher. Not valid if is_end_lost is
@@ -21,8 +21,8 @@ struct salvage {
         uint64_t log_last;
 };
 
-/* Creates the new database at path. The file has no WAL, and is not synced. The caller must still load it, because only
- * the sum shows whether the rows of the lock table are complete.
+/* Creates the new database at path. The file has no WAL, and is not synced. The copy may lack rows of the lock table
+ * even if this function succeeds. The caller finds that out when it loads the new database and checks the sum.
  *
  * Returns 0, or -errno with a message in error. -EBADMSG means that the damage is in a part that a node needs. */
 int salvage_copy(struct salvage *salvage, const char *path, char error[512]);

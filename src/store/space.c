@@ -21,10 +21,11 @@
 #define RESERVE_FRAMES ((RESERVE_BYTES - MIB) / DATABASE_PAGE_BYTES)
 /* The reserve is made only if this much space stays free for the database itself. */
 #define SPARE_BYTES (8 * MIB)
-/* A disk is nearly full when less than a tenth of it is free. On a large disk, this size is the limit instead. */
+/* A disk counts as nearly full when its free space is below a tenth of its size, and also below this many bytes. */
 #define PLENTY_BYTES (2048 * MIB)
 
-/* Returns the free bytes of the disk, or UINT64_MAX if the file system does not report them. */
+/* Returns the free bytes of the disk, or UINT64_MAX if the file system does not report them. *ret_total_bytes gets the
+ * size of the disk, unless that pointer is NULL. */
 static uint64_t read_free_bytes(const struct store *store, uint64_t *ret_total_bytes)
 {
         struct statvfs disk;
@@ -50,6 +51,7 @@ void store_prepare_directory(const char *directory)
         (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 }
 
+/* Allocates the reserve for the WAL, unless it exists already or the disk has too little room for it. */
 void space_reserve(struct store *store)
 {
         _cleanup_close_ int fd = -1;
@@ -62,8 +64,9 @@ void space_reserve(struct store *store)
         store->writer.has_reserve = fd >= 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, RESERVE_BYTES) == 0;
 }
 
-/* When the reserve is nearly used up, the checkpoint is tried even on a full disk. It succeeds if the database does not
- * have to grow. */
+/* True if a checkpoint should be put off, because the disk might not have room for all pages of the WAL. When the
+ * reserve is nearly used up, this returns false, so the checkpoint is tried even on a full disk. It then succeeds if
+ * the database does not have to grow. */
 bool space_delays_checkpoint(const struct store *store)
 {
         uint64_t frames = store->writer.wal_frames;

@@ -6,9 +6,10 @@
 
 #include "base/hash.h"
 
-/* The positions of these columns in the result of "SELECT *". A database of an older dlockd lacks them. */
+/* The positions of these columns in the result of "SELECT *". A database of an older dlockd lacks these columns. */
 enum { META_CHECKSUM = 12, LOG_CHECKSUM = 9, LOG_NEXT_TERM = 10 };
 
+/* True if the statement's current row has this column, and its value is not NULL. */
 static bool has_value(sqlite3_stmt *statement, int column)
 {
         return column < sqlite3_column_count(statement) && sqlite3_column_type(statement, column) != SQLITE_NULL;

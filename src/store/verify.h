@@ -4,8 +4,9 @@
  * The meta row, which has the node's identity, term and vote, has such a column too.
  *
  * A checksum cannot show that a whole row is missing or out of date. So a row of the log also has the column
- * "next_term", which is the term of the next row, or 0 in the last row. That reveals a lost row at the end of the log,
- * and an old row that has come back after a truncation.
+ * "next_term", which is the term of the next row, or 0 in the last row. This reveals two faults. If the last row is
+ * lost, the row before it has a next_term other than 0. If the disk brings back an old row that a new leader had
+ * replaced, the term of that row does not match the next_term before it.
  *
  * Rows that an older dlockd wrote have no checksum, and are accepted. */
 #pragma once
