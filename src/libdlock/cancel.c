@@ -1,7 +1,8 @@
 /* cancel.c - cancels a preempt whose outcome is unknown. cancel.h says when that is needed.
  *
- * If a program gives up a request, the library cancels that request at the cluster. dlock_cancel reuses this code. It
- * builds a request that looks as if it had been given up, and gives it the request id of the preempt in the doubt. */
+ * The library already knows how to cancel a preempt: it does that when a program stops waiting for a lock, which is
+ * called "giving up". dlock_cancel reuses that mechanism. It builds a preempt that looks as if it had been given up,
+ * and has the same request id as the original preempt. */
 #include "libdlock/cancel.h"
 
 #include <errno.h>
@@ -48,6 +49,8 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         request->timeout_ms = dlock->timeout_ms;
         /* If the preempt got a place in the queue, the cancel removes that waiter at once. */
         request->given_up = true;
+        /* Send a CANCEL instead of the preempt itself. "kept" and "kept_answer" are what the caller is told if the
+         * cancel succeeds. */
         request->cancelling = true;
         request->kept = WIRE_NO;
         request->kept_answer.cause = DLOCK_CAUSE_GIVEN_UP;
@@ -56,6 +59,8 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
                 request_free(dlock, request);
                 return r;
         }
+        /* Each open request has a slot, which holds its request id. Replace that id with the id of the original
+         * preempt. */
         slot = &dlock->slots[request->slot];
         slot->handle = doubt->handle;
         slot->seq = doubt->seq;

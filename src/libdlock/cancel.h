@@ -1,8 +1,8 @@
 /* cancel.h - functions for gateways, which send requests in the name of their own clients.
  *
- * A preempt that ends with DLOCK_UNKNOWN may still be granted, and nobody would release that lock. Such a request is
- * called a doubt. The gateway gets the doubt from dlock_get_doubt, and passes it to dlock_cancel until the outcome is
- * known.
+ * A preempt that ends with DLOCK_UNKNOWN may still be granted, and nobody would release that lock. A "doubt" is the
+ * data that identifies such a preempt. The gateway gets the doubt from dlock_get_doubt, and passes it to dlock_cancel
+ * until the outcome is known.
  *
  * The shared library does not export these functions. */
 #pragma once
@@ -21,13 +21,14 @@ struct dlock_doubt {
         struct id128 handle;
         uint64_t seq;
         struct lock_name lock;
+        /* How long the preempt wanted to wait, and the time to live of its lease. ttl_ms is 0 for a fixed lease. */
         uint64_t wait_ms;
         uint32_t ttl_ms;
 };
 
-/* Works like dlock_submit_sized, but sends the request under this client id. The library does not limit the number of
- * such requests, so the caller must. If "client" is NULL, the function uses the client id of the struct dlock, and the
- * usual limit applies. */
+/* Works like dlock_submit_sized, but sends the request under the client id in the parameter "client". The library does
+ * not limit the number of such requests, so the caller must. If "client" is NULL, the function uses the client id of
+ * the struct dlock, and the usual limit applies. */
 int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dlock_request *request, size_t size);
 /* A preempt that wants to wait may time out before it gets a place in the lock's queue. By default, the library then
  * sends it again. After this function has been called, such a preempt ends at its first timeout instead. */

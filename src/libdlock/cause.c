@@ -12,7 +12,7 @@
 
 static const struct {
         const char *name;
-        bool is_temporary;
+        bool is_temporary; /* the same request may succeed later */
 } causes[] = {
         [DLOCK_CAUSE_NONE] = { "", false },
         [DLOCK_CAUSE_HELD] = { "held", true },
@@ -79,6 +79,8 @@ static const struct {
         { DLOCK_CAUSE_ENDED, "has ended" },
 };
 
+/* Returns the cause of the first row of phrases[] whose words are in the reason. If no row matches, it returns the
+ * parameter "otherwise". */
 static int search_reason(const char *reason, enum dlock_cause otherwise)
 {
         for (size_t i = 0; i < ARRAY_SIZE(phrases); i++)
@@ -92,6 +94,7 @@ int cause_infer_rejection(enum wire_type type, const char *reason)
         return search_reason(reason, type == WIRE_BACKUP ? DLOCK_CAUSE_FAILED : DLOCK_CAUSE_INVALID);
 }
 
+/* Infers why an older node has answered no. A no to a check is a normal answer, and has no cause. */
 static int infer_no(enum wire_type type, const struct wire_result *result)
 {
         if (type == WIRE_CHECK)
@@ -100,6 +103,7 @@ static int infer_no(enum wire_type type, const struct wire_result *result)
                 return DLOCK_CAUSE_NOT_FOUND;
         if (result->free_in_ms > 0)
                 return DLOCK_CAUSE_LOCK_DELAY;
+        /* A token without an owner means that the lock is free, but was already used in its period. */
         if (result->owner.size == 0 && result->token != 0)
                 return DLOCK_CAUSE_TOO_SOON;
         return search_reason(result->reason, type == WIRE_PREEMPT ? DLOCK_CAUSE_HELD : DLOCK_CAUSE_NOT_HELD);
@@ -115,6 +119,7 @@ int cause_of_result(enum wire_type type, const struct wire_result *result)
                 return infer_no(type, result);
         if (result->outcome != WIRE_REJECTED)
                 return DLOCK_CAUSE_NONE;
+        /* In a rejection, the field "holders" is a flag that says whether a rule has refused the user. */
         if (result->holders != WIRE_HOLDERS_FORBIDDEN)
                 return cause_infer_rejection(type, result->reason);
         /* Only the beginning of the reason is compared, because the rest has the rule's name, which may contain any

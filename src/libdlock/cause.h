@@ -5,6 +5,8 @@
 
 #include "wire/wire.h"
 
+/* Returns the cause that the node has sent, or else the inferred one. Returns DLOCK_CAUSE_NONE if the result is not a
+ * refusal. */
 int cause_of_result(enum wire_type type, const struct wire_result *result);
 /* Infers the cause from the text of the reason. Use it if an older node has rejected a request for a page of rows, or
  * for a piece of a backup. */

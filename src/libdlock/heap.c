@@ -35,6 +35,8 @@ void heap_set_key(struct heap *heap, struct heap_item *item, uint64_t key)
 {
         size_t index = item->index;
 
+        /* Find the item's new place. The first loop moves up while the parent has a higher key. The second loop moves
+         * down while a child has a lower key. */
         for (; index > 0 && heap->items[(index - 1) / 2]->key > key; index = (index - 1) / 2)
                 place_item(heap, heap->items[(index - 1) / 2], index);
         for (size_t child = 2 * index + 1; child < heap->count; child = 2 * index + 1) {
@@ -55,6 +57,7 @@ void heap_remove(struct heap *heap, const struct heap_item *item)
 
         if (last == item)
                 return;
+        /* Put the last item into the gap, and let heap_set_key move it to its right place. */
         last->index = item->index;
         heap_set_key(heap, last, last->key);
 }

@@ -2,13 +2,15 @@
  *
  * If a new cluster answered at the address of an old one, it would grant locks that are still held in the old one. So
  * the library writes a file for each user and address, with the id of the cluster that has answered there. A handle may
- * have several addresses. If a cluster is known for one of them, the handle expects it at all of them. The usual
- * sockets in /run/dlock count as one address.
+ * have several addresses. If a cluster is known for one of these addresses, the handle expects that cluster at all its
+ * addresses. The usual sockets in /run/dlock count as one address.
  *
- * Root may move this host to another cluster on purpose, but cannot reach the files of all users. So root changes the
- * host's "generation", an id in /etc/dlock/generation. Each file is looked up by a key. For a remote address, the key
- * is just the address. For an address on this host, the key is the address plus the generation. So after the generation
- * has changed, no user finds the old files for this host any more. */
+ * Root may move this host to another cluster on purpose, but cannot delete the files of all users. Instead, root
+ * changes the host's "generation", an id in /etc/dlock/generation.
+ *
+ * Each file is looked up by a key. For a remote address, the key is just the address. For an address on this host, the
+ * key is the address plus the generation. So after the generation has changed, no user finds the old files for this
+ * host any more. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +20,7 @@
 #include "libdlock/internal.h"
 #include "libdlock/state.h"
 
+/* Room for an address with its port, a space, and a generation. */
 #define KEY_BYTES (LIMIT_ADDRESS_BYTES + 16 + ID128_TEXT_BYTES)
 
 /* --- what the user remembers --- */
@@ -42,6 +45,7 @@ static void simplify_path(char *path)
         *to = 0;
 }
 
+/* Writes the address as text. All usual sockets in /run/dlock get the same text, "local". */
 static const char *format_address(const struct address *address, char text[KEY_BYTES])
 {
         struct address simple = *address;
@@ -75,13 +79,13 @@ static struct id128 read_generation(const struct servers *servers)
         return (struct id128){ 0 };
 }
 
-/* Up to version 1.2.0, each user had one file with one cluster id, and no address. This function reads that "unplaced"
- * cluster.
+/* Up to version 1.2.0, each user had a single file, with one cluster id and no address. The cluster in that old file is
+ * called "unplaced". This function reads its id.
  *
- * A handle expects the unplaced cluster at every address that has no file yet. That must stop once the cluster has
- * answered somewhere, because its address is known from then on. But the old file cannot be deleted, because older
- * programs still read it. So remember_cluster writes a marker file, whose key is the cluster's id. If the marker
- * exists, this function returns -ENOENT. */
+ * A handle expects the unplaced cluster if none of the handle's addresses has a file yet. Once that cluster has
+ * answered somewhere, its address is known, and the old file must be ignored. But the old file cannot be deleted,
+ * because older programs still read it. So remember_cluster writes a marker file, whose key is the cluster's id. If the
+ * marker exists, this function returns -ENOENT. */
 static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
@@ -131,9 +135,9 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
         return 0;
 }
 
-/* Records that the cluster "id" has answered at the address to which the handle is connected. No other function writes
- * such a file. Returns the cluster that is recorded for the address. The result differs from "id" if another process of
- * this user has recorded another cluster first. */
+/* Records that the cluster "id" has answered at the address to which the handle is connected. Returns the cluster that
+ * is recorded for the address. The result differs from "id" if another process of this user has recorded another
+ * cluster first. */
 static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
@@ -149,6 +153,7 @@ static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
         if (state_read_cluster(key, &kept, problem) < 0 && state_keep_cluster(key, id, &kept, problem) < 0)
                 return id;
         dlock->cluster_kept = true;
+        /* If this was the unplaced cluster, write the marker file that recall_unplaced looks for. */
         if (recall_unplaced(&unplaced, problem) == 0 && id128_equal(unplaced, kept))
                 (void)state_keep_cluster(id128_format(kept, key), kept, &unplaced, problem);
         return kept;
@@ -156,6 +161,8 @@ static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 
 /* --- the handle --- */
 
+/* Reads the user's files, and sets dlock->cluster to the cluster that the handle must expect. If the files name
+ * different clusters for the handle's addresses, it sets dlock->mixes_clusters instead. */
 static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         int r;
@@ -179,6 +186,8 @@ int identity_load_cluster(struct dlock *dlock)
         return r < 0 ? set_error(dlock, r, "cannot read the cluster id of this user: %s", problem) : 0;
 }
 
+/* True if different clusters have answered at the handle's addresses. The files are read again first, because the user
+ * may have run "dlockctl forget-cluster" in the meantime. */
 bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         if (dlock->mixes_clusters)
@@ -186,6 +195,8 @@ bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES
         return dlock->mixes_clusters;
 }
 
+/* Called when a node has refused the handle, because the handle expects another cluster. Reads the user's files again,
+ * because they may have changed. Returns true if the handle now expects a different cluster than before, or none. */
 bool identity_reread_cluster(struct dlock *dlock)
 {
         struct id128 generation = read_generation(&dlock->servers), id = { 0 };
@@ -211,6 +222,9 @@ bool identity_reread_cluster(struct dlock *dlock)
         return true;
 }
 
+/* Accepts the cluster "id" in the place of the unplaced cluster, if "id" is a temporary cluster of "dlockd --dev". This
+ * is allowed only if the handle has a single address, and no node has accepted the handle yet. Returns true if the
+ * handle now expects "id". */
 bool identity_accept_dev(struct dlock *dlock, struct id128 id)
 {
         char problem[STATE_ERROR_BYTES];
@@ -224,10 +238,12 @@ bool identity_accept_dev(struct dlock *dlock, struct id128 id)
         return true;
 }
 
+/* True if "id" is the cluster that the handle expects. A handle that expects no cluster yet records "id", and expects
+ * it from now on. */
 bool identity_is_cluster(struct dlock *dlock, struct id128 id)
 {
-        /* Only the first connection records the cluster. A later one may carry a renewal, which must not wait for the
-         * disk. */
+        /* If the handle expects a cluster already, only its first connection writes a file. A later connection may be
+         * needed to renew a lease, and must not wait for the disk. */
         if (id128_is_null(dlock->cluster))
                 dlock->cluster = remember_cluster(dlock, id);
         else if (!dlock->was_welcomed && id128_equal(dlock->cluster, id))
@@ -247,6 +263,8 @@ int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
                 return set_error(dlock, -EINVAL, "buffer too small for a cluster id: expected %d bytes",
                                  ID128_TEXT_BYTES);
         r = recall_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
+        /* The addresses do not identify one cluster. If the handle has made no request yet, report the cluster that
+         * this user has recorded last, at any address. */
         if ((r == -ENOENT || r == -EXDEV) && !dlock->submitted)
                 r = state_read_last_cluster(&id, problem);
         if (r < 0)

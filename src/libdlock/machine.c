@@ -18,6 +18,8 @@
 static const uint8_t application[16] = { 0xd8, 0x52, 0xff, 0xc6, 0x97, 0x23, 0x40, 0x09,
                                          0x95, 0x21, 0x1b, 0x76, 0xc5, 0xe7, 0xd6, 0x3d };
 
+/* Reads the 32 hex digits of /etc/machine-id. Returns false if the file is missing or malformed, or if the id is all
+ * zeros. */
 static bool read_machine(uint8_t id[16])
 {
         _cleanup_close_ int fd = open("/etc/machine-id", O_RDONLY | O_CLOEXEC | O_NOCTTY);
@@ -52,8 +54,10 @@ bool machine_get_id(char text[MACHINE_ID_BYTES])
 
         if (!read_machine(machine))
                 return false;
+        /* 0x36 and 0x5c are the inner and the outer pad of RFC 2104. */
         hash(machine, 0x36, application, sizeof(application), digest);
         hash(machine, 0x5c, digest, sizeof(digest), digest);
+        /* Set the bits that mark a UUID of version 4. */
         digest[6] = (uint8_t)((digest[6] & 0x0f) | 0x40);
         digest[8] = (uint8_t)((digest[8] & 0x3f) | 0x80);
         for (size_t i = 0; i < 16; i++)

@@ -1,4 +1,4 @@
-/* operation.c - the table of operations. */
+/* operation.c - the table of operations. operation.h explains the fields and the flags of a row. */
 #include "libdlock/operation.h"
 
 #include "base/cleanup.h"
@@ -62,8 +62,9 @@ static const struct operation operations[] = {
         [DLOCK_OP_RESET_PERIOD]  = ROW(WIRE_RESET_PERIOD,  LOCK,           ADMIN | OPERATION_NAMES_HOLDER |
                                                                            OPERATION_NEEDS_TOKEN),
 
-        /* An invite changes the cluster, but counts as a read. If its answer is lost, nobody has the code, so nobody
-         * can use that invite. */
+        /* An invite creates a code with which a new node can join. That changes the cluster, but the library treats the
+         * request as a read, and may repeat it. If an answer is lost, nobody has its code, so the extra invite does no
+         * harm. */
         [DLOCK_OP_INVITE]        = ROW(WIRE_INVITE,        NODE_OR_NONE,   READ),
         [DLOCK_OP_INVITES]       = ROW(WIRE_INVITES,       NONE,           READ),
         [DLOCK_OP_CANCEL_INVITE] = ROW(WIRE_CANCEL_INVITE, NODE,           ADMIN | OPERATION_REPEAT_IS_REJECTED),

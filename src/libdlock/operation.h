@@ -11,7 +11,7 @@
 enum operand {
         OPERAND_NONE,
         OPERAND_LOCK,
-        OPERAND_LOCK_OR_ALL,
+        OPERAND_LOCK_OR_ALL,    /* one lock, or all locks if "lock" is empty */
         OPERAND_LOCK_OR_PAGE,   /* one lock, or the page of locks whose names follow "after" */
         OPERAND_PREFIX_PAGE,    /* "lock" is a prefix, and the page begins after the name "after" */
         OPERAND_PREFIX_OR_LOCK, /* "lock" is a prefix, or one lock if "exact" is set */
@@ -33,14 +33,15 @@ enum operation_flag {
         OPERATION_NEEDS_TOKEN = 1 << 3,
         /* The request describes the calling process, and has a note. */
         OPERATION_NAMES_HOLDER = 1 << 4,
+        /* The request can carry a "state", which is a text about the progress of the holder. */
         OPERATION_HAS_STATE = 1 << 5,
         /* The field "token" of the result has the id of a session. */
         OPERATION_OF_SESSION = 1 << 6,
         /* All rows of the answer belong to one lock. An answer without rows counts as a no. */
         OPERATION_ROWS_OF_LOCK = 1 << 7,
-        /* These two flags mark a request without a request id, which a node cannot recognize when it comes again. They
-         * say how the node answers the second copy if the first copy took effect: with DLOCK_NO, or with
-         * DLOCK_REJECTED. */
+        /* The next two flags are for requests without a request id. If the library sends such a request twice, the node
+         * cannot tell that the second one is a copy. The flags say how the node answers the second copy if the first
+         * copy took effect: with DLOCK_NO, or with DLOCK_REJECTED. */
         OPERATION_REPEAT_IS_NO = 1 << 8,
         OPERATION_REPEAT_IS_REJECTED = 1 << 9,
 };
@@ -49,14 +50,14 @@ struct operation {
         enum wire_type request;
         enum operand operand;
         unsigned flags;
-        /* The end of the message for a node that is too old for the operation: "this node runs an older version, which
-         * ...". NULL: even version 1.0.0 has the operation. */
+        /* If a node is too old for the operation, the error message is "this node runs an older version, which ",
+         * followed by this text. NULL: no such message is needed. */
         const char *lack;
         /* The lowest version of the protocol that a node must speak to get this request. 0: any version will do. */
         uint16_t protocol;
 };
 
-/* NULL: there is no such operation. */
+/* Returns the row of the operation, or NULL if there is no such operation. */
 const struct operation *operation_find(enum dlock_operation operation);
 /* Returns true if the operation has at least one of these flags. The operation must exist. */
 bool operation_has(enum dlock_operation operation, unsigned flags);

@@ -4,13 +4,16 @@
  *   preempt   the period, and the flag DLOCK_PERIOD_AT_BEGIN
  *   begin     the period, and the DLOCK_RUN_ flags for the kind of the run
  *   release   no period, but how the run has ended
- * The functions here translate these values into the fields of the protocol. */
+ * The functions here translate these values into the fields of the protocol. In all of them, the parameter "asked" is
+ * the program's request, and "request" is the library's copy that will be sent. */
 #include <errno.h>
 
 #include "libdlock/internal.h"
 
 #define KINDS (DLOCK_RUN_EVERY | DLOCK_RUN_UNTIL_SUCCESS | DLOCK_RUN_ONCE_FOR)
 
+/* Translates the DLOCK_RUN_ flags of a begin into the RUN_ flags of the protocol. DLOCK_RUN_ONCE_FOR implies
+ * RUN_UNTIL_SUCCESS. */
 static uint16_t kind_of(uint64_t bits)
 {
         return (uint16_t)((bits & DLOCK_RUN_EVERY ? RUN_EVERY : 0) |
@@ -27,6 +30,7 @@ static uint16_t end_of(const struct dlock_request *asked)
 
         if (value == DLOCK_RUN_STOPPED)
                 return RUN_STOPPED;
+        /* The value is DLOCK_RUN_EXITED plus the exit status, so the exit status is in its lowest byte. */
         if (value >= DLOCK_RUN_EXITED && value < DLOCK_RUN_STOPPED)
                 return (uint16_t)(RUN_EXITED | details | (uint8_t)value);
         return value == DLOCK_PERIOD_UNUSED ? RUN_UNUSED : 0;
@@ -43,12 +47,14 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
                 return 0;
         if (!limit_period_is_valid(period_ms))
                 return set_error(dlock, -EINVAL, "invalid period: expected %d ms to 366 days", DLOCK_PERIOD_MIN);
+        /* A preempt sends its flag as a part of period_ms. A begin sends its flags in the field "run". */
         request->period_ms = begins ? period_ms : asked->period_ms;
         if (begins)
                 request->run = kind_of(asked->period_ms);
         return 0;
 }
 
+/* True for a preempt whose period does not start with the grant, but with a later begin. */
 bool request_period_is_at_begin(const struct request *request)
 {
         return request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN);
@@ -62,6 +68,7 @@ int request_set_due(struct dlock *dlock, const struct dlock_request *asked, stru
 
         if (!due)
                 return set_error(dlock, -EINVAL, "missing due time: expected a struct dlock_due");
+        /* The protocol sends the schedule as the note of the holder. */
         described.note = due->schedule;
         r = holder_describe(dlock, &described, request);
         if (r < 0)

@@ -1,4 +1,7 @@
-/* request_fields.c - checks what the caller asks for, and copies it into a request. */
+/* request_fields.c - checks what the caller asks for, and copies it into a request.
+ *
+ * The parameter "asked" is the caller's request, and "request" is the library's copy that will be sent. The functions
+ * that check and copy fields return 0, or -errno after they have set the error message. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +12,8 @@
 /* How long an invite is valid if the caller gives no time. */
 #define INVITE_MS 3600000
 
+/* Checks the text, and copies it into *name. The parameter "what" says in the error message what the text is, such as
+ * "lock name". */
 int request_set_name(struct dlock *dlock, struct lock_name *name, const char *text, const char *what, bool may_be_empty)
 {
         if (may_be_empty && (!text || !*text))
@@ -33,6 +38,7 @@ static int set_node(struct dlock *dlock, char name[LIMIT_NODE_NAME_BYTES + 1], c
         return 0;
 }
 
+/* Copies a rule. asked->lock is the name of the rule, and asked->note lists the users that it allows. */
 static int set_rule(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         const char *who = asked->note ? asked->note : "";
@@ -54,6 +60,8 @@ static int set_user(struct dlock *dlock, const char *text, struct request *reque
         return 0;
 }
 
+/* Copies the two names of a request for a page of rows: the lock or prefix, and the name after which the page begins.
+ * Both may be empty. */
 static int set_page(struct dlock *dlock, const struct dlock_request *asked, const char *what, struct request *request)
 {
         int r = request_set_name(dlock, &request->name, asked->lock, what, true);
@@ -61,6 +69,7 @@ static int set_page(struct dlock *dlock, const struct dlock_request *asked, cons
         return r < 0 ? r : request_set_name(dlock, &request->after, asked->after, "lock name", true);
 }
 
+/* Copies what the operation acts on, such as a lock, a node or a user. */
 static int set_operand(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         const struct operation *operation = operation_find(asked->operation);
@@ -104,6 +113,7 @@ static bool takes_token(enum dlock_operation operation)
  * operation does not use. */
 static int set_session(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
+        /* about_one: the operation acts on one existing session. lives: the operation can have a time to live. */
         bool about_one = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;
         bool lives = asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_PREEMPT ||
                      asked->operation == DLOCK_OP_RENEW;
@@ -128,10 +138,12 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_error(dlock, -EINVAL, "missing token: expected the token of the hold, from its grant");
         request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
         request->wait = request->wait_ms > 0;
+        /* A wait so long that the sum could overflow, such as an endless one, gets no deadline. */
         request->wait_until = request->wait_ms < UINT64_MAX / 2 ? clock_boottime_ms() + request->wait_ms : UINT64_MAX;
-        /* A preempt that waits, or has "consistent" set, needs a lease even if the caller asked for none. It gets a
-         * temporary one, so that the lock does not stay held if the caller dies first. "keeps" means that the library
-         * takes the lock out of that lease after the grant. */
+        /* A preempt needs a lease if it waits or has "consistent" set, so that the lock does not stay held if the
+         * caller dies before it gets the answer. If the caller has asked for neither a lease nor a session, the library
+         * adds a temporary lease, and sets request->keeps. After the grant, it then sends a KEEP, which turns the lease
+         * into a hold without a time limit. */
         request->keeps = asked->operation == DLOCK_OP_PREEMPT && (request->wait_ms > 0 || asked->consistent) &&
                          ttl_ms == 0 && asked->session == 0;
         if (request->keeps)
@@ -196,6 +208,11 @@ static int set_extra_locks(struct dlock *dlock, const struct dlock_request *aske
         return 0;
 }
 
+/* Checks and copies an invite, which lets new nodes join. asked->note is their role, asked->limit is their number, and
+ * asked->period_ms is how long the invite is valid.
+ *
+ * asked->node is the name of the node to replace. If asked->exact is set, asked->node is a "stem" instead: with the
+ * stem "web", the new nodes are named "web-1", "web-2" and so on. */
 static int set_invite(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         const char *role = asked->note ? asked->note : "";
@@ -221,6 +238,8 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
 
 int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
+        /* The limit of a list may include the flag DLOCK_LIST_WAITED, which asks only for locks that have waiters. A
+         * limit of 0 means a full page. */
         uint32_t waited = asked->operation == DLOCK_OP_LIST ? asked->limit & DLOCK_LIST_WAITED : 0;
         uint32_t limit = asked->limit > waited ? asked->limit - waited : DLOCK_PAGE_MAX;
         int r;
@@ -244,14 +263,19 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
         request->operation = asked->operation;
         request->after_index = asked->after_index;
+        /* DLOCK_OP_LAST_GRANT is sent as a show with a special value in after_token. */
         request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT : asked->after_token;
-        /* after_token makes a list skip the holders of the lock "after" up to this token. If the caller gives no token,
-         * the list skips all of them. */
+        /* A page of a list can end among the holders of one lock. So the next page begins in the lock asked->after,
+         * with the first holder whose token is above after_token. If the caller gives no token, the page begins with
+         * the next lock. */
         if (asked->operation == DLOCK_OP_LIST && asked->after_token == 0)
                 request->after_token = UINT64_MAX;
         request->limit = (uint16_t)limit;
+        /* For a release without a token, the library first finds the token with a consistent check. */
         request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
         request->consistent = asked->consistent || request->finding;
+        /* The field "exact" also carries the flag DLOCK_LIST_WAITED of a list, and with_schedules of a request for
+         * jobs. */
         request->exact = asked->operation == DLOCK_OP_LIST ? waited != 0 : asked->exact;
         request->token = takes_token(asked->operation) ? asked->token : 0;
         request->now = asked->now;

@@ -4,6 +4,8 @@
  * pass the size that the program was compiled with. */
 #include "libdlock/internal.h"
 
+/* Sends a request with the given fields. It uses the parameters dlock, ret_answer and answer_size of the calling
+ * function. */
 #define ASK(...)                                                                                                 \
         dlock_ask_sized(dlock, &(struct dlock_request){ __VA_ARGS__ }, ret_answer, sizeof(struct dlock_request), \
                         answer_size)
@@ -79,8 +81,11 @@ int dlock_backup_sized(struct dlock *dlock, uint64_t backup, uint64_t offset, st
         return ASK(.operation = DLOCK_OP_BACKUP, .backup = backup, .offset = offset);
 }
 
-/* Programs that were compiled before 1.3.0 call the functions below, and pass no size. dlock.h now has macros with the
- * same names. The parentheses around each name keep the preprocessor from expanding them. */
+/* Programs that were compiled before 1.3.0 call the functions below, and pass no size. So these functions pass
+ * ANSWER_BYTES_1, the size that struct dlock_answer had then.
+ *
+ * dlock.h now has macros with the same names as these functions. The parentheses around each name keep the preprocessor
+ * from expanding the macro. */
 
 int(dlock_preempt)(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
 {

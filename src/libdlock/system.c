@@ -69,6 +69,8 @@ ssize_t socket_receive(int fd, void *data, size_t size)
         return n < 0 ? -errno : n;
 }
 
+/* Sends the bytes together with a file descriptor; see socket_send in system.h. Any descriptor will do, so it sends one
+ * of /dev/null. Returns -1 after a failure. */
 static ssize_t send_with_descriptor(int socket, const void *data, size_t size)
 {
         union {
@@ -102,6 +104,8 @@ void socket_close(int fd)
         (void)close(fd);
 }
 
+/* Copies the text into the buffer "place", which has size_max + 1 bytes. It copies nothing if the text is too long, is
+ * not valid UTF-8, or has control characters. */
 static void set_text(char *place, size_t size_max, const char *text)
 {
         size_t size = strlen(text);

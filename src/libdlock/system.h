@@ -1,7 +1,7 @@
 /* system.h - the library's system calls for sockets and processes. None of these functions blocks.
  *
- * They are in one file so that the simulator can link its own versions instead (tests/sim/program.h). It also replaces
- * the functions of state.h, base/os/clock.h, base/os/random.h and base/os/resolver.h. */
+ * They are in one file so that the simulator can link its own versions instead (tests/sim/program.h). The simulator
+ * also replaces the functions of state.h, base/os/clock.h, base/os/random.h and base/os/resolver.h. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,8 +11,9 @@
 
 #include "base/holder.h"
 
-/* Begins to connect. Returns 0 if the socket is connected, and 1 if the attempt goes on: socket_connected then gives
- * its result. After a failure it returns -errno, and there is no descriptor. */
+/* Creates a socket, and begins to connect it. Returns 0 if the socket is connected at once. Returns 1 if the attempt
+ * goes on, and socket_connected gives the result later. After a failure it returns -errno, and there is no
+ * descriptor. */
 int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd);
 /* Returns 0 if the socket is connected, 1 if the attempt still goes on, or -errno. */
 int socket_connected(int fd);
@@ -28,5 +29,5 @@ ssize_t socket_send(int fd, const void *data, size_t size, bool introduces);
 void socket_close(int fd);
 
 /* Finds the host name and the systemd unit of a process, and stores them with its pid. A name stays empty if it is too
- * long, is no valid UTF-8, or has control characters. */
+ * long, is not valid UTF-8, or has control characters. */
 void process_describe(uint32_t pid, struct holder *ret_holder);

@@ -23,8 +23,11 @@
 #include "base/os/search.h"
 #include "format/relay.h"
 
+/* The characters that are harmless in a shell. */
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define USER_BYTES 64
+/* WORDS_MAX is the room for the arguments of the ssh command. ERRORS_BYTES is how much is read from the end of the
+ * standard error of ssh. */
 #define WORDS_MAX 32
 #define ERRORS_BYTES 4096
 
@@ -36,8 +39,8 @@ struct destination {
         struct address address;
 };
 
-/* ssh inserts the user and the host into shell commands such as ProxyCommand. So both may have only characters that are
- * harmless in a shell. */
+/* Splits "[user@]host[:port]", and returns false if it is invalid. ssh inserts the user and the host into shell
+ * commands such as ProxyCommand. So both may have only characters that are harmless in a shell. */
 static bool split_address(const char *text, struct destination *to)
 {
         const char *at = strchr(text, '@'), *host = at ? at + 1 : text, *colon = strrchr(host, ':');
@@ -46,6 +49,7 @@ static bool split_address(const char *text, struct destination *to)
                 return false;
         (void)snprintf(to->user, sizeof(to->user), "%.*s", at ? (int)(at - text) : 0, text);
         to->port = colon && !strchr(colon, ']') ? colon + 1 : NULL;
+        /* The default port 1 only lets address_parse accept a host without a port. It is never used. */
         return !host[strspn(host, PLAIN "[]:%")] && address_parse(host, 1, &to->address) &&
                address_is_plain(&to->address);
 }
@@ -60,7 +64,9 @@ bool tunnel_parse(const char *text, struct address *ret_address)
         return true;
 }
 
-/* The user's ssh settings could make ssh prompt, change the bytes of the stream, leave a process behind, or hide the
+/* Fills words[] with the command line of ssh, and ends it with NULL.
+ *
+ * The user's ssh settings could make ssh prompt, change the bytes of the stream, leave a process behind, or hide the
  * reason of a failure. The options here override such settings. SSH_ASKPASS_REQUIRE is set in the environment, so that
  * it also reaches the second ssh that a ProxyJump starts. */
 static void compose_command(const struct destination *to, bool may_share, const char **words)
@@ -94,6 +100,8 @@ static void compose_command(const struct destination *to, bool may_share, const 
  * They are forked from a program whose other threads may have held mutexes, for example in malloc(3). So the functions
  * that run in them make only system calls. */
 
+/* Executes ssh in a process group of its own. "parent" is the pid of dlock-tunnel. The kernel kills ssh when
+ * dlock-tunnel dies. If dlock-tunnel has died before prctl took effect, ssh is not started. */
 _Noreturn static void become_ssh(const char *const *words, pid_t parent)
 {
         sigset_t none;
@@ -107,7 +115,8 @@ _Noreturn static void become_ssh(const char *const *words, pid_t parent)
         _exit(127);
 }
 
-/* Returns when ssh or the program has ended, or the program has shut the socket down. */
+/* Returns when ssh or the program has ended, or the program has shut the socket down. The socket is the standard input
+ * here, and poll(2) reports its shutdown even though no events are requested. */
 static void wait_for_end(pid_t ssh, pid_t program)
 {
         struct pollfd ready[] = { { .fd = STDIN_FILENO }, { .events = POLLIN } };
@@ -159,7 +168,8 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
                 while (waitpid(-ssh, NULL, 0) > 0) {
                 }
         }
-        /* A ControlMaster may have a copy of the socket, so closing this descriptor would not end the connection. */
+        /* If ssh has used the shared connection of a ControlMaster, that master process may have a copy of the socket,
+         * so closing this descriptor would not end the connection. */
         (void)shutdown(STDIN_FILENO, SHUT_RDWR);
         _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
 }
@@ -213,8 +223,8 @@ static const struct reason {
         { "bad configuration options", TUNNEL_REFUSED },
         { "Bad owner or permissions", TUNNEL_REFUSED },
         { "Unable to negotiate", TUNNEL_REFUSED },
-        /* Behind a ProxyJump, ssh prints "Connection closed by" after each of these three. So they must come before
-         * that row. */
+        /* Behind a ProxyJump, ssh also prints "Connection closed by" after each of the next three messages. So their
+         * rows must come before the row for "Connection closed by". */
         { "Could not resolve hostname", TUNNEL_DOWN },
         { "connect to host", TUNNEL_DOWN },
         { "open failed", TUNNEL_DOWN },
@@ -258,6 +268,8 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
         bool is_wrong;
 
         (void)shutdown(socket, SHUT_RDWR);
+        /* If somebody has stopped dlock-tunnel, waitpid would wait for ever, so let it continue. __WCLONE is needed to
+         * wait for a child that has no exit signal. */
         (void)kill(tunnel->pid, SIGCONT);
         while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
         }

@@ -7,7 +7,7 @@
  *      +- ssh
  *
  * dlock-tunnel is created without an exit signal, so neither wait(2) nor SIGCHLD reports it to the program. It never
- * calls exec, because that would restore the exit signal. It has a session of its own, so the signals of the terminal
+ * calls exec, because that would restore the exit signal. It calls setsid(2), so the signals of the terminal
  * do not reach it. It kills ssh when the program ends or shuts the socket down. */
 #pragma once
 
