@@ -45,6 +45,8 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
         payer = principal_account(principal);
         account = alloc_zeroed(1, sizeof(*account));
         account->principal = *principal;
+        /* The payer is the account to which the limits apply. It differs from the user only for the users of a guest
+         * and for remote clients, who share an account. */
         if (!principal_equal(&payer, principal))
                 account->guest = lock_account_of(accounts, &payer);
         TAILQ_INIT(&account->idle);
@@ -55,6 +57,7 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
 void lock_account_take(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit,
                        size_t count)
 {
+        /* The first pass handles the user's own account, and the second pass its shared account. */
         for (struct lock_account *guest; account && count > 0; account = guest) {
                 guest = account->guest;
                 assert(account->counts[limit] >= count);

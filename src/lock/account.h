@@ -1,8 +1,9 @@
 /* account.h - counts what each user has, for the quotas. Internal to lock/.
  *
- * One user must not be able to fill the whole table. So each lock, session, waiter, period and result is charged to the
- * account of the user who asked for it. The leader compares these counts with the limits before it accepts a request
- * (quota.h). An account exists only while it counts something.
+ * One user must not be able to fill the whole table. So each lock, session, waiter, period and stored result of a
+ * request is charged to the account of the user who asked for it. (A period is the record that keeps a lock from being
+ * used again too soon.) The leader compares these counts with the limits before it accepts a request (quota.h). An
+ * account exists only while it counts something.
  *
  * A guest is an untrusted member, and could invent any number of users. So all users of a guest are also charged to one
  * shared account, and the limits apply to that account. In the same way, all remote clients, which connect over TCP,
@@ -10,7 +11,7 @@
  *
  * An account also lists its idle clients, which are the client ids that own nothing. When a user has too many of them,
  * the table forgets the oldest. Every node does that when it applies an entry. All other limits are checked only by the
- * leader, before it appends the entry. */
+ * leader. */
 #pragma once
 
 #include <bsd/sys/tree.h>
@@ -18,7 +19,7 @@
 
 #include "lock/change.h"
 
-/* The slot of counts[] for the number of client ids that belong to a user. No limit applies to this count. */
+/* The element of counts[] that has the number of client ids that belong to a user. No limit applies to this count. */
 #define LOCK_ACCOUNT_CLIENTS ((enum lock_limit)0)
 
 /* The counts of one user, or the shared counts of several users. */
@@ -41,10 +42,10 @@ const struct lock_account *lock_account_find(const struct lock_account_tree *acc
 /* Iterates over the accounts. Pass NULL to get the first one. Returns NULL after the last one. */
 const struct lock_account *lock_account_next(const struct lock_account_tree *accounts,
                                              const struct lock_account *account);
-/* Finds or creates the user's account. The caller must add to it at once, because an account is freed only when a
- * subtraction empties it. */
+/* Finds or creates the user's account. The caller must then call lock_account_add. Only lock_account_take frees an
+ * empty account, so an account that never counts anything would stay in the tree. */
 struct lock_account *lock_account_of(struct lock_account_tree *accounts, const struct principal *principal);
-/* Adds count to the account, and to its shared account if it has one. account may be NULL. */
+/* Adds "count" to counts[limit] of the account, and of its shared account if it has one. "account" may be NULL. */
 static inline void lock_account_add(struct lock_account *account, enum lock_limit limit, size_t count)
 {
         for (; account; account = account->guest) {

@@ -5,7 +5,8 @@
  * differs from the leader's. The node then does not apply the entry, and counts as damaged (U4). */
 #include "lock/record.h"
 
-/* True if the change's session is open, belongs to the change's client, and is not a lease. */
+/* True if the change's session is open, belongs to the change's client, and can take more locks. A session with the
+ * flag "lease" was made for one lock only. */
 static bool has_session(const struct lock_table *table, const struct lock_change *change)
 {
         const struct session_record *session = lock_table_get_session(table, change->session);
@@ -33,6 +34,8 @@ static bool has_hold(const struct lock_table *table, const struct lock_change *c
 
         if (!hold)
                 return false;
+        /* An operator can break any hold at once, with change->now. Without that flag, the hold must have no session,
+         * or a session that was made for this hold only. */
         if (change->kind == LOCK_CHANGE_BREAK)
                 return change->now || !hold->session || hold->session->lease;
         if (change->kind == LOCK_CHANGE_EXTEND)
@@ -48,8 +51,10 @@ bool lock_table_fits(const struct lock_table *table, const struct lock_change *c
         case LOCK_CHANGE_PREEMPT:
                 return has_capacity(table, change) && (change->session == 0 || has_session(table, change));
         case LOCK_CHANGE_WAIT:
+                /* With a time to live, the change creates its own session. */
                 return change->ttl_ms != 0 || has_session(table, change);
         case LOCK_CHANGE_DUE:
+                /* A DUE has a token only if it begins a run. The other kinds of DUE need no hold. */
                 return change->token == 0 || has_hold(table, change);
         case LOCK_CHANGE_RELEASE:
         case LOCK_CHANGE_KEEP:

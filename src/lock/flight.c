@@ -2,7 +2,7 @@
  *
  * A subject is one thing that an entry affects, such as the lock "db" or the session 17. When the leader appends an
  * entry, each of its subjects gets a mark. Several entries with the same subject share one mark, which has the index of
- * the last of them. So most questions in flight.h only look up whether a mark exists.
+ * the last of them. So most functions of flight.h only look up whether a mark exists.
  *
  * The marks are also in a list that is ordered by index. When an entry is applied, the marks up to its index are
  * dropped from the front of that list. */
@@ -28,8 +28,8 @@ enum subject {
         TIME,    /* it extends a fixed lease: the token */
         PERIOD,  /* it may reset a period: the token of the grant that began the period */
         SESSION, /* it ends a session: the session's id */
-        CLIENT,  /* it uses a client id: that id, and whether the entry assigns the id to a user */
-        REQUEST, /* it was made for a request: the request's handle */
+        CLIENT,  /* it uses a client id: that id, and the result of names_client */
+        REQUEST, /* it was made for a request: the handle, which is the first part of the request's id */
 };
 
 /* The marks are in a hash table with this many buckets. Each bucket is a tree, so lookups stay fast even if many names
@@ -41,7 +41,9 @@ enum subject {
 struct mark {
         RB_ENTRY(mark) node;
         TAILQ_ENTRY(mark) link;
-        uint32_t hash; /* of the key, which is the next four fields */
+        /* The key consists of subject, number, data and size. "number" is an id or a token, and "data" is a name or a
+         * handle. */
+        uint32_t hash; /* of the key */
         enum subject subject;
         uint64_t number;
         const void *data; /* points to own[], or to the caller's bytes during a lookup */
@@ -54,7 +56,7 @@ struct mark {
         struct lock_account *account; /* REQUEST: the account of the user who asked */
         uint8_t adds[LOCK_LIMIT_END]; /* REQUEST: what the entry adds to each count of that account */
         uint32_t bytes;               /* REQUEST: what the entry adds to the count of bytes */
-        uint8_t own[];
+        uint8_t own[];                /* the mark's copy of the bytes of its key */
 };
 
 RB_HEAD(mark_tree, mark);
@@ -65,9 +67,9 @@ struct lock_flight {
         uint64_t applied, last;   /* the last applied and the last appended index */
         /* The indexes of the last entry that may end a session, and of the last entry that may begin a lock-delay. */
         uint64_t last_end, last_delay;
-        struct lock_account_tree accounts;
-        size_t adds[LOCK_LIMIT_END]; /* what the entries of all users add to each count */
-        struct spares spare_marks;
+        struct lock_account_tree accounts; /* what the entries of each user add to each count */
+        size_t adds[LOCK_LIMIT_END];       /* what the entries of all users add to each count */
+        struct spares spare_marks;         /* dropped marks, whose memory is used again */
 };
 
 /* Multiplicative hashing (Knuth, "The Art of Computer Programming", 6.4), word by word. */
@@ -160,12 +162,15 @@ static struct mark *add_mark(struct lock_flight *flight, enum subject subject, u
         return mark;
 }
 
+/* Marks one of the locks that the change names. */
 static void add_lock(struct lock_flight *flight, const struct lock_name *name, const struct lock_change *change)
 {
         struct mark *mark = add_mark(flight, LOCK, 0, name->text, name->size);
 
         if (mark->entries == 1)
                 mark->slots = change->slots;
+        /* A lock with slots can have several holders. Count the entries that only add one more holder, for
+         * lock_flight_joins. */
         if (change->kind == LOCK_CHANGE_PREEMPT && change->slots != 0 && change->slots == mark->slots &&
             change->period_ms == 0)
                 mark->joins++;
@@ -175,7 +180,8 @@ static void add_lock(struct lock_flight *flight, const struct lock_name *name, c
                 (void)add_mark(flight, WANT, change->session, name->text, name->size);
 }
 
-/* Marks the request's handle, and charges its user with all that the entry may add to the table. */
+/* Marks the request's handle, and adds to the user's account all that the entry may add to the table, such as locks and
+ * sessions. */
 static void add_request(struct lock_flight *flight, const struct lock_change *change)
 {
         struct mark *mark = add_mark(flight, REQUEST, 0, change->handle.bytes, sizeof(change->handle.bytes));
@@ -216,14 +222,17 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
 {
         struct names_view further = change->further;
         struct lock_name name;
+        /* In these two kinds of change, the token identifies a period, and not a hold. */
         bool only_resets = change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_REMOVE_JOB;
 
         assert(index > flight->last);
         flight->last = index;
+        /* A CANCEL affects its lock only if it removes a waiter. Its token is then the id of that waiter. */
         if (change->name.size > 0 && (change->kind != LOCK_CHANGE_CANCEL || change->token != 0))
                 add_lock(flight, &change->name, change);
         while (names_view_take(&further, &name))
                 add_lock(flight, &name, change);
+        /* RUN_UNUSED means that the holder never started its command. Such a release resets the period too. */
         if (only_resets || change->kind == LOCK_CHANGE_EVICT ||
             (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_UNUSED))
                 (void)add_mark(flight, PERIOD, change->token, NULL, 0);
@@ -231,15 +240,18 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 (void)add_mark(flight, HOLD, change->token, NULL, 0);
         if (change->kind == LOCK_CHANGE_EXTEND)
                 (void)add_mark(flight, TIME, change->token, NULL, 0);
+        /* A change names a session either to ask for a lock in that session, or to end the session. */
         if (change->session != 0 && !lock_change_wants(change->kind))
                 (void)add_mark(flight, SESSION, change->session, NULL, 0);
         if (lock_change_ends(change->kind))
                 flight->last_end = index;
         if (may_delay(table, change))
                 flight->last_delay = index;
+        /* An entry that the leader makes by itself, such as an expiry, has no request and no user. */
         if (lock_change_is_leaders(change->kind))
                 return;
         add_request(flight, change);
+        /* A break, or the release of another client's fixed lease, does not assign a client id to its user. */
         if (change->kind != LOCK_CHANGE_BREAK && !change->by_other)
                 (void)add_mark(flight, CLIENT, names_client(table, change), change->client.text, change->client.size);
 }

@@ -26,7 +26,7 @@ void lock_flight_applied(struct lock_flight *flight, uint64_t index);
 /* Forgets all entries. Call it when the node loses its leadership. */
 void lock_flight_clear(struct lock_flight *flight);
 
-/* --- questions about the entries in flight --- */
+/* --- what the entries in flight may change --- */
 
 /* True if an entry in flight may change who holds this lock, or who waits for it. */
 bool lock_flight_moves(const struct lock_flight *flight, const struct lock_name *name);
@@ -39,7 +39,8 @@ bool lock_flight_wants(const struct lock_flight *flight, const struct lock_name 
 bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id);
 /* True if an entry in flight gives a new end to the fixed lease with this token. */
 bool lock_flight_extends(const struct lock_flight *flight, uint64_t token);
-/* True if an entry in flight may reset the period that began with the grant of this token. */
+/* True if an entry in flight may reset a period, which means that it ends the period early. A period is the time in
+ * which a lock must not be used again. "token" is the token of the grant that began the period. */
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
 /* True if an entry in flight ends this session. The second function asks the same about any session. */
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
@@ -49,8 +50,9 @@ bool lock_flight_ends_some(const struct lock_flight *flight);
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
 /* True if an entry in flight may begin a lock-delay, during which nobody gets the lost lock. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
-/* True if an entry in flight may assign this client id to a user. The first entry that uses an id does that. If the
- * table has forgotten the id in the meantime, any entry of that client may be the first. */
+/* True if an entry in flight may assign this client id to a user. An id is assigned by the first entry that uses it.
+ * The table forgets ids that own nothing. So if the id is not in the table now, the result is true for any entry in
+ * flight that uses the id. */
 bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
                        const struct client_id *client);
 /* True if an entry in flight was made for a request with this handle. A request id consists of a handle, which the
@@ -62,9 +64,9 @@ bool lock_flight_makes(const struct lock_flight *flight, uint64_t id);
 /* True if an entry in flight has an index that is at most the parameter "until". */
 bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
-/* A shared lock or a semaphore can have several holders, and "slots" is their maximum number. Returns how many entries
- * in flight add a holder to this lock, and ask for the given number of slots. Returns SIZE_MAX if any other kind of
- * entry is in flight for the lock. */
+/* A shared lock or a semaphore can have several holders, and "slots" is their maximum number. If all entries in flight
+ * for this lock only add a holder, and all ask for the given number of slots, this function returns the number of these
+ * entries. Otherwise it returns SIZE_MAX. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
 /* Marks a lock as "closed". The leader does that when a request for the lock has to wait for the entries in flight.
@@ -73,7 +75,8 @@ size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_nam
 void lock_flight_close(struct lock_flight *flight, const struct lock_name *name);
 bool lock_flight_is_closed(const struct lock_flight *flight, const struct lock_name *name);
 
-/* For the quotas. The first function returns the most that the entries in flight can add to a count of the cluster. The
- * second returns the same for one user, as an account, or NULL if that user's entries add nothing. */
+/* For the quotas. Returns the most that the entries in flight can add to one count of the cluster. The parameter
+ * "limit" selects the count, such as the number of locks. */
 size_t lock_flight_adds(const struct lock_flight *flight, enum lock_limit limit);
+/* Returns an account that counts what this user's entries in flight can add, or NULL if they add nothing. */
 const struct lock_account *lock_flight_account(const struct lock_flight *flight, const struct principal *principal);

@@ -49,10 +49,12 @@ bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *
 
         (void)holder_get(asked->holder, &holder);
         (void)memcpy(host.name, holder.host, sizeof(host.name));
+        /* The request carries the host's schedule in the note of its holder. */
         (void)memcpy(host.schedule, holder.note, sizeof(host.schedule));
         old = find_name(hosts, host.name);
         if (!*host.name || (old && is_same_setup(old, &host)))
                 return false;
+        /* Remove this host's earlier record. If it has none and the list is full, remove the oldest host. */
         if (old || hosts->count == LIMIT_JOB_HOSTS)
                 (void)lock_job_hosts_forget(hosts, old ? old->id : hosts->all->id);
         hosts->all[hosts->count++] = host;

@@ -23,11 +23,12 @@ struct lock_job_hosts {
         struct lock_job_host all[LIMIT_JOB_HOSTS]; /* oldest first */
 };
 
-/* A holder is a client's description of itself, which includes the name of its host. Returns the id of that host in the
- * list, or 0 if it is not in the list. */
+/* The parameter "holder" describes a client, and includes the name of the client's host. Returns the id of that host,
+ * or 0 if the host is not in the list. */
 uint64_t lock_job_hosts_find(const struct lock_job_hosts *hosts, struct holder_view holder);
-/* Records the host that sent a SET_HOST request, and replaces that host's earlier record. index and now_ms become its
- * id and since_ms. If the list is full, the oldest host is dropped. Returns false if nothing changes. */
+/* Records the host that sent a SET_HOST request, and replaces that host's earlier record. The parameters "index" and
+ * "now_ms" become the fields id and since_ms of the new record. If the list is full, the oldest host is dropped.
+ * Returns false if nothing changes. */
 bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *asked, uint64_t index, uint64_t now_ms);
 /* Removes the host with this id. Returns false if the list has no such host. */
 bool lock_job_hosts_forget(struct lock_job_hosts *hosts, uint64_t id);

@@ -62,6 +62,7 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
          * counts as having no owner. */
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
+        /* The lock has a period but is not a job. It belongs to the user who used it last. */
         return !period->account || strcmp(user, lock_job_user_of(&period->account->principal, other)) == 0;
 }
 
@@ -73,10 +74,10 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
 }
 
 /* Decides whether a user who is not the owner may pause or resume the job, or change its hosts. The owner may have
- * another uid on another host, and then looks like another user. So one such request is allowed: a SET_HOST with the
- * same schedule as the job.
+ * another uid on another host, and then looks like another user. So other users may send one kind of request: a
+ * SET_HOST, which adds their host to the job's list. It must have the same schedule as the job.
  *
- * There are two exceptions. If root owns the job, the request must come from root, who may be root of a guest. And the
+ * There are two more conditions. If root owns the job, the only other user who may do this is root of a guest. And the
  * new host must not push another host out of a full list. */
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
@@ -94,8 +95,8 @@ static bool may_amend_as_other(const struct lock_job *job, const struct lock_fie
  * Root and the owner may do everything. But the owner may have different uids on two hosts, and then looks like another
  * user. So other users may also run the job with the same schedule, and declare it again without a change.
  *
- * If the job has no schedule yet, another user may only begin a run. That user must have run the job before, unless the
- * lock is not a job yet. */
+ * If the job has no schedule yet, another user may only begin a run. If the job has a record already, the record must
+ * include an earlier run of that user. */
 bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *user)
 {
         const struct period_record *period = lock_table_get_period(table, &asked->name);

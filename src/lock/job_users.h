@@ -7,7 +7,8 @@
  * runs, and otherwise to the user of its last run. Users are compared by their uid, without the host, because a job
  * runs on many hosts.
  *
- * A "reset" ends the period of a job early. It allows one extra run, which is called a "repeat".
+ * After a run, a job must not run again for some time, called its period. A "reset" ends the period early. It allows
+ * one extra run, which is called a "repeat".
  *
  * These functions change nothing. lock_job_permits, which record.h declares, combines them for the leader. */
 #pragma once
@@ -30,17 +31,22 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
 /* True if user is root, and is about to repeat another user's job after a reset. Such a run does not make root the
  * owner (L14). */
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job, const char *user);
-/* A job with --every is expected to succeed regularly, and the alarm watches that. Returns true if this reset may also
- * end that expectation. "by" is the user who asked for the reset, or NULL if no user did.
+/* A job with --every is expected to succeed regularly, and the alarm watches that. A reset of the job's period can also
+ * end this watching. Returns true if the reset may do so. "by" is the user who asked for the reset, or NULL if no user
+ * did.
  *
  * Any user can get the lock and then reset its period, without making a run. That must not silence the alarm of another
- * user's job. So "by" must be root, or the period must belong to the user of the last run. */
+ * user's job. So the result is true in only two cases: "by" is root, or the user who began the period is also the user
+ * of the last run. */
 bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by);
 /* An operator can evict a user, which deletes that user's locks and periods. The next two functions are called with a
  * period that the evicted user used last.
  *
- * True if the period's job must stay all the same, because another user owns its schedule, or because root has run it.
- * If the evicted user is root of one host, root's runs count only if they were on another host than the last run. */
+ * This function returns true if the period's job must not be deleted. That is so if another user owns the job's
+ * schedule, or if root has run the job.
+ *
+ * The evicted user may be root itself, on the host of the last run. Then only root's runs on other hosts keep the
+ * job. */
 bool lock_job_outlasts_eviction(const struct period_record *period);
 /* True if the evicted user is root, and the job is paused or has several hosts. Operators evict root of a dead host to
  * free its locks. The job must then stay as it is: otherwise its pause would end, or the other hosts would run the last

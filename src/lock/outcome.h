@@ -3,7 +3,10 @@
  * dlockd/clients/outcome.c turns an outcome into the client's answer. If only some requests can have an outcome, its
  * comment begins with their names, such as PREEMPT. "No" is a normal negative answer, and "rejected" means that the
  * request is not allowed or not possible. .owner, .token and .index are the fields of struct lock_answer, which hold
- * the details. */
+ * the details.
+ *
+ * Most names of requests explain themselves. KEEP takes a hold out of its session, so that it no longer expires. BEGIN
+ * and DUE begin a run of a job. EXTEND moves the end of a fixed lease. */
 #pragma once
 
 #include "base/name.h"
@@ -11,9 +14,9 @@
 /* The numbers up to LOCK_OTHER_LEASE are sent between nodes, so a number must never get another meaning. */
 enum lock_outcome {
         LOCK_YES = 1,
-        /* PREEMPT, no: the client .owner holds the lock, or one of several locks that were asked for. That client may
-         * be the asking client itself. If .owner is empty, the lock is reserved for a waiter that also waits for other
-         * locks. */
+        /* PREEMPT, no: the lock is held by the client .owner, which may be the asking client itself. If the request was
+         * for several locks, .owner holds one of them. If .owner is empty, the lock is reserved for a waiter that also
+         * waits for other locks. */
         LOCK_HELD = 2,
         /* RELEASE, KEEP, no: the asking client does not hold the lock with the token that the request names. BREAK, no:
          * nobody holds the lock with that token. */
@@ -31,14 +34,14 @@ enum lock_outcome {
          * for a single lease, because no other lock can join such a session. A KEEP also gets it if an operator broke
          * the lease. */
         LOCK_NO_SESSION = 9,
-        /* PREEMPT, BEGIN, no: the lock was already used in this period. .owner and .token identify the hold that used
-         * it. */
+        /* PREEMPT, BEGIN, no: the lock may be used only once in each period, as with --once-per, and was already used
+         * in this one. .owner and .token identify the hold that used it. */
         LOCK_TOO_SOON = 10,
         /* PREEMPT, rejected: the cluster was just restored or recovered. It grants nothing until the leases of the old
          * cluster have surely expired. */
         LOCK_QUIET = 11,
-        /* As the leader's decision: entries in flight could change the answer, so the leader decides again when some of
-         * them are applied. As an answer to a client: that wait took too long. */
+        /* Entries in flight could change the answer, so the leader decides again when some of them are applied. A
+         * client gets this outcome only if that wait takes too long. */
         LOCK_LATER = 12,
         /* Neither yes nor no yet: the request waits in the queue of the lock. .token is the id of the waiter. */
         LOCK_WAITING = 13,
@@ -59,8 +62,8 @@ enum lock_outcome {
         /* PREEMPT, rejected: a rule forbids it. .token is the index of the entry that set the rule. .owner is the name
          * of the refused user, or empty for a client over TCP. */
         LOCK_FORBIDDEN = 22,
-        /* PREEMPT: a rule needs the user's name, so the client's node must look it up and ask again. As an answer to a
-         * client: that lookup took too long. */
+        /* PREEMPT: a rule needs the user's name, so the client's node must look it up and ask again. A client gets this
+         * outcome only if that lookup takes too long. */
         LOCK_NAMELESS = 23,
         /* DUE, REMOVE_JOB, rejected: the job belongs to another user. */
         LOCK_FOREIGN_JOB = 24,
@@ -69,16 +72,18 @@ enum lock_outcome {
         /* The remaining outcomes are kinds of yes. Only the leader's decision has them, and they are never sent. */
         LOCK_ACCEPTED = 64, /* the leader must append the decision's change to the log */
         /* The cluster has accepted the same request before, in the entry at .index. So this copy of the request gets
-         * the same answer. For a CANCEL, .token tells what became of the request that it wants to cancel: 0 if that
-         * request was already cancelled, and not 0 if it had taken effect. */
+         * the same answer.
+         *
+         * A CANCEL can get this outcome too. Then .token is 0 if the original request was already cancelled, and is not
+         * 0 if the original request has taken effect. */
         LOCK_REPEATED = 65,
         LOCK_RENEWED = 66, /* RENEW: the session is alive, and may be renewed */
 };
 
-/* A node gives up on a request when cluster time says that it is too old (A1). But cluster time also jumps when a node
- * catches up, so the request may really be new. If the request has had no effect, the node then answers LOCK_NO_LEADER
- * with LOCK_SEND_AGAIN in .token. The client checks its own clock, and sends the request again if there is still
- * time. */
+/* A node gives up on a request that is too old (A1), and it measures that in cluster time. But a node's cluster time
+ * jumps forward when the node catches up with the log, so a new request can look old. Therefore, if such a request has
+ * had no effect, the node answers LOCK_NO_LEADER with LOCK_SEND_AGAIN in .token. The client checks its own clock, and
+ * sends the request again if there is still time. */
 #define LOCK_SEND_AGAIN 1
 
 /* An outcome and its details. Unused fields are zero. */

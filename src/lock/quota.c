@@ -17,9 +17,11 @@ static size_t count_used(const struct lock_account *account, enum lock_limit lim
         return account ? account->counts[limit] : 0;
 }
 
-/* True if count exceeds the limit: the limit of one user if of_user is set, and otherwise that of the cluster. A client
- * must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So a cancel
- * may exceed the limit by a small reserve. */
+/* True if "count" exceeds the limit. That is the limit of one user if of_user is set, and otherwise the limit of the
+ * cluster.
+ *
+ * A client must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So
+ * a cancel may exceed the limit by a small reserve. */
 static bool is_over(const struct lock_change *change, enum lock_limit limit, bool of_user, size_t count)
 {
         size_t most = lock_limit_most(limit, of_user);
@@ -29,7 +31,9 @@ static bool is_over(const struct lock_change *change, enum lock_limit limit, boo
 
 /* True if the change should be accepted although a limit is reached. Expired records are removed only while an entry is
  * applied, so a full table that refused every request would stay full for ever. So if the table has expired records and
- * no other request is in flight, the leader accepts this request. Applying its entry then removes expired records. */
+ * no other request is in flight, the leader accepts this request. Applying its entry then removes expired records.
+ *
+ * Each request adds one result, so the number of results in flight is the number of requests in flight. */
 static bool will_forget(const struct lock_table *table, const struct lock_flight *flight, enum lock_limit limit,
                         uint64_t cluster_ms)
 {
@@ -38,7 +42,7 @@ static bool will_forget(const struct lock_table *table, const struct lock_flight
 }
 
 /* True if this request is for a watched job: one with a schedule, --every or --once-for. Such a job does not work
- * without its record, which has its due times, its alarm or its key. */
+ * without its record, which stores its next due time, the time of its last success, or the key of --once-for. */
 static bool is_watched(enum lock_change_kind kind, uint16_t run)
 {
         return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
@@ -98,6 +102,7 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
          * that other jobs cannot crowd them out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
+        /* Each user may have one share of the cluster's limit, and LIMIT_USERS is the number of shares. */
         if (!is_root && of_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
         return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : 0;
@@ -125,6 +130,9 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
          * warning about too many locks. */
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
+        /* each->guest is set if a shared account is charged for this user. The limits then apply only to the shared
+         * account, which this loop visits too. The products compare the two fractions count / share and used / most
+         * without a division. */
         for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)
                 if (!each->guest && !is_trusted_root(&each->principal) &&
                     each->counts[limit] * highest.most > highest.used * share)

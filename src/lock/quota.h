@@ -1,8 +1,9 @@
 /* quota.h - checks a request against the limits of the cluster and of its user. Internal to lock/.
  *
- * The cluster can hold only so many locks, sessions, waiters, periods, results and jobs. A user other than root may
- * have a quarter of each, so that one user cannot stop the others. Such a user also has a limit on the bytes of names
- * and holders. account.h does the counting.
+ * The cluster can hold only so many locks, sessions, waiters, periods (job.h), stored results of requests (repeat.h)
+ * and jobs. A user other than root may have a quarter of each, so that one user cannot stop the others. Such a user
+ * also has a limit on the total size of its lock names and of the descriptions of its holders. account.h does the
+ * counting.
  *
  * Only the leader checks a limit, when it decides. Applying an entry checks no limit, so nodes whose versions have
  * different limits still get the same table.
@@ -16,8 +17,8 @@
 /* Checks the sum of what the table has, what the entries in flight may add, and what this change adds. */
 uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock_flight *flight,
                                const struct lock_change *change, uint64_t cluster_ms);
-/* Checks whether the table can record one more job, for a BEGIN or a DUE. The parameter in_flight is the number of new
- * jobs that the entries in flight may add before this one. A job without a schedule, --every or --once-for has the
- * lower limit LIMIT_JOBS_PLAIN (L11). */
+/* Checks whether the table can record one more job. "request" is a BEGIN or a DUE, the two requests that can create a
+ * job. The parameter in_flight is the number of new jobs that the entries in flight may add before this one. A job
+ * without a schedule, --every or --once-for has the lower limit LIMIT_JOBS_PLAIN (L11). */
 uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct lock_request *request,
                                    const struct principal *user, size_t in_flight);

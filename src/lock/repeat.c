@@ -4,8 +4,8 @@
 #include <string.h>
 
 /* True if a request of this kind can have produced the result. The kinds need not be equal: the leader turns a PREEMPT
- * that must wait into a WAIT, and the RELEASE of a waiter into a LEAVE. A CANCEL matches the request that it
- * cancels. */
+ * that must wait into a WAIT, and the RELEASE of a waiter into a LEAVE. A CANCEL finds the result of the request that
+ * it cancels, so it matches every kind except CLIENT, which only asks for a new client id. */
 static bool has_same_kind(const struct lock_result_view *result, const struct lock_request *request)
 {
         if (request->kind == LOCK_CHANGE_CANCEL)
@@ -17,6 +17,8 @@ static bool has_same_kind(const struct lock_result_view *result, const struct lo
         return request->kind == result->kind;
 }
 
+/* True if the stored result belongs to this very request. Besides the sequence number, the kind, the token or session,
+ * the lock and the client must agree. */
 static bool is_result_of(const struct lock_result_view *result, const struct lock_request *request)
 {
         if (result->seq != request->seq || !has_same_kind(result, request))
@@ -30,9 +32,9 @@ static bool is_result_of(const struct lock_result_view *result, const struct loc
                (request->kind == LOCK_CHANGE_CLIENT || client_id_equal(&result->client, &request->client));
 }
 
-/* Decides the CANCEL of a request that was put into the queue of a lock. id is the waiter that the request became. If
- * that waiter still exists, the CANCEL's entry names it. Applying the entry then removes the waiter. If the waiter has
- * got its locks in the meantime, applying the entry frees them instead (A5). */
+/* Decides the CANCEL of a request that was put into the queue of a lock. The parameter "id" is the id of the request's
+ * waiter. If that waiter still exists, the CANCEL's entry names it, and applying the entry removes the waiter. The
+ * waiter may get its locks just before the entry is applied. Applying the entry then frees those locks instead (A5). */
 static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, uint64_t id, struct lock_decision *decision)
 {
@@ -46,6 +48,7 @@ static void cancel_wait(const struct lock_table *table, const struct lock_flight
                 lock_accept(request, LOCK_CHANGE_CANCEL, id, decision);
 }
 
+/* Gives the decision the same answer that the request got the first time. */
 static void repeat_answer(const struct lock_result_view *result, struct lock_decision *decision)
 {
         decision->outcome = LOCK_REPEATED;
@@ -67,6 +70,7 @@ bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight
          * has forgotten. */
         if (is_known ? request->seq > result.seq : request->seq == 1)
                 return false;
+        /* The token of a WAIT's result is 0 until the waiter gets its lock, and its index is the id of the waiter. */
         if (!is_known || !is_result_of(&result, request))
                 decision->outcome = LOCK_UNKNOWN;
         else if (request->kind == LOCK_CHANGE_CANCEL && result.kind == LOCK_CHANGE_WAIT && result.token == 0)

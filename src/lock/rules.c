@@ -26,9 +26,9 @@
 /* Rule 0 reserves the names below "dlock/" for root and for the user who runs the node (G4). Its word "root" does not
  * match root of a guest.
  *
- * Rules 1 and 2 say "root@*", which also matches root of a guest. Rule 1 covers "dlock/alarm/", because guests run the
- * alarm too in a cluster below LEVEL_ALARMS. Rule 2 covers "dlock/drained", because an operator can drain a guest like
- * any other host.
+ * Rules 1 and 2 say "root@*", which also matches root of a guest. Rule 1 covers "dlock/alarm/", the locks of the
+ * program that reports problems. In a cluster below LEVEL_ALARMS, guests run that program too. Rule 2 covers
+ * "dlock/drained", because an operator can drain a guest like any other host.
  *
  * lock_rules_find tries these rules from the last to the first. So a longer name must stand after its prefix. */
 #define GUEST_ALARMS 1
@@ -151,15 +151,19 @@ enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct pri
                 return LOCK_FORBIDDEN;
         user = user_of(rule, principal, asker);
         for (who = rule->who; rule_take_word(&who, &word);) {
+                /* A word without a user, such as "@web*", allows all users of its hosts. */
                 bool has_user = word.user_size == 0 ||
                                 (strncmp(user, word.user, word.user_size) == 0 && user[word.user_size] == 0);
 
                 if (has_user && rule_word_has_host(&word, asker->host, is_guest))
                         return LOCK_YES;
         }
+        /* If the user's name is not known yet, the rule may still allow the user once the name is looked up. */
         return *user ? LOCK_FORBIDDEN : LOCK_NAMELESS;
 }
 
+/* Makes the answer for a request that the rule does not allow. .token identifies the rule. The field .owner has the
+ * type of a client id, but carries the name of the refused user here. It stays empty for a client over TCP. */
 static struct lock_answer refusal_of(const struct lock_rule *rule, const struct lock_request *request,
                                      enum lock_outcome outcome)
 {
@@ -188,6 +192,7 @@ struct lock_answer lock_rules_judge(const struct lock_rules *rules, const struct
         return (struct lock_answer){ .outcome = LOCK_YES };
 }
 
+/* Returns the rule with this index, or NULL if that rule has been replaced or removed since. */
 static const struct lock_rule *find_index(const struct lock_rules *rules, uint64_t index)
 {
         for (size_t i = 0; i < rules->count; i++)
@@ -216,6 +221,7 @@ void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer
                 return;
         }
         shown = MIN((size_t)rule->name.size, size - used - ALLOWED_BYTES - sizeof("Rule ... allows: "));
+        /* Do not cut the name in the middle of a UTF-8 character. */
         while (!name_is_clean_utf8(rule->name.text, shown))
                 shown--;
         used += (size_t)snprintf(reason + used, size - used, "Rule %.*s%s allows: ", (int)shown, rule->name.text,
@@ -225,6 +231,7 @@ void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer
 
 /* --- changing --- */
 
+/* Encodes the rule if codec.out is set, and decodes it if codec.in is set. */
 static void code_rule(struct codec codec, struct lock_rule *rule)
 {
         uint8_t format = RULE_FORMAT;
@@ -257,6 +264,7 @@ void lock_table_expect_rule(struct lock_table *table, const struct lock_name *na
         table->rules.is_active = name || table->rules.count > 0;
 }
 
+/* Stores a copy of the rule at position "place" of sorted[], and at position rule->slot of slots[]. */
 static void insert_rule(struct lock_rules *rules, size_t place, const struct lock_rule *rule)
 {
         struct lock_rule **sorted = &rules->sorted[place];
@@ -303,6 +311,7 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
 
 /* --- storing and loading --- */
 
+/* Encodes or decodes a rule as the database stores it, with the index and the time of its entry. */
 static void code_record(struct codec codec, struct lock_rule *rule)
 {
         code_rule(codec, rule);
@@ -348,6 +357,8 @@ bool lock_rules_load(struct lock_rules *rules, const char *key, const char *labe
         uint64_t slot;
         size_t place;
 
+        /* If the key has no valid number of a slot, rule.slot stays 0. own_key then differs from the key, and the row
+         * is rejected. */
         if (parse_u64(key + strlen(LOCK_RULE_KEY), &slot) && slot < LIMIT_RULES)
                 rule.slot = (unsigned)slot;
         (void)snprintf(own_key, sizeof(own_key), LOCK_RULE_KEY "%u", rule.slot);

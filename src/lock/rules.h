@@ -27,7 +27,7 @@ struct lock_rule {
 struct lock_rules {
         size_t count, dirty_count; /* the number of rules, and of true elements in dirty[] */
         bool is_active;            /* there is a rule, or one is in flight */
-        bool guards_alarms;        /* guests may not take the locks of alarms; set from LEVEL_ALARMS on */
+        bool guards_alarms;        /* guests may not take locks below "dlock/alarm/"; set from LEVEL_ALARMS on */
         /* On the leader, the name of the rule whose entry is appended but not applied yet. It is empty if there is
          * none. */
         struct lock_name in_flight;
@@ -54,8 +54,9 @@ static inline bool lock_rules_may_cover(const struct lock_rules *rules, const st
 /* Returns the rule that decides about this lock, or NULL if no rule covers it. Among several rules, the one with the
  * longest name decides (G1). The parameter "except" is the name of a rule to ignore, or NULL. */
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except);
-/* True if a rule gives rights to this particular member name, as "@web-3" does and "@web*" does not. The leader never
- * chooses such a name for a new member, because that member would get the rights by accident (G6). */
+/* True if a rule gives rights to this particular member name. For the name "web-3", the word "@web-3" does that, but
+ * "@web*" does not. The leader never chooses such a name for a new member, because that member would get the rights by
+ * accident (G6). */
 bool lock_rules_single_out(const struct lock_rules *rules, const char *host);
 /* Returns the rule with exactly this name, or NULL. */
 const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name);
@@ -74,12 +75,14 @@ void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer
 
 /* --- changing --- */
 
+/* Encodes the rule as the body of a log entry. */
 void lock_rule_put(struct bytes *bytes, const struct lock_rule *rule);
 /* Decodes the body of an entry that sets a rule. Returns false if it is malformed. */
 bool lock_rule_get(const void *body, size_t size, struct lock_rule *ret_rule);
 /* The leader calls this when it has appended an entry for the rule with this name. A leader that loses its leadership
  * calls it with NULL, because the entry may then never be applied. */
 void lock_table_expect_rule(struct lock_table *table, const struct lock_name *name);
+/* Applies an entry that sets or removes a rule. "moment" has the index and the time of that entry. */
 void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *moment, const struct lock_rule *rule);
 
 /* --- storing and loading, for image.c --- */
@@ -90,6 +93,9 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
 #define LOCK_RULE_KEY "rule "
 /* Makes the image of one dirty slot, and marks that slot as clean. Returns false if no slot is dirty. */
 bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image);
+/* Makes the image of this slot. If the slot has no rule, the image says that the row must be deleted. */
 void lock_rules_make_image(const struct lock_rules *rules, unsigned slot, struct lock_image *image);
+/* Adds a rule from the columns of its row in the database. Returns false if the row is malformed, or if its slot or its
+ * name is in use already. */
 bool lock_rules_load(struct lock_rules *rules, const char *key, const char *label, uint64_t number, const void *body,
                      size_t size);

@@ -9,6 +9,7 @@ static bool is_well(const struct lock_schedule *schedule, uint64_t now_ms)
         return schedule->alarm_age_ms == 0 || (!schedule->has_failed && now_ms < schedule->alarm_age_ms);
 }
 
+/* Sets the alarm time to the next due time plus the grace. If that due time has passed, the grace counts from now. */
 static void expect_next(struct lock_schedule *schedule, uint64_t now_ms)
 {
         schedule->alarm_age_ms = MAX(schedule->next_age_ms, now_ms) + schedule->grace_ms;
@@ -18,6 +19,7 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
 {
         schedule->done_wall_ms = start->due_wall_ms;
         schedule->next_wall_ms = start->next_wall_ms;
+        /* Convert the next due time from the client's wall clock to the age of the cluster. */
         schedule->next_age_ms = now_ms + (start->next_wall_ms - start->now_wall_ms);
         schedule->tries = 0;
 }
@@ -66,9 +68,9 @@ void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms)
         expect_next(schedule, now_ms);
 }
 
-/* Another run follows soon if the job has --until-success, or if its next due time comes within the grace. Then the
- * alarm waits for the grace, so that this run can succeed. Otherwise the job is in trouble at once. A failure never
- * postpones the alarm (L8). */
+/* After a failure, another run follows soon if the job has --until-success, or if its next due time comes within the
+ * grace. The alarm then waits for the grace, to give that next run a chance to succeed. Otherwise the job is in trouble
+ * at once. A failure never postpones the alarm (L8). */
 void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms)
 {
         bool runs_again_soon = until_success || schedule->next_age_ms < now_ms + schedule->grace_ms;

@@ -1,10 +1,10 @@
 /* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (L7, L8).
  *
  * Clients compute the due times, so the cluster stores only two of them: the last one that is done, and the next one.
- * It also stores alarm_age_ms, the alarm time. From that moment on the job is "in trouble", which means that it is
- * reported as a problem. Normally that is the next due time plus the grace. A success makes the alarm time later, and a
- * failure can only make it earlier. So if no host runs the job at all, the job gets into trouble without any further
- * entry.
+ * It also stores alarm_age_ms, the alarm time. Normally the alarm time is the next due time plus the grace. From that
+ * moment on the job is "in trouble", which means that it is reported as a problem. A success makes the alarm time
+ * later, and a failure can only make it earlier. So if no host runs the job at all, the job gets into trouble without
+ * any further entry.
  *
  * These functions change only the struct. job.c stores the struct in the record of the job. now_ms is the age of the
  * cluster. */
@@ -15,7 +15,10 @@
 struct lock_schedule {
         char text[LIMIT_NOTE_BYTES + 1];      /* the schedule; "": the job has none, and all other fields are zero */
         char user[LIMIT_PRINCIPAL_BYTES + 1]; /* the job's owner, such as "uid:1000" */
-        uint64_t done_wall_ms, next_wall_ms, next_age_ms, tries; /* see struct due_record in base/due.h */
+        /* done_wall_ms is the last due time that is done, and next_wall_ms is the next one. Both are wall-clock times.
+         * next_age_ms is the next due time as an age. "tries" counts the runs for done_wall_ms that have not succeeded,
+         * including a run in progress. */
+        uint64_t done_wall_ms, next_wall_ms, next_age_ms, tries;
         uint64_t grace_ms;
         uint64_t alarm_age_ms; /* the job is in trouble from this age on; 0: not set yet */
         bool has_failed;       /* the last run that has ended did not succeed */

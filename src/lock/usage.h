@@ -5,7 +5,8 @@
 #include "lock/table.h"
 
 struct lock_usage {
-        /* The user, as principal_account names it, or NULL for the whole cluster. It is valid until the table
+        /* The user, such as "uid:1000@web1.1a2b3c4d", or NULL for the whole cluster. For users who share their limits,
+         * such as the users of one guest, it is the name of their shared account. The string is valid until the table
          * changes. */
         const char *account;
         uint64_t used, most; /* the current count, and its limit */
@@ -13,6 +14,6 @@ struct lock_usage {
 
 /* Looks at one kind of limit, such as the number of locks. The cluster as a whole has such a limit, and so has each
  * user. Reports the cluster or the user that has used the largest fraction of its limit. Returns false if the counts
- * are too high, because they include expired records that no entry has removed yet. */
+ * cannot be trusted at the moment, because they include expired records that no entry has removed yet. */
 bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,
                              struct lock_usage *ret_usage);
