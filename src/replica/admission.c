@@ -27,6 +27,7 @@ static bool has_heard_entry(const struct replica *replica)
                memcmp(entry->body, replica->heard_body.data, entry->size) == 0;
 }
 
+/* True if the heard configuration is newer than what this node's own log says about the members. */
 static bool uses_heard_members(const struct replica *replica)
 {
         return replica->heard_members && replica->heard_members->index > raft_commit(replica->raft) &&
@@ -38,6 +39,8 @@ const struct raft_configuration *replica_members(const struct replica *replica)
         return uses_heard_members(replica) ? replica->heard_members : raft_configuration(replica->raft);
 }
 
+/* Returns the member with the lowest id above the parameter "after", or NULL. A member whose removal is not committed
+ * yet still counts, because that entry may never be committed. */
 const struct raft_member *replica_next_member(const struct replica *replica, uint64_t after)
 {
         const struct raft_member *member = raft_configuration_next(replica_members(replica), after), *leaving;
@@ -55,6 +58,8 @@ const struct raft_member *replica_find_member(const struct replica *replica, uin
         return member && member->id == node ? member : NULL;
 }
 
+/* Stores a committed configuration that another node has sent, unless this node knows a newer one. "index" is the index
+ * of its log entry. Returns false if the body is malformed. */
 bool replica_hear_members(struct replica *replica, uint64_t index, const void *body, size_t size)
 {
         struct raft_configuration *configuration = raft_configuration_get(index, body, size);
@@ -95,8 +100,8 @@ void replica_tell_members(struct replica *replica, uint64_t node)
 /* --- who may link --- */
 
 /* True if a known member that is not a guest has signed the key of the node that wants to link. The leader that
- * admitted that node made the signature. With it, the new node can link to this one even if no other member is left to
- * send this node a newer configuration. */
+ * admitted that node made the signature. With the signature, a new node can link to this one even if no other member is
+ * left that could send a newer configuration. */
 static bool is_vouched_for(const struct replica *replica, const struct link_proof *proof)
 {
         const struct raft_member *member = replica_next_member(replica, 0);
@@ -133,6 +138,9 @@ static enum replica_verdict judge_key(const struct raft_member *member, const st
         return digest_equal(&member->key, &proof->key) ? REPLICA_LINK : REPLICA_OTHER_KEY;
 }
 
+/* Decides whether another process may link to this node. "node" is the member id that the process claims. "incarnation"
+ * identifies its database, and "level" is the highest feature level that its program understands. "proof" says what the
+ * link has proved about the process. */
 enum replica_verdict replica_judge(const struct replica *replica, uint64_t node, struct id128 incarnation,
                                    unsigned level, const struct link_proof *proof)
 {
@@ -158,6 +166,7 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
 
 /* --- the keys of members that joined before there were keys --- */
 
+/* A member has sent its public key. The leader records that key in the configuration. */
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key)
 {
         if (raft_role(replica->raft) == RAFT_LEADER)

@@ -6,8 +6,10 @@
  *
  * While a node hears a leader, it takes the age from that leader. Otherwise it counts on with its own monotonic clock.
  * That clock does not help across a restart. So the node also stores the "birth" of the cluster, which is the
- * wall-clock time at which the age was 0. In an election, each vote carries the voter's age, and the new leader takes
- * the median. So one wrong clock does not change the age. */
+ * wall-clock time at which the age was 0. After a restart, the node computes the age from the birth and its wall clock.
+ *
+ * In an election, each vote carries the voter's age, and the new leader takes the median. So one wrong clock does not
+ * change the age. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,6 +32,7 @@
 /* The row is written again if the birth has moved by this much, which happens when somebody sets the wall clock. */
 #define BORN_DIFFERS_MS 1000
 
+/* On an idle leader, appends an empty entry from time to time, so that the log records the cluster time. */
 void replica_keep_time(struct replica *replica)
 {
         uint64_t now = replica_cluster_ms(replica);
@@ -48,14 +51,17 @@ static bool leader_is_settled(const struct replica *replica)
                replica->damage == DAMAGE_NONE;
 }
 
+/* Returns the age according to the leader. */
 static uint64_t told_age_ms(const struct replica *replica)
 {
         return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 }
 
-/* Returns the age according to the leader, if that has changed since the last count. Otherwise it returns this node's
- * own count. Just after this host was suspended, the leader's value may be from before the suspension. So until
- * wary_until, the leader's value may raise the count, but not lower it. */
+/* Returns the best estimate of the age. If the leader has told a new value since the last call of replica_count_age,
+ * that value is the result. Otherwise the result is this node's own count, age->ms.
+ *
+ * Just after this host was suspended, the leader's value may be from before the suspension. So until age->wary_until,
+ * the leader's value is used only if it is higher than this node's own count. */
 static uint64_t corrected_age_ms(const struct replica *replica)
 {
         const struct age *age = &replica->age;
@@ -66,6 +72,9 @@ static uint64_t corrected_age_ms(const struct replica *replica)
         return replica->now < age->wary_until ? MAX(age->ms, told) : told;
 }
 
+/* Advances this node's own count of the age, and recomputes the birth. "wall" is the wall-clock time. age->at_ms is the
+ * monotonic time of the previous call. It is 0 in the first call after a start, which takes the age from the stored
+ * birth. */
 void replica_count_age(struct replica *replica, uint64_t wall)
 {
         struct age *age = &replica->age;
@@ -82,6 +91,8 @@ void replica_count_age(struct replica *replica, uint64_t wall)
         raft_set_age(replica->raft, age->ms);
 }
 
+/* Call this after the host was suspended. The monotonic clock stood still in that time, so the time is added to the age
+ * here. If this node leads, it steps down, because only an election can bring the higher age into the log. */
 void replica_count_suspend(struct replica *replica, uint64_t suspended_ms)
 {
         replica->age.ms += suspended_ms;
@@ -94,6 +105,7 @@ uint64_t replica_age_ms(const struct replica *replica)
         return MAX(corrected_age_ms(replica), lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
 }
 
+/* True if this is the row with the birth of the cluster. */
 bool replica_is_born(const struct raft_record *record)
 {
         return record->table == RAFT_TABLE_PROMISE && strcmp(record->key, BORN_KEY) == 0;
@@ -106,6 +118,7 @@ void replica_load_born(struct replica *replica, const struct raft_record *record
                 replica->age.born_ms = replica->age.written_ms = record->number;
 }
 
+/* Makes the row with the birth, for the next base snapshot. Returns false if no row needs to be written. */
 bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
 {
         struct age *age = &replica->age;

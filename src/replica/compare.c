@@ -8,9 +8,9 @@
 /* Cluster time is divided into spans of this length, and each node computes its sum at the first entry of each span. So
  * the nodes of a busy cluster pick the same entries. All versions of dlockd must use the same length. */
 #define SPAN_MS 10000
-/* A node also computes its sum when no entry has come for a while. That while is this time multiplied by the number of
- * members, such as one second with five members. Each sum is sent to all members, so the longer wait keeps a node in a
- * large cluster from sending more reports per second. */
+/* A node also computes its sum when no entry has come for this time multiplied by the number of members. With five
+ * members, that is one second. Each sum is sent to all members, so a larger cluster must wait longer to keep the number
+ * of messages per second the same. */
 #define QUIET_MS_PER_MEMBER 200
 
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node)
@@ -34,6 +34,7 @@ uint64_t compare_repaired_ago_ms(const struct replica *replica, const struct tab
 
 /* --- judging --- */
 
+/* True if the member has reported this sum, for the same index as this node's own latest sum. */
 static bool has_sum(const struct replica *replica, uint64_t node, uint64_t sum)
 {
         const struct table_report *report = compare_report_of(replica, node);
@@ -62,14 +63,15 @@ static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
         return true;
 }
 
-/* If there is only one voter, its sum alone does not prove that a learner is wrong. Such a pair is often a cluster of
- * two voters, one of which has given up its vote for a restart (M5). So a single voter outvotes only guests.
- * replica_believes is false for a guest. */
+/* If there is only one voter, its sum alone does not prove that a learner is wrong. In a cluster of two, one member
+ * gives up its vote while it restarts (M5), and its table is as trustworthy as the other's. So a single voter can
+ * outvote this node only if this node is a guest. replica_believes is false for a guest. */
 static bool can_be_outvoted(const struct replica *replica)
 {
         return replica->comparison.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));
 }
 
+/* Compares this node's sum with each report for the same index. Marks this node as damaged if it is outvoted. */
 static void compare_sums(struct replica *replica)
 {
         struct comparison *comparison = &replica->comparison;
@@ -115,6 +117,7 @@ static void note_sum(struct replica *replica)
         compare_sums(replica);
 }
 
+/* True if this entry raises the feature level of the cluster. */
 static bool raises_level(const struct replica *replica, const struct raft_entry *entry)
 {
         return entry->kind == RAFT_ENTRY_CONFIGURATION &&
@@ -147,6 +150,8 @@ void compare_reset(struct replica *replica)
 static void send_report(struct replica *replica, uint64_t node)
 {
         const struct table_report *own = &replica->comparison.own;
+        /* A damaged node has no sum. It reports its last applied index instead, which the leader needs for the
+         * repair. */
         const struct node_sum told = { .index = own->is_damaged ? replica->applied : own->index,
                                        .sum = own->sum,
                                        .repaired_ago_ms = compare_repaired_ago_ms(replica, own),
@@ -167,6 +172,7 @@ void compare_tick(struct replica *replica)
                 note_sum(replica);
         if (replica->now < comparison->next_report_ms)
                 return;
+        /* A healthy node sends each report once. A damaged node repeats its report until it is repaired. */
         comparison->next_report_ms = UINT64_MAX;
         if (comparison->own.is_damaged)
                 comparison->next_report_ms = replica->now + replica->settings.raft.election_timeout_ms / 2;

@@ -50,7 +50,10 @@ uint64_t compare_repaired_ago_ms(const struct replica *replica, const struct tab
 void compare_after_entry(struct replica *replica, const struct raft_entry *entry, uint64_t previous_ms);
 /* Forgets this node's sum. Call it when the table turns out to be damaged, or when a snapshot has replaced it. */
 void compare_reset(struct replica *replica);
+/* Call this regularly. It computes the sum if no entry has come for a while, and sends this node's report if it is
+ * due. */
 void compare_tick(struct replica *replica);
 /* Call this when the link to a member comes up, ends, or has lost messages. */
 void compare_link(struct replica *replica, uint64_t node);
+/* Handles the report that a member has sent. If that member is damaged and this node leads, a repair begins. */
 void compare_message(struct replica *replica, uint64_t node, const struct node_sum *told);

@@ -32,6 +32,8 @@ void damage_begin(struct replica *replica, enum damage damage)
         if (replica->damage != DAMAGE_NONE)
                 return;
         replica->damage = damage;
+        /* With DAMAGE_ROWS, the rows on disk are wrong already, so a restart finds the damage. In the other cases,
+         * damage_write_sum must store a wrong sum. */
         replica->must_spoil_sum = damage != DAMAGE_ROWS;
         raft_mark_damaged(replica->raft);
         compare_reset(replica);
@@ -92,6 +94,7 @@ static void forget_rows(struct replica *replica)
         replica->table = lock_table_new();
         replica->age.born_ms = 0;
         for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                /* Node 0 clears this element of the acked indexes (rollback_guard.c). */
                 raft_restore_acked(replica->raft, i, 0, &(struct raft_acked){ 0 });
 }
 
@@ -101,9 +104,9 @@ bool replica_verify_loaded(struct replica *replica)
 
         if (is_well_formed && replica_has_right_sum(replica))
                 return true;
-        /* The database has a "meta" row, from which replica->base.index was read. If the stored sum belongs to a newer
-         * base snapshot, the meta row is out of date. The meta row also holds this node's term and vote. No other node
-         * can restore those, so a repair would not help. */
+        /* replica->base.index was read from the database row "meta". If the stored sum belongs to a newer base snapshot
+         * than that index, the row "meta" is out of date. That row also holds this node's term and vote. No other node
+         * can restore those, so this node must not start. */
         if (replica->stored.sum.index > replica->base.index)
                 return false;
         if (!is_well_formed && !replica_skip_bad_row(replica))
@@ -115,8 +118,8 @@ bool replica_verify_loaded(struct replica *replica)
 
 /* --- writing --- */
 
-/* Makes the row "sum". It adds up the sum of the lock table, the hashes of the two rows that struct stored_rows
- * describes, and the parameter "more". */
+/* Makes the row "sum". Its number is the total of four values: the sum of the lock table, born_hash, acked_hash, and
+ * the parameter "more". Returns false if the base snapshot needs no such row. */
 static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t more, struct raft_record *ret_row)
 {
         struct bytes *body = &replica->sum_body;

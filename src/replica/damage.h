@@ -5,8 +5,8 @@
  * a snapshot (raft/repair.h). The requests of its clients wait until then.
  *
  * The damage must also survive a restart. The rows on disk are stored with a checksum, the row "sum" (raft/base_sum.h).
- * If that checksum is not wrong already, the node stores a wrong one on purpose. So the next start finds the damage
- * again. */
+ * If the node has noticed the damage in another way than by that checksum, it stores a wrong checksum on purpose. So
+ * the next start finds the damage again. */
 #pragma once
 
 #include "raft/base_sum.h"
@@ -47,14 +47,15 @@ bool replica_sum_anew(struct replica *replica, const struct raft_base *base, str
 
 /* --- for the files of replica/ --- */
 
-/* The sum of a base snapshot also covers two rows that hold neither a record of the lock table nor the address of a
- * member. One has the birth of the cluster (clock.c), and the other has the acked indexes (rollback_guard.c). This
- * struct keeps their hashes. */
+/* The sum of a base snapshot covers the records of the lock table, the addresses of the members, and two more rows.
+ * born_hash is the hash of the row that says when the cluster was created (clock.c). acked_hash is the hash of the row
+ * that says which entries the voters have acknowledged (rollback_guard.c). */
 struct stored_rows {
         struct base_sum sum; /* over the rows that were loaded */
         uint32_t born_hash, acked_hash;
 };
 
+/* Marks this node as damaged. Does nothing if it is damaged already. */
 void damage_begin(struct replica *replica, enum damage damage);
 /* Call this when a snapshot has replaced the table. */
 void damage_end(struct replica *replica);

@@ -4,9 +4,10 @@
  * sessions, the waiters, the holds and the periods. Each iteration looks at a batch of records, and proposes one entry
  * for each that belongs to the user. Anything that the user acquires after the start of the eviction stays.
  *
- * A stage begins only when all entries that were appended before it are applied. So the stage sees what the previous
- * stage has left. One example is a lock that was detached from the user's session just before that session ended.
- * Another is a lock that one of the user's waiters was granted in the meantime.
+ * A stage begins only when all entries that were appended before it are applied. So it also finds records that have
+ * escaped an earlier stage. For example, a waiter may get its lock just before the eviction removes that waiter. The
+ * stage for the holds then finds the new hold. After the four stages comes the stage COMMIT, which only waits until the
+ * last entries are applied.
  *
  * The progress of an eviction is kept only in the leader's memory, so it is lost if the leader changes. If the
  * operator's request still waits for its answer then, the new leader starts the eviction again. But a long eviction is
@@ -21,6 +22,8 @@
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
+/* Starts an eviction. It ends only records that were created up to the log index eviction->until. It goes on only when
+ * the entry at eviction->from is applied. */
 void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction)
 {
         *eviction = (struct eviction){ 0 };
@@ -115,6 +118,7 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
         if (!lock_table_next(replica->table, "", 0, eviction->after_name.text, eviction->after_name.size,
                              eviction->after, &lock))
                 return false;
+        /* A hold that was granted to a waiter counts as being as old as that waiter. */
         is_target = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
         /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They stay, because only
          * "dlockctl service start" may start such a service again (V11). */
@@ -136,8 +140,8 @@ static bool look_at_period(struct replica *replica, struct eviction *eviction)
 
         if (!lock_table_next_granted(replica->table, &eviction->after_name, &eviction->after_name, &period))
                 return false;
-        /* If the hold that began the period still exists, the previous stage has spared it. Then its period stays
-         * too. */
+        /* If the hold that began the period still exists, the previous stage has decided to keep that hold. Then its
+         * period stays too. */
         if (is_evicted(eviction, period.principal, period.token) &&
             !lock_table_find_hold(replica->table, &eviction->after_name, period.token, &lock))
                 propose_eviction(replica, eviction, period.client, 0, period.token, &eviction->after_name);
@@ -157,6 +161,7 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
                 eviction->until = eviction->from;
 }
 
+/* Does the work of one iteration. Returns 0 if the eviction is not finished yet. */
 enum admin_outcome replica_eviction_iterate(struct replica *replica, struct eviction *eviction)
 {
         static bool (*const looks[])(struct replica * replica,

@@ -59,6 +59,8 @@ static void answer_join(struct replica *replica, const struct replica_origin *or
 
 /* --- the leader decides. A function with a join_outcome returns JOIN_WELCOME, or the reason for a refusal --- */
 
+/* Refuses a key that was revoked, or that a member has already. JOIN_COPY means that the candidate seems to run on a
+ * copy of that member's files. */
 static enum join_outcome check_key(const struct raft_configuration *configuration, const struct digest *key)
 {
         if (digest_is_null(key))
@@ -68,6 +70,8 @@ static enum join_outcome check_key(const struct raft_configuration *configuratio
         return raft_configuration_find_key(configuration, key) ? JOIN_COPY : JOIN_WELCOME;
 }
 
+/* Checks that the invite exists, has a use left, and has not expired. If it is used up, the reply gets the name and the
+ * address of the member that has used it. */
 static enum join_outcome check_invite(const struct replica *replica, const struct raft_invite *invite,
                                       struct node_message *reply)
 {
@@ -100,9 +104,9 @@ static bool is_kept_name(const struct raft_configuration *configuration, const c
 /* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
  * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
  *
- * It skips the names of members, and the names for which is_kept_name is true. Without a stem, it skips the numbers of
- * other followers on the candidate's host. It also skips a name to which a rule gives rights, as "@web-3" does, because
- * the candidate would get those rights by accident (G6). */
+ * It skips the names of members, and the names for which is_kept_name is true. Without a stem, it skips the numbers
+ * that other nodes on the candidate's host use, which message->followers has as a bitmap. It also skips a name to which
+ * a rule gives rights, as "@web-3" does, because the candidate would get those rights by accident (G6). */
 static bool choose_name(const struct replica *replica, const struct candidate *candidate,
                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -177,7 +181,8 @@ static const struct raft_member *find_former(const struct replica *replica, cons
         return member && !is_connected(replica, member) ? member : NULL;
 }
 
-/* Returns the newest former member that ran on the candidate's host, or NULL if none is known.
+/* Returns the newest former member that ran on the candidate's host, or NULL if none is known. Former members are in
+ * the list revoked[].
  *
  * A host that joined with a code is recognized by a secret of that host. The first host of a cluster never joined, so
  * it is recognized by its machine id instead. The machine id is weak evidence, so it is ignored in three cases. The
@@ -234,6 +239,7 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
         if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
+        /* A name that the candidate has chosen itself must not be the name of a member. */
         return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }
 
@@ -245,6 +251,11 @@ static bool has_preferred(const struct raft_configuration *configuration)
         return false;
 }
 
+/* Fills in the name and the role of a candidate that has an invite.
+ *
+ * At most one member is "preferred", which means that it should lead. A candidate inherits that flag from the member
+ * that it replaces. A new member named "leader" gets the flag if its invite gave it that name, or if no member has the
+ * flag yet. */
 static enum join_outcome make_invited(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_invite *invite = candidate->invite;
@@ -263,6 +274,7 @@ static enum join_outcome make_invited(struct replica *replica, struct candidate 
         return outcome;
 }
 
+/* A candidate without an invite gets the name and the role that it asks for. */
 static enum join_outcome make_uninvited(struct replica *replica, struct candidate *candidate)
 {
         candidate->member.witness = candidate->message->witness;
@@ -306,6 +318,8 @@ static bool has_lost_database(const struct replica *replica, const struct candid
         return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
 }
 
+/* Decides whether the candidate may join, and fills in candidate->member. "secret" is the hash of the secret in the
+ * candidate's code, and identifies the invite. */
 static enum join_outcome judge_candidate(struct replica *replica, struct candidate *candidate,
                                          const struct link_proof *proof, const struct digest *secret,
                                          bool allow_insecure, struct node_message *reply)
@@ -324,6 +338,8 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
         outcome = check_invite(replica, candidate->invite, reply);
         if (outcome != JOIN_WELCOME)
                 return outcome;
+        /* The "entrance" records with which invite and from which host the member joins. If a member with the same
+         * entrance was removed, its host is "barred": it cannot use that invite again. */
         if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
                 candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(secret->bytes),
                                                                      .host = candidate->message->host };
@@ -332,7 +348,8 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
                        : make_invited(replica, candidate);
 }
 
-/* Returns the new member's id, or 0 if the configuration cannot change now. */
+/* Proposes the entry that adds the candidate as a learner. Returns the new member's id, or 0 if the configuration
+ * cannot change now. */
 static uint64_t admit_candidate(struct replica *replica, struct candidate *candidate, const struct link_proof *proof)
 {
         const struct users_newcomer newcomer = {
@@ -349,9 +366,8 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
                 return 0;
         if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
                 candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
-        /* First put this node's own address into the log. If the members lose their links to this node, they need the
-         * address to dial it. This node cannot be relied on to dial them, because it may have lost its database by
-         * then. */
+        /* First put this node's own address into the log. If this node later loses its database, it no longer knows the
+         * other members, and cannot dial them. They then need this address to dial this node. */
         replica_propose_own_address(replica);
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "",
                        candidate->member.name, candidate->invite ? ", invited" : uninvited);
@@ -396,6 +412,7 @@ static void add_member_address(const struct replica *replica, const struct raft_
         (void)snprintf(reply->address, sizeof(reply->address), "%s", address ? address : "");
 }
 
+/* True if the candidate may ask for another name than the one that the leader has proposed. */
 static bool may_choose_name(const struct candidate *candidate)
 {
         return candidate->invite && !candidate->has_given_name && !candidate->invite->guest &&
@@ -414,6 +431,8 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                    const struct link_proof *proof, const struct digest *secret, bool allow_insecure)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        /* An incarnation identifies a database. So "member" is set if the candidate was admitted before, and asks
+         * again. */
         const struct raft_member *member = raft_configuration_find_incarnation(configuration, message->incarnation);
         enum node_message_kind kind = message->kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
         struct candidate candidate = { .message = message,
@@ -432,6 +451,8 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 id = reply.join == JOIN_WELCOME ? member->id : 0;
         } else if (replica_may_decide(replica)) {
                 reply.join = judge_candidate(replica, &candidate, proof, secret, allow_insecure, &reply);
+                /* The candidate can first ask for an "offer". That reply says which name and role the candidate would
+                 * get, and does not admit it yet. */
                 if (reply.join == JOIN_WELCOME && message->wants_offer) {
                         reply = describe_member(&candidate.member, JOIN_OFFER);
                         reply.name_is_free = may_choose_name(&candidate);
@@ -461,6 +482,7 @@ static void answer_question(struct replica *replica, struct question *question, 
         question_drop(replica, question);
 }
 
+/* Sends JOIN_WELCOME with the configuration, from which the new member learns the other members and their keys. */
 static void answer_welcome(struct replica *replica, struct question *question)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);

@@ -5,10 +5,11 @@
  * variable run). This node accepts only one run id for each member at a time.
  *
  * When a process with another run id appears, it is either the member after a restart, or a copy. This node tells them
- * apart by the address. A process is "at home" if it is at the address that the log has for the member. Such a process
- * is accepted as soon as the link to the previous process has ended. If the previous process is still linked but is not
- * at home, it is disconnected. A process at another address, called a stray, must wait. It is accepted as a member that
- * has moved only if no process at home links in the meantime. */
+ * apart by the address. A process is "at home" if it is at the address that the log has for the member.
+ * - A new process at home is accepted as soon as the link to the previous process has ended. If the previous process is
+ *   still linked but is not at home, this node disconnects the previous process.
+ * - A new process at another address, called a stray, must wait. If no process at home links in the meantime, this node
+ *   assumes that the member has moved, and accepts the stray. */
 #include <string.h>
 
 #include "base/parse.h"
@@ -17,16 +18,16 @@
 /* A process at another address must wait this long. This node dials the member's known address every second, so a
  * member that still runs there links first. */
 #define STRAY_MS 3000
-/* If a host vanishes, its link can seem to be up for this long. The member may have restarted in that time, so a new
- * process at home is told to wait, and is not refused. */
+/* If a host crashes, its link can seem to be up for this long. The member may restart in that time. So a new process at
+ * home is told to wait for this long, and is refused only if the old link is still up then. */
 #define DEAD_LINK_MS 6000
 /* A process that is known to be a copy must wait this long after the member's link has ended, so that the member has
  * time to restart. */
 #define COPY_MS 60000
 
-/* Returns the record of this member. A member without one gets an unused record, or else the record of the member that
- * has been unlinked longest. Unused records are taken first, because a record without a link may belong to a process
- * that was just accepted. Returns NULL if all records belong to linked members. */
+/* Returns the record of this member. If the member has none, it gets an unused record. If no record is unused, it gets
+ * the record of the member that has been unlinked longest. That is the last resort, because such a record may belong to
+ * a process that was just accepted and is about to link. Returns NULL if all records belong to linked members. */
 static struct member_process *find_process(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;
@@ -46,6 +47,7 @@ static struct member_process *find_process(struct replica *replica, uint64_t nod
         return place;
 }
 
+/* Call this when the last link to the member has ended. process->seen_ms records that time. */
 void replica_process_gone(struct replica *replica, uint64_t node)
 {
         struct member_process *process = find_process(replica, node);
@@ -69,15 +71,16 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
         return !address_parse(known, 0, &address) || !address_is_numeric(&address) || strcmp(address.host, host) == 0;
 }
 
-/* True if the waiting process is a copy. It first asked long before the member's link ended, so both ran at the same
- * time. */
+/* True if the process that waits to be accepted is known to be a copy. That is so if it first asked (stray_ms) long
+ * before the member's link ended (seen_ms), because both processes then ran at the same time. */
 static bool has_copy(const struct member_process *process)
 {
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several processes may claim to be the member, but only one of them is remembered as waiting, in process->stray.
- * Returns true if the process with this run id is, or now becomes, that waiting process.
+/* Several processes may claim to be the member, but only one of them is remembered as waiting. Its run id is in
+ * process->stray, even if that process is at home. Returns true if the process with this run id is, or now becomes,
+ * that waiting process.
  *
  * The first process to ask keeps the place as long as it keeps asking. There are two exceptions. A process at home
  * always takes the place. And if the waiting process is a known copy, any later process takes the place, because the
@@ -96,6 +99,9 @@ static bool is_next(const struct replica *replica, struct member_process *proces
         return true;
 }
 
+/* Decides whether the process with this run id may act as the member "node". at_home is about that process, and
+ * linked_at_home is about the process that is linked now, if there is one. REPLICA_MEET accepts the process.
+ * REPLICA_REPLACE tells the caller to disconnect the linked process first. */
 enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct id128 run, bool at_home,
                                   bool linked_at_home)
 {

@@ -3,9 +3,10 @@
  * Each question is in two trees. One is the queue that it waits in, sorted by number. The other tree has all questions,
  * sorted by who asked, so that the questions of a closed connection are easy to find.
  *
- * The queue FOR_LEADER is fair between users (F7). There, the number of a question is its lap. A lap has at most one
- * question of each user, and the leader takes the laps in order. If one user sends 1,000 requests, they fill the next
- * 1,000 laps. A request of another user then joins the current lap, and does not wait behind them. */
+ * The queue FOR_LEADER is fair between users (F7). The leader works through it in passes, called "laps". A lap has at
+ * most one question of each user. In this queue, the number of a question is the lap to which it belongs. If one user
+ * sends 1,000 requests, they fill the next 1,000 laps. A request of another user then joins the current lap, and does
+ * not wait behind them. */
 #include "replica/question.h"
 
 #include "base/cleanup.h"
@@ -83,8 +84,8 @@ uint64_t question_queue(struct replica *replica, struct question *question, enum
         return question->number;
 }
 
-/* Hashes a user to an index of replica->users, which is never 0. Users with the same hash count as one user in the
- * laps. */
+/* Hashes a user to an index of replica->users, with the multiplier of FNV-1a. The index is never 0, which means "no
+ * user". Users with the same hash count as one user in the laps. */
 static unsigned user_of(const struct replica *replica, const struct principal *principal)
 {
         struct principal account = principal_account(principal);
@@ -98,6 +99,8 @@ static unsigned user_of(const struct replica *replica, const struct principal *p
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal)
 {
         question->user = user_of(replica, principal);
+        /* More than one user is active. So until company_until, each user may have fewer entries in flight; see
+         * has_capacity. */
         if (replica->last_user != 0 && replica->last_user != question->user)
                 replica->company_until = replica->now + LIMIT_COMPANY_MS;
         replica->last_user = question->user;
@@ -145,6 +148,7 @@ void question_abandon(struct replica *replica, struct question *question)
                 return;
         }
         RB_REMOVE(origin_tree, &replica->by_origin, question);
+        /* This node's own id marks the question as abandoned. */
         question->node = raft_id(replica->raft);
         question->deadline = UINT64_MAX;
         (void)RB_INSERT(origin_tree, &replica->by_origin, question);
@@ -203,9 +207,10 @@ void questions_done(struct replica *replica)
 /* True if the leader may decide this question now. Each new entry has to wait for the commit of the entries before it.
  * So the number of uncommitted entries is limited, both in total and for each user (F7).
  *
- * The variable "share" is the limit of one user. It is lower until company_until, which means that several users have
- * asked recently. A user has at most one entry in each lap. So it is enough to check that the question's lap is at most
- * that many laps after the last committed lap. */
+ * The variable "share" is the limit of one user. It is lower if several users have asked recently. The entries of a
+ * user need not be counted, because a user has at most one entry in each lap. It is enough to check that the question's
+ * lap is at most "share" laps after the lap of the last committed entry. entry_laps[] has the lap of each recent
+ * entry. */
 static bool has_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
@@ -222,6 +227,7 @@ void questions_ask(struct replica *replica)
         bool may_forward = replica->leader != 0 && replica->leader != raft_id(replica->raft) && replica->leader_linked;
         struct question *question, *next;
 
+        /* Reads that are forwarded in the same call share one message to the leader. Begin a new such batch. */
         replica->read_batch = 0;
         for (question = question_first(replica, FOR_LEADER, 0); question && (leads || may_forward); question = next) {
                 if (leads && question->user != 0 && !has_capacity(replica, question))
@@ -236,6 +242,7 @@ void questions_ask(struct replica *replica)
         }
 }
 
+/* Wakes each question in this queue whose number is at most the parameter "reached". */
 static void wake(struct replica *replica, enum waits_for waits, uint64_t reached)
 {
         struct question *question;
@@ -244,11 +251,13 @@ static void wake(struct replica *replica, enum waits_for waits, uint64_t reached
                 question->kind->wake(replica, question);
 }
 
-/* The order of the queues matters. FOR_INDEX comes first, because it has the waiters that have just got their locks,
- * and other clients may be waiting for those locks to be released again. FOR_INDEX also comes last, because a question
- * that is woken in another queue may move there, and may be ready at once. */
+/* The order of the queues matters. FOR_INDEX comes first, because it has the answers to waiters that have just got
+ * their locks. The sooner such a client gets its answer, the sooner it releases the lock for the next waiter. FOR_INDEX
+ * also comes last, because a question that is woken in another queue may move there, and may be ready at once. */
 void questions_wake(struct replica *replica)
 {
+        /* is_fresh ends the wait in FOR_START. It is true if this node has caught up with a leader since its start, and
+         * does not wait for the first heartbeat after an idle time. */
         bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
 
         /* A damaged node answers nothing from its table (U5). It passes on only the leader's replies to renewals. Those
@@ -301,6 +310,7 @@ void questions_leader_changed(struct replica *replica, bool was_leader)
         }
 }
 
+/* Abandons all questions of a client whose connection has closed. */
 void replica_forget(struct replica *replica, uint64_t connection)
 {
         struct question probe = { .origin = { .connection = connection } },

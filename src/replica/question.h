@@ -27,8 +27,8 @@ enum waits_for {
         FOR_COMMIT, /* on the leader: the entry at this index is committed and applied */
         /* A change of the leader does not affect these. */
         FOR_INDEX, /* this node applies the entry at this index */
-        /* This node has started or was idle, and now hears the leader. The number is the time at which the question
-         * stops waiting for that. */
+        /* This node hears the leader, after the node has started or was idle. The number is a time: if the leader has
+         * not been heard by then, the wait ends anyway. */
         FOR_START,
         FOR_NEWS, /* something happens to the waiter or session with this id */
         FOR_NAME, /* this node has looked up the name of the user on this connection */
@@ -59,15 +59,15 @@ struct question {
         /* The node that forwarded the question, or 0 if it was asked on this node. This node's own id means that the
          * question was abandoned, and nobody waits for its answer. */
         uint64_t node;
-        struct replica_origin origin;
+        struct replica_origin origin; /* the connection that asked, and the tag that the answer must carry */
         uint64_t deadline;
-        enum waits_for waits;
-        uint64_t number;
+        enum waits_for waits; /* the queue that it is in */
+        uint64_t number;      /* its number in that queue */
         /* A hash of the user who asked. The leader takes the questions of different users in turn (question.c). It is 0
          * if question_share_leader was not called, and such a question goes before all others. */
         unsigned user;
         uint64_t retry_at; /* if the leader sent it back, it is not forwarded again before this time */
-        bool goes_on;      /* its work continues even if nobody waits for the answer */
+        bool goes_on;      /* its work continues even if nobody waits for the answer, as with an eviction */
 };
 
 RB_HEAD(origin_tree, question);
@@ -78,8 +78,8 @@ RB_HEAD(number_tree, question);
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
                    const struct replica_origin *origin, uint64_t deadline);
 /* Call this for a new question that may add an entry to the log. The leader allows only a limited number of such
- * entries in flight. It takes these questions from each user in turn, so that a busy user cannot make others wait
- * (F7). */
+ * entries in flight. The leader takes these questions from each user in turn, so that a busy user cannot make others
+ * wait (F7). */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
 /* True if this user already has LIMIT_USER_QUESTIONS waiting questions that went through question_share_leader. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);
@@ -104,6 +104,7 @@ struct question *question_forwarded(const struct replica *replica, const struct 
 void question_send_back(struct replica *replica, uint64_t node, const struct node_message *message);
 /* Call this when the leader has sent a question back. The question is forwarded again after a short pause. */
 void question_retry(struct replica *replica, struct question *question);
+/* Returns how many questions of this kind wait, in all queues together. */
 size_t question_count(const struct replica *replica, const struct question_kind *kind);
 
 /* --- for replica.c --- */
@@ -114,5 +115,6 @@ void questions_ask(struct replica *replica);
 void questions_wake(struct replica *replica);
 /* Calls the function "expire" of each question whose deadline has passed, and "sweep" of the others. */
 void questions_sweep(struct replica *replica);
-/* Call it when this node stops leading, the leader changes, or the link to the leader goes up or down. */
+/* Call it when this node stops leading, the leader changes, or the link to the leader goes up or down. was_leader is
+ * true in the first of these cases. */
 void questions_leader_changed(struct replica *replica, bool was_leader);

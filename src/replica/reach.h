@@ -17,6 +17,7 @@
 
 #include "base/limits.h"
 
+/* The number of pairs of voters, and so the largest number of gaps. */
 #define REACH_GAPS (LIMIT_VOTERS * (LIMIT_VOTERS - 1) / 2)
 
 struct replica;
@@ -48,7 +49,7 @@ struct reach {
         uint64_t configuration_index, next_look_ms;
         struct reach_gap gaps[REACH_GAPS];
         size_t gap_count;
-        uint64_t present[LIMIT_VOTERS]; /* the voters that were not absent at the last check, padded with 0 */
+        uint64_t present[LIMIT_VOTERS]; /* the voters that were not absent at the last check; unused elements are 0 */
 };
 
 /* Fills ret_gaps with the gaps that have lasted long enough to be reported. Returns their number. */
@@ -60,8 +61,9 @@ uint64_t reach_apart_ms(const struct replica *replica, uint64_t node);
  * not a voter. */
 uint64_t reach_absent_ms(const struct replica *replica, uint64_t node);
 
-/* --- for replica.c --- */
+/* Call this regularly. It recomputes this node's report when that is due. */
 void reach_tick(struct replica *replica);
 /* Call this when the link to a node comes up, ends, or has lost messages. */
 void reach_link(struct replica *replica, uint64_t node);
+/* Stores the report that another node has sent. */
 void reach_message(struct replica *replica, uint64_t node, const struct node_message *message);

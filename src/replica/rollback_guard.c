@@ -15,6 +15,8 @@
  * A recovery copies the row into a new cluster, where the indexes mean nothing. A node of the new cluster sees the old
  * id in the label, and ignores the row. */
 #define KEY "acknowledged"
+/* The first byte of the row's body. For each voter, three numbers follow: its id, and the term and the index of its
+ * acked entry. */
 #define FORMAT 1
 
 static bool has_acked_level(const struct replica *replica)
@@ -22,6 +24,8 @@ static bool has_acked_level(const struct replica *replica)
         return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_ACKED_INDEX;
 }
 
+/* Call this when the link to a node has come up or ended. If the link is up, the node is sent its acked index in a
+ * NODE_PROMISED message. raft_level_of is 0 for a node without a link. */
 void replica_remind(struct replica *replica, uint64_t node)
 {
         const struct raft_acked *acked = raft_acked_of(replica->raft, node);
@@ -58,6 +62,8 @@ void replica_load_acked(struct replica *replica, const struct raft_record *recor
         bytes_put(&replica->promises.body, record->body, record->body_size);
 }
 
+/* Makes the row with the acked indexes, for the next base snapshot. Returns false if no row needs to be written: there
+ * are no acked indexes, the feature level is too low, or the row has not changed. */
 bool replica_write_acked(struct replica *replica, struct raft_record *ret_record)
 {
         struct bytes body = { 0 }, *written = &replica->promises.body;

@@ -17,9 +17,15 @@ static const char *name_of(const struct replica *replica, uint64_t node)
         return member ? member->name : "";
 }
 
-/* For the rules, the host of a request is the name of the member that the client asked. That member has proved its
- * identity on its link, so a client cannot claim another host (G2). Below LEVEL_RULES, asker.node and asker.host stay
- * empty. Older nodes would understand neither a refusal by a rule, nor an entry that contains asker.node. */
+/* Fills in asker.node and asker.host of the request. The parameter "node" is the member that forwarded the request, or
+ * 0 for this node.
+ *
+ * For the rules, the host of a request is the name of the member that the client asked. That member has proved its
+ * identity on its link, so a client cannot claim another host (G2). The name is looked up only if a rule may cover the
+ * request.
+ *
+ * Below LEVEL_RULES, both fields stay empty. Older nodes would understand neither a refusal by a rule, nor an entry
+ * that contains asker.node. */
 void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
 {
         bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
@@ -32,6 +38,7 @@ void replica_find_host(const struct replica *replica, uint64_t node, struct lock
                 request->asker.host = name_of(replica, node);
 }
 
+/* Checks a request of a local client against the rules in this node's own table, without asking the leader. */
 struct lock_answer replica_try_rules(const struct replica *replica, struct lock_request *request)
 {
         replica_find_host(replica, 0, request);
@@ -40,6 +47,8 @@ struct lock_answer replica_try_rules(const struct replica *replica, struct lock_
         return lock_rules_judge(lock_table_rules(replica->table), request);
 }
 
+/* Proposes the entry that sets or removes the rule, and returns its index. The entry records the operator, such as
+ * "root@db1". */
 static uint64_t propose_rule(struct replica *replica, uint64_t node, const struct admin_request *request)
 {
         const char *user = principal_is_root(request->by.text) ? "root" : request->by.text;
@@ -55,9 +64,10 @@ static uint64_t propose_rule(struct replica *replica, uint64_t node, const struc
         return raft_propose(replica->raft, RAFT_ENTRY_RULE, body->data, body->size);
 }
 
-/* The leader calls this in each iteration, until it returns an outcome other than 0. *index is 0 at first, and then
- * remembers the entry that was proposed. Only one rule may be in flight at a time. So the table's rules are up to date
- * when this function checks whether the rule exists, and whether there are too many rules. */
+/* Sets a rule, or removes it if request->who is empty. The leader calls this in each iteration, until it returns an
+ * outcome other than 0. *index is 0 at first, and then remembers the entry that was proposed. Only one rule may be in
+ * flight at a time. So the table's rules are up to date when this function checks whether the rule exists, and whether
+ * there are too many rules. */
 enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
                                     uint64_t *index)
 {

@@ -6,8 +6,10 @@
 
 #include "format/principal.h"
 
-/* --- what a new member inherits. Its own claim is never enough for that, because a guest could lie (K4) --- */
+/* --- what a new member inherits. Its own word is never enough, because a guest could lie (K4) --- */
 
+/* True if a member other than "except" has this guest id. The guest id is the node id that appears in the principals of
+ * a guest's users. */
 static bool has_guest(const struct raft_configuration *configuration, uint64_t guest, const struct raft_member *except)
 {
         for (size_t i = 0; i < configuration->count; i++)
@@ -16,9 +18,9 @@ static bool has_guest(const struct raft_configuration *configuration, uint64_t g
         return false;
 }
 
-/* Copies the guest id and the machine id of an earlier member into *users. The guest id is the node id that appears in
- * the principals of a guest's users. It is copied only if no other member has it, apart from the member that is being
- * replaced. The machine id is copied only if the newcomer reports the same one. */
+/* Copies the guest id and the machine id of an earlier member into *users. The guest id is copied only if no other
+ * member has it, apart from the member that is being replaced. The machine id is copied only if the newcomer reports
+ * the same one. */
 static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
                     uint64_t guest, uint32_t machine, struct raft_users *users)
 {
@@ -46,6 +48,8 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
                 users.machine = newcomer->machine;
         else if (newcomer->address)
                 (void)snprintf(users.address, sizeof(users.address), "%s", newcomer->address);
+        /* The newcomer inherits from the member that it replaces. It also inherits from former members, which are in
+         * the list revoked[]: from those of its own host, and from the one whose name its invite gives it. */
         if (replaced)
                 inherit(configuration, newcomer, raft_member_guest(replaced), replaced->users.machine, &users);
         for (size_t i = configuration->revoked_count; i-- > 0;) {
@@ -67,6 +71,7 @@ static bool is_guest_of(const struct raft_member *member, const char *principal)
         return raft_member_guest(member) != 0 && principal_is_of_guest(principal, raft_member_guest(member));
 }
 
+/* True if the principal is a user of this member's host, by its guest id or by its machine id. */
 static bool is_user_of(const struct raft_member *member, const char *principal)
 {
         return is_guest_of(member, principal) ||
@@ -90,8 +95,9 @@ bool users_inherits(const struct raft_configuration *configuration, const char *
 
                 if (!is_user_of(member, principal))
                         continue;
-                /* principal_is_from compares only the address, and not the user. That gives a guest no new rights,
-                 * because any user of the guest could use those client ids over TCP anyway. */
+                /* principal_is_from is true if "owner" is a TCP client from this guest's address. Then any user of the
+                 * guest may use the client id. That gives those users no new rights, because each of them could connect
+                 * over TCP and use the id anyway. */
                 if ((is_same && is_user_of(member, owner)) || principal_is_from(owner, member->users.address))
                         return true;
         }

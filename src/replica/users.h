@@ -12,6 +12,7 @@
 
 #include "raft/configuration.h"
 
+/* A node that the leader is about to admit as a member. */
 struct users_newcomer {
         const struct raft_member *member;   /* the member that it will become */
         const struct raft_member *replaced; /* the member that it replaces, or NULL */
