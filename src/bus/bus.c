@@ -10,6 +10,8 @@
 
 struct libsystemd libsystemd;
 
+/* Fills the struct libsystemd, unless an earlier call has done so. The array "names" and the struct are both made from
+ * the list LIBSYSTEMD, so they have the same order. Returns -ELIBACC if the library or a function is missing. */
 static int load_libsystemd(void)
 {
 #define NAME(name) #name,

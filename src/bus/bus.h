@@ -9,7 +9,8 @@
 #define BUS_SYSTEMD "org.freedesktop.systemd1"
 
 /* The functions of libsystemd that are called through the struct below. bus_open loads the library at run time, because
- * most commands of dlockctl do not need it. Loading it would take longer than such a command itself. */
+ * most commands of dlockctl do not need the library. Loading it would take longer than the whole work of such a
+ * command. */
 /* clang-format off */
 #define LIBSYSTEMD(DO) \
         DO(sd_bus_call) DO(sd_bus_close_unref) DO(sd_bus_get_fd) \
@@ -31,6 +32,6 @@ struct libsystemd {
 extern struct libsystemd libsystemd;
 
 uint64_t bus_now_us(void); /* CLOCK_MONOTONIC */
-/* Connects to the system bus. If of_user is true, it connects to the bus of this user's own systemd instead. It gives
- * up when bus_now_us() reaches end_us. Returns 0 or -errno. */
+/* Connects to the system bus. If of_user is true, it connects to the calling user's bus instead, as "systemctl --user"
+ * does. It gives up when bus_now_us() reaches end_us. Returns 0 or -errno. */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus);

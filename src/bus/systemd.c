@@ -54,6 +54,9 @@ static uint64_t find_end_us(const struct systemd *systemd, uint64_t now_us)
         return systemd->end_us != 0 ? MIN(end_us, systemd->end_us) : end_us;
 }
 
+/* Creates the message for a call, and first connects to the bus if necessary. The caller appends the arguments, and
+ * sends the message with end_call. If unit is NULL, the call goes to systemd's manager object. Returns the sticky error
+ * if there is one. */
 static int begin_call(struct systemd *systemd, const char *unit, const char *method, sd_bus_message **ret_call)
 {
         _cleanup_free_ char *path = NULL;
@@ -72,6 +75,7 @@ static int begin_call(struct systemd *systemd, const char *unit, const char *met
                                                          strcmp(method, "Get") == 0 ? PROPERTIES : MANAGER, method);
 }
 
+/* Sends a message from begin_call, and waits for the reply. ret_reply may be NULL. */
 static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
 {
         uint64_t now_us = bus_now_us(), end_us = find_end_us(systemd, now_us);
@@ -157,8 +161,8 @@ bool systemd_exit_was_clean(struct systemd *systemd, const char *unit)
 
 /* --- reading the state of units --- */
 
-/* Prints one text from each struct in a list. "before" and "after" are the D-Bus types of the fields before and after
- * that text. */
+/* Prints one text from each struct in a list. The parameters "before" and "after" are the D-Bus types of the fields
+ * around that text. For example, "sbb" and "i" select the fourth field of the struct (sbbsi). */
 static int print_structs(sd_bus_message *reply, const char *before, const char *after, FILE *file)
 {
         const char *text;
@@ -177,6 +181,9 @@ static int print_structs(sd_bus_message *reply, const char *before, const char *
         return r;
 }
 
+/* Prints a property in the form that systemd_get returns. The parameter type is the property's D-Bus type. The three
+ * lists of structs are Socket.Listen, Conditions, and a list of commands, in this order. The types t, u, i and b are
+ * printed as numbers. Any other type is read as a string, or as a list of strings. */
 static int print_value(sd_bus_message *reply, const char *type, FILE *file)
 {
         const char *text;
@@ -236,6 +243,7 @@ char *systemd_get(struct systemd *systemd, const char *unit, const char *propert
         return alloc_text("", 0);
 }
 
+/* The parameters are the unit's ActiveState and SubState. */
 static enum unit_phase parse_phase(const char *active, const char *sub)
 {
         if (strcmp(active, "inactive") == 0)
@@ -249,6 +257,8 @@ static enum unit_phase parse_phase(const char *active, const char *sub)
         return strncmp(sub, AUTO_RESTART, strlen(AUTO_RESTART)) == 0 ? UNIT_CRASHED : UNIT_STARTING;
 }
 
+/* Reads the next unit from the reply to ListUnitsByNames or ListUnitsByPatterns. It does not set unit->name. *ret_name
+ * points into the reply, and ret_name may be NULL. Returns -EBADMSG at the end of the list. */
 static int read_unit(sd_bus_message *reply, struct unit *unit, const char **ret_name)
 {
         const char *active, *sub, *job;
@@ -314,8 +324,11 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
 
 /* --- actions --- */
 
-/* Sends a command to systemd. It is an error if the command cannot be built, or if the answer does not come in time. A
- * refusal by systemd is no error: the caller notices it when it next reads the state of the unit. */
+/* Sends a command to systemd. The command's arguments are "unit" and, unless it is NULL, "mode" (see --job-mode in
+ * systemctl(1)). If unit is NULL, the only argument is "job", the id of a systemd job.
+ *
+ * It is an error if the command cannot be built, or if the answer does not come in time. A refusal by systemd is no
+ * error: the caller notices it when it next reads the state of the unit. */
 static void call_manager(struct systemd *systemd, const char *method, const char *unit, const char *mode, uint32_t job)
 {
         _cleanup_message_ sd_bus_message *call = NULL;

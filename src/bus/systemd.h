@@ -24,7 +24,7 @@ struct systemd {
 enum unit_phase {
         UNIT_INACTIVE,
         UNIT_FAILED,
-        UNIT_CRASHED, /* systemd waits for RestartSec=, and will start it again */
+        UNIT_CRASHED, /* it has exited, perhaps cleanly, and systemd restarts it after RestartSec= */
         UNIT_STARTING,
         UNIT_ACTIVE,
         UNIT_STOPPING,
@@ -37,7 +37,8 @@ struct unit {
         bool is_start_job, is_stop_job; /* a restart counts as a stop job until the unit has stopped */
 };
 
-/* Clears the error, so that calls work again. After an error, it also closes the connection. */
+/* Clears the error, so that calls work again. If there was an error, it also closes the connection, and the next call
+ * opens a new one. */
 void systemd_retry(struct systemd *systemd);
 void systemd_done(struct systemd *systemd);
 
@@ -46,19 +47,20 @@ void systemd_done(struct systemd *systemd);
  * A property that only one kind of unit has is named with that kind, as in "Service.MainPID". For a property of systemd
  * itself, the name begins with "Manager.", and unit is NULL.
  *
- * If the property is a list of structs, each line has one field of a struct. That is the parameter for Conditions, the
- * address for Socket.Listen, and the program for a list of commands such as Service.ExecStop. */
+ * If the property is a list of structs, each line has one field of a struct. For Conditions, the line is the value of a
+ * condition, such as the path of ConditionPathExists=. For Socket.Listen, it is the address. For a list of commands
+ * such as Service.ExecStop, it is the path of the program. */
 char *systemd_get(struct systemd *systemd, const char *unit, const char *property);
 /* The caller sets the name of each unit, and this fills in the other fields. It makes one call, so all states are from
  * the same moment. */
 void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count);
-/* Lists the units whose names match the pattern, and returns their number. It includes units that are loaded or have a
- * bad setting. The caller frees *ret_units. */
+/* Lists the units whose names match the pattern, and returns their number. It lists only units whose LoadState is
+ * "loaded" or "bad-setting", so masked and missing units are left out. The caller frees *ret_units. */
 size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct unit **ret_units);
 
-/* Returns true if systemd's last automatic restart of this service followed a clean exit. systemd forgets the result at
- * the restart, so only its D-Bus signals show it. The first call for a unit subscribes to them. Returns false if the
- * answer is not known. */
+/* Returns true if systemd's last automatic restart of this service followed a clean exit. systemd resets the service's
+ * Result= at the restart, so the old result can be learned only from D-Bus signals. The first call for a unit
+ * subscribes to the signals of that unit. Returns false if the answer is not known. */
 bool systemd_exit_was_clean(struct systemd *systemd, const char *unit);
 
 /* The functions below send a command to systemd, and do not wait until the unit has changed its state. systemd refuses
@@ -84,7 +86,9 @@ bool unit_has(struct systemd *systemd, const char *unit, const char *property, c
 uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *property);
 /* Returns true if the unit's name has this suffix, such as ".mount". */
 bool unit_is_kind(const char *unit, const char *suffix);
+/* Returns true if the unit is inactive or failed. */
 bool unit_is_off(const struct unit *unit);
+/* Returns true if the unit is a service with this Type=, such as "oneshot". */
 bool unit_has_type(struct systemd *systemd, const char *unit, const char *type);
 /* Returns true for a oneshot service without RemainAfterExit=, such as a backup. It is normal for such a unit to be
  * inactive. */

@@ -61,8 +61,7 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
 {
         if (!unit_has(systemd, unit, "ActiveState", "failed") || !unit_stops_by_command(systemd, unit))
                 return false;
-        /* The unit has not become active since its last start began. So it was the start that failed, and not the
-         * stop. */
+        /* If the unit has not become active since its last start began, then the start has failed, and not the stop. */
         if (unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") <
             unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
                 return false;
