@@ -26,6 +26,8 @@
 /* The parent waits this much longer than the command's time limit, so that the child has time to kill a command that
  * runs too long. */
 #define SPARE_MS 3000
+/* In the child, this descriptor is the pipe to the parent. The child writes PASSED into it, or the reason for a
+ * failure. */
 #define RESULT_FD 3
 #define PASSED "passed"
 
@@ -80,6 +82,8 @@ static int drop_privileges(const struct check_user *user)
         return 0;
 }
 
+/* Runs in the child. If a signal ends the command (-ECANCELED), the child writes nothing. check_finish then reads an
+ * empty pipe, and reports that the check was killed. */
 static void run_command(const char *command, uint64_t limit_ms, const struct check_user *user)
 {
         char last[CHILD_LINE_BYTES];

@@ -18,14 +18,17 @@ struct check_user {
 };
 
 struct check {
-        pid_t pid;       /* 0: no check is running */
+        pid_t pid;       /* 0: no check is running; -1: it could not start, which check_finish will report */
         int result;      /* a pipe, which becomes readable when the check has ended */
-        uint64_t end_ms; /* when check_finish stops waiting, on the monotonic clock */
+        uint64_t end_ms; /* from this time on, the check counts as timed out; on the monotonic clock */
 };
 
 /* Starts a shell command that may run for limit_ms. If the caller is root, the command runs as the given user. In any
  * case it has no capabilities. */
 void check_start(struct check *check, const char *command, uint64_t limit_ms, const struct check_user *user);
-/* Returns true if the check has ended. It never waits. After true, the buffer "result" is "" if the check passed, and
- * otherwise has the reason for the failure. */
+/* Tests whether the check has ended, and does not wait for that. Returns false if the check still runs, or if none was
+ * started. A check that still runs at end_ms is given up, and counts as ended.
+ *
+ * If it returns true, the buffer "result" is "" for a check that has passed. For a failed check, the buffer has the
+ * reason. */
 bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES]);

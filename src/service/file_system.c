@@ -17,12 +17,14 @@
 #include "base/phrase.h"
 #include "disk.h"
 
-/* Returns the ids of the file system's mounts that the process pid can see, each between two spaces.
+/* Returns the ids of the file system's mounts that the process pid can see, such as " 31  58 ". Each id has a space on
+ * both sides, so that strstr can find it. A mount belongs to the file system if its device number is system->number.
  *
- * A btrfs has a device number that differs from that of its block device. So this function also compares the source of
- * each btrfs mount with the parameter "device". If they match, it sets system->number to the device number of that
- * mount. *seen collects the device numbers that have been compared already. Pass NULL for "seen" if system->number is
- * known to be right. */
+ * If the parameter "seen" is NULL, that is all, and the parameter "device" is not used.
+ *
+ * Otherwise the function also corrects system->number for a btrfs, whose device number differs from that of its block
+ * device. If the source of a btrfs mount is the disk "device", system->number becomes the device number of that mount.
+ * *seen collects the device numbers whose source has been examined, so that each btrfs is examined only once. */
 static char *list_mounts(struct file_system *system, pid_t pid, const char *device, char **seen)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
@@ -47,8 +49,13 @@ static char *list_mounts(struct file_system *system, pid_t pid, const char *devi
         return ids;
 }
 
-/* A bound Unix socket keeps its file system busy, but its descriptor does not show that. So this asks sock_diag(7), and
- * returns those sockets as " DEVICE:INODE ". It sees only the network namespace of the host. */
+/* Lists the Unix sockets that are bound to a path on the file system with this device number. Such a socket keeps the
+ * file system busy, but its descriptor does not show the path. So this function asks sock_diag(7), which covers only
+ * the network namespace of the host.
+ *
+ * Each socket is listed as " MINOR:INODE ", with the numbers that stat(2) gives for a descriptor of that socket. They
+ * do not refer to the disk. INODE is the socket's inode in sockfs, the kernel's internal file system for all sockets.
+ * MINOR is the minor device number of sockfs, which the function learns from its own netlink socket. */
 static char *list_sockets(dev_t number)
 {
         const struct {
@@ -75,7 +82,8 @@ static char *list_sockets(dev_t number)
                         if (head->nlmsg_len < NLMSG_LENGTH(sizeof(reply)))
                                 continue;
                         memcpy(&reply, NLMSG_DATA(head), sizeof(reply));
-                        /* The kernel's own device numbers have 20 bits for the minor. */
+                        /* udiag_vfs_dev has the kernel's internal format, in which the low 20 bits are the minor
+                         * number. */
                         if (reply.attribute.rta_type == UNIX_DIAG_VFS &&
                             reply.file.udiag_vfs_dev == (major(number) << 20 | minor(number)))
                                 phrase_add(&sockets, " %u:%u ", minor(own.st_dev), reply.socket.udiag_ino);
@@ -83,15 +91,18 @@ static char *list_sockets(dev_t number)
         return sockets;
 }
 
+/* Returns true if "status" describes one of the sockets that list_sockets has found. */
 static bool is_listed_socket(const struct file_system *system, const struct statx *status)
 {
         return system->sockets && S_ISSOCK(status->stx_mode) && status->stx_dev_major == 0 &&
                strstr(system->sockets, phrase(" %u:%u ", status->stx_dev_minor, (unsigned)status->stx_ino));
 }
 
-/* Returns true if one of the links in /proc that match the pattern leads to the file system, or into one of the mounts
- * whose ids are in "mounts". A link may lead to a network file system whose server does not answer. So
- * AT_STATX_DONT_SYNC asks only for cached data. */
+/* Returns true if one of the links in /proc that match the pattern leads to a file on the file system, or to a socket
+ * that is bound there. A file in one of the mounts whose ids are in "mounts" counts too.
+ *
+ * A link may lead to a network file system whose server does not answer. So AT_STATX_DONT_SYNC asks only for cached
+ * data. */
 static bool has_link(const struct file_system *system, const char *mounts, const char *pattern)
 {
         _cleanup_(globfree) glob_t links = { 0 };
@@ -107,6 +118,7 @@ static bool has_link(const struct file_system *system, const char *mounts, const
         return false;
 }
 
+/* Returns true if the thread has mapped a file of the file system. "thread" is a path such as "/proc/71/task/72". */
 static bool has_mapping(const struct file_system *system, const char *thread)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("%s/maps", thread), "re");
@@ -131,9 +143,9 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         const char *mounts = "";
         char letter;
 
-        /* The major number 0 means btrfs here, so the ids of the mounts are needed. Use the mounts that the process
-         * system->mounter sees, as well as those that the process pid sees. The latter are not enough: after chroot(2),
-         * a process does not see the mount that contains its root. */
+        /* The major number is 0 only if list_mounts has found a btrfs. Files on a btrfs are also recognized by the ids
+         * of its mounts. Take the ids from two processes, system->mounter and pid. The process pid alone is not enough:
+         * after chroot(2), a process does not see the mount that contains its root. */
         if (major(system->number) == 0)
                 mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
         if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))

@@ -20,8 +20,8 @@ struct file_system {
         /* The process with the lowest pid that sees a mount of the file system. If it is 1, the host itself has the
          * file system mounted. It is 0 if no such process was found. */
         pid_t mounter;
-        const char *mounts;  /* the ids of those mounts that the mounter sees, each between two spaces */
-        const char *sockets; /* the Unix sockets that are bound there; NULL: none */
+        const char *mounts;  /* the ids of its mounts that the mounter sees, such as " 31  58 " */
+        const char *sockets; /* the Unix sockets that are bound on it (see list_sockets); NULL or "": none */
 };
 
 /* Finds the file system of this device. Returns false if the device is gone, or if the host itself runs from that file

@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 
+/* interface_probe sends this many probes, and waits PROBE_MS for an answer to each. */
 #define PROBES 3
 #define PROBE_MS 300
 
@@ -36,6 +37,7 @@ static void append_attribute(struct request *request, unsigned short type, const
         request->header.nlmsg_len += attribute.rta_len;
 }
 
+/* Builds a request of the type RTM_NEWADDR or RTM_DELADDR. The address gets the longest prefix, /32 or /128. */
 static struct request request_about(const struct floating *floating, unsigned short type)
 {
         struct request request = {
@@ -151,13 +153,14 @@ static int send_discovery(int fd, const struct floating *floating, const void *m
                 .option = { .nd_opt_type = is_probe ? ND_OPT_SOURCE_LINKADDR : ND_OPT_TARGET_LINKADDR,
                             .nd_opt_len = 1 },
         };
+        /* Receivers ignore a neighbour discovery packet with any other hop limit. */
         int hops = 255;
 
         memcpy(&packet.message.nd_na_target, floating->bytes, floating->size);
         memcpy(packet.mac, mac, ETH_ALEN);
         source.sin6_addr = packet.message.nd_na_target;
-        /* An announcement goes to all nodes. A probe goes to the solicited-node multicast address, which is made from
-         * the last three bytes of the address. */
+        /* An announcement goes to ff02::1, which reaches all machines on the link. A probe goes to the solicited-node
+         * multicast address, which is made from the last three bytes of the address. */
         if (is_probe)
                 memcpy(to.sin6_addr.s6_addr + 11,
                        (uint8_t[]){ 1, 0xff, floating->bytes[13], floating->bytes[14], floating->bytes[15] }, 5);
@@ -174,8 +177,8 @@ static int open_socket(const struct floating *floating)
         return socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 }
 
-/* Gets the interface's Ethernet address, and returns 1. Returns 0 if the interface has no Ethernet neighbours, as with
- * a tunnel, or -errno. */
+/* Gets the interface's Ethernet address, and returns 1. Returns 0 if the interface is not Ethernet, as with a tunnel.
+ * Returns -errno after a failure. */
 static int find_mac(int fd, const struct floating *floating, unsigned char ret_mac[ETH_ALEN])
 {
         struct ifreq link = { 0 };

@@ -50,9 +50,18 @@ static uint32_t lifetime_until(uint64_t deadline_ms)
         return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
 }
 
-/* Lifetimes are whole seconds, so rounding down loses up to a second, which is much for a short lease. To win back that
- * time, the address gets a last lifetime of one second at the latest safe moment. Returns true if that moment has
- * come. */
+/* Returns true if the addresses should get their last lifetime now, which is one second. Lifetimes are whole seconds,
+ * so lifetime_until rounds down, and loses up to a second. That is much for a short lease. Setting one more lifetime
+ * shortly before the deadline wins most of that time back.
+ *
+ * A lifetime of 1000 ms is safe only while at least 1000 + KERNEL_MS remain until the deadline. The function is true in
+ * a window just before that point, while between 2450 and 2050 ms remain.
+ *
+ * The window closes LOOK_MS / 4 early, which leaves follow_deadline time to act. If it acted too late, it would compute
+ * a lifetime of 0, and delete the address.
+ *
+ * The window is 2 * LOOK_MS wide. The caller tests it every LOOK_MS, so a test falls into the window even if the caller
+ * is somewhat late. */
 static bool is_last_lifetime_due(uint64_t deadline_ms)
 {
         uint64_t end_ms = clock_boottime_ms() + 1000 + KERNEL_MS + LOOK_MS / 4;
@@ -60,6 +69,8 @@ static bool is_last_lifetime_due(uint64_t deadline_ms)
         return end_ms < deadline_ms && deadline_ms - end_ms < 2 * (uint64_t)LOOK_MS;
 }
 
+/* Gives the address the longest lifetime that ends before the deadline, and announces the address. If that lifetime is
+ * 0, it deletes the address instead. So a deadline of 0 always deletes it. Returns 0 or -errno. */
 static int follow_deadline(const struct floating *floating, uint64_t deadline_ms)
 {
         uint32_t seconds;
@@ -101,6 +112,7 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
 {
         const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
         _cleanup_close_ int watch = interface_watch();
+        /* The deadline from which the current lifetimes were computed. It is UINT64_MAX before the first pass. */
         uint64_t followed_ms = UINT64_MAX;
         sigset_t stop;
 
@@ -136,6 +148,8 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
         return true;
 }
 
+/* The first argument is the path of the record, and the others are the addresses. With --delete in place of the path,
+ * the program only deletes the addresses. */
 int main(int argc, char **argv)
 {
         bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0, done = true;

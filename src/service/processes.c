@@ -11,17 +11,21 @@
 #include "base/cleanup.h"
 #include "base/os/pidfd.h"
 
+/* How many levels of cgroups below the unit's own cgroup are visited. */
 #define DEPTH_MAX 16
+/* At most this many pids are read from one cgroup. */
 #define LISTED_MAX 4096
 /* One pass signals at most this many processes of a cgroup, because it needs a descriptor for each. */
 #define BATCH_MAX 256
+/* processes_kill gives up after this many passes over the cgroups. */
 #define PASSES_MAX 32
 
-/* A function that handles one cgroup, and returns how many processes it has found there. */
+/* A function that handles one cgroup, and returns how many processes it has found there. "argument" is the signal for
+ * signal_here, and the session for count_here. */
 typedef size_t (*visitor)(int directory, int argument);
 
-/* Opens the directory of a cgroup, or returns -1 if there is none. It tries several roots, because with cgroups version
- * 1, systemd's hierarchy is in a subdirectory. */
+/* Opens the directory of a cgroup, or returns -1 if there is none. It tries several roots, because on a host with
+ * cgroups version 1, systemd keeps its cgroups in a subdirectory of /sys/fs/cgroup. */
 static int open_cgroup(const char *cgroup)
 {
         static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };

@@ -16,8 +16,8 @@
  * deletes its own record. */
 #define FREE_BLOCKS_MIN 64
 
-/* The directory belongs to the user that the hold unit runs as. That user could put a symbolic link or a named pipe
- * there. The caller may be root, so this function follows no symbolic link, and does not block on a pipe. */
+/* The record's directory belongs to the user that the hold unit runs as. That user could put a symbolic link or a named
+ * pipe there. The caller may be root, so this function follows no symbolic link, and does not block on a pipe. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
 {
         int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -68,9 +68,9 @@ FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
         return TAKE_POINTER(record);
 }
 
-/* Two kinds of unit are skipped. A unit with the flag no_daemon has no process except its stop command, and a stop
- * command must not be killed (V9). dlock-address need not be killed, because the kernel deletes its addresses in
- * time. */
+/* Besides units that have no cgroup of their own, two kinds of unit are skipped. A unit with the flag no_daemon has no
+ * process except its stop command, and a stop command must not be killed (V9). dlock-address need not be killed,
+ * because the kernel deletes its addresses in time. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])
 {
         struct hold_record_unit unit;

@@ -15,9 +15,10 @@
 
 /* Opens the record, and reads the deadline. If the lock is not held, it returns NULL, and the deadline is 0. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms);
-/* The "gate" lets the units of the service start on this host (group.h). Returns true if it is open. That needs both
- * the symbolic link at the path "gate" and the record at "path" (V14). The link alone is not enough, because "dlockctl
- * service add" also creates it on a host that does not have the lock. */
+/* The "gate" lets the units of the service start on this host (group.h). Returns true if it is open. The gate is open
+ * if two files exist: the symbolic link that the parameter "gate" names, and the record that the parameter "path" names
+ * (V14). The link alone is not enough, because "dlockctl service add" also creates it on a host that does not have the
+ * lock. */
 bool record_has_gate(const char *path, const char *gate);
 /* Returns true if the file system of this path is so full that a hold unit may be unable to write its record. */
 bool record_lacks_space(const char *path);
@@ -32,8 +33,10 @@ struct record_watch {
 };
 
 /* Returns the open record if its deadline has passed, so that the daemons of the service must be killed now (V13).
- * Otherwise it returns NULL. If the deadline equals doubted_ms, it may be out of date. Then this function asks systemd,
- * and returns the record only if the hold unit's process has ended. */
+ * Otherwise it returns NULL.
+ *
+ * A deadline that equals doubted_ms may be out of date. In that case the function asks systemd, and returns the record
+ * only if the hold unit's process has ended. */
 FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd);
 /* Reads the cgroup of the next unit whose processes must be dead at the deadline. Returns false if none is left. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX]);

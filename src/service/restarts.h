@@ -11,10 +11,11 @@ struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;      /* the unit's NRestarts= at the last call */
         uint64_t started_ms; /* when that count last rose */
-        uint64_t ended_ms;   /* when the unit exited before that restart */
+        uint64_t ended_ms;   /* when the unit last exited, estimated as started_ms minus RestartSec= */
         unsigned short_runs; /* how many times in a row the unit has exited soon after its start */
         bool is_clean;       /* its last exit was clean, and it is not in a restart loop */
 };
 
-/* Returns the number of failures since the last call for this unit. */
+/* Returns the number of failures since the last call for this unit. If the struct was used for another unit before, or
+ * for none, counting begins anew, and the result is 0. */
 unsigned restarts_count_failures(struct restarts *restarts, struct systemd *systemd, const char *unit, uint64_t now_ms);

@@ -2,7 +2,8 @@
 
 #include <string.h>
 
-/* A unit counts as steady when it has been active for this long. A unit that keeps crashing is active for less. */
+/* A unit counts as steady when it has been active for this long. A unit that crashes soon after each start never
+ * becomes steady. */
 #define STEADY_MS 3000
 
 static bool has_unit(const struct units *units, const char *name)
@@ -30,8 +31,9 @@ void watched_read_group(const struct supervisor *supervisor, struct units *ret_g
         systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
 }
 
-/* Adds to watched the members of the group that this unit pulls in. The hold and oneshot tasks are left out. So are
- * mounts, because a unit cannot start if its mount fails, and the supervisor notices that. */
+/* Finds the members of the group that this unit pulls in, and adds them to the list "watched". The hold unit and
+ * oneshot tasks are left out. Mounts are left out too: if a mount fails, the unit that needs it cannot start, and the
+ * supervisor notices that. */
 static void add_dependencies(struct systemd *systemd, const struct units *group, const char *unit,
                              struct units *watched)
 {
@@ -60,8 +62,8 @@ void watched_read(const struct supervisor *supervisor, const struct units *group
                 if (!has_unit(ret_watched, member->name) &&
                     unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
                         add_unit(ret_watched, member->name);
-        /* Most groups have only the hold and the service. They have no dependencies to add, so systemd is not asked for
-         * any. */
+        /* Most groups have only the hold unit and the service. They have no dependencies to add, so systemd is not
+         * asked for any. */
         for (size_t i = 0; group->count > 2 && i < ret_watched->count; i++)
                 add_dependencies(systemd, group, ret_watched->all[i].name, ret_watched);
         systemd_get_units(systemd, ret_watched->all, ret_watched->count);
@@ -73,7 +75,8 @@ static bool is_steady(struct systemd *systemd, const struct unit *unit, uint64_t
                now_ms >= unit_get_number(systemd, unit->name, "ActiveEnterTimestampMonotonic") / 1000 + STEADY_MS;
 }
 
-/* Returns false for a unit that only pulls in its parts, such as openvpn.service. */
+/* Returns true for a service that runs a daemon, or whose effect lasts until its stop command runs. Any other oneshot
+ * service, such as openvpn.service, is assumed only to pull in other units. */
 static bool does_work(struct systemd *systemd, const char *unit)
 {
         return unit_is_kind(unit, ".service") &&
