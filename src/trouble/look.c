@@ -25,8 +25,8 @@
 /* If systemd does not answer for this long, that is reported. systemd does not answer during a reload either, but a
  * reload takes less time. */
 #define SILENT_MS 60000
-/* A unit is reported when it has been failed for this long. The delay gives the supervisor time to reset a unit that
- * failed only because a lease was lost. */
+/* A unit is reported when it has been in the state "failed" for this long. The delay gives the supervisor time to reset
+ * a unit that failed only because a lease was lost. */
 #define FAILED_MS 5000
 /* An enabled unit that is stopped is reported after this time, because an upgrade or a join stops sockets for a
  * moment. */
@@ -35,8 +35,9 @@
  * running. */
 #define LOOP_LOOKS 4
 
-/* What a look remembers about one service. The field count is its NRestarts=. The field rises is the number of looks
- * that have found a higher count, since a look last found the service running without a new restart. */
+/* What a look remembers about one service. The field "count" is the service's NRestarts=. The field "rises" says how
+ * many looks have found that count increased. It returns to 0 when a look finds no new restart, and the service is not
+ * waiting for one. */
 struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;
@@ -93,11 +94,12 @@ static void advise_start(struct systemd *systemd, const char *unit, char command
                 (void)trouble_command("systemctl start", unit, command);
 }
 
-/* Appends a trouble about a unit. The advised command is "VERB UNIT", such as "systemctl status dlock-web.service". If
- * the parameter verb is NULL, advise_start writes the command.
+/* Appends a trouble about a unit. Its text is the unit's name followed by the parameter "words", such as "has failed".
+ * The advised command is "VERB UNIT", such as "systemctl status dlock-web.service". If the parameter verb is NULL,
+ * advise_start writes the command.
  *
- * An empty kind would also mean "host-trouble". But version 1.4.0 leaves the kind empty, so setting it lets readers
- * recognize the reports of newer versions. */
+ * The field "kind" is set to "host-trouble", although an empty kind means the same. Version 1.4.0 leaves the field
+ * empty, so a reader can tell from it that a report comes from a newer version. */
 static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
 {
         struct trouble trouble = { .kind = "host-trouble" };
@@ -134,9 +136,9 @@ static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_ot
                (also_by_others && (strcmp(state, "static") == 0 || strcmp(state, "indirect") == 0));
 }
 
-/* Reports a job that could not be started on this host. systemd never marks the unit of a job as failed, because the
- * unit file tells systemd to ignore the exit status. But systemd keeps that status until the next start, so this
- * function reads it.
+/* Reports a job of dlock (format/job_unit.h) that could not be started on this host. systemd never marks the unit of a
+ * job as failed, because the unit file tells systemd to ignore the exit status. But systemd keeps that status until the
+ * next start, so this function reads it.
  *
  * The advised command shows the cause, and then starts the unit again, which replaces the exit status. The extra start
  * is harmless, because the job runs only if it is due. */
@@ -147,6 +149,8 @@ static void judge_job(struct systemd *systemd, const char *unit, struct bytes *l
 
         if (!job_unit_has_not_begun(status))
                 return;
+        /* The full command names the unit twice, and its other words need less than 64 bytes. If that does not fit, the
+         * advice is only "systemctl start". */
         if (2 * strlen(unit) + 64 < sizeof(verb))
                 (void)trouble_command("systemctl --no-pager status", unit, verb);
         put_unit(systemd, unit, text_add(verb, sizeof(verb), "%ssystemctl start", *verb ? "; " : ""),
@@ -168,8 +172,8 @@ static void judge_off(struct systemd *systemd, const struct unit *unit, struct b
         }
 }
 
-/* Reports a service that is in a restart loop. dlock's units have no start limit. So systemd restarts a crashing unit
- * for ever, and never marks it as failed. */
+/* Reports a service that is in a restart loop, and fills *now with what the next look must know about the service.
+ * dlock's units have no start limit. So systemd restarts a crashing unit for ever, and never marks it as failed. */
 static void judge_restarts(struct trouble_units *units, const struct unit *unit, struct restarts *now,
                            struct bytes *list)
 {
@@ -241,6 +245,7 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
                         judge_restarts(units, &all[i], &seen[i], &list);
                 else if (unit_is_kind(all[i].name, ".socket") && all[i].phase == UNIT_ACTIVE && all[i].job == 0)
                         judge_socket(systemd, all[i].name, &list);
+        /* While the host shuts down, it is normal that units are stopped, so nothing is reported. */
         if (list.size > 0 && unit_has(systemd, NULL, "Manager.SystemState", "stopping"))
                 bytes_clear(&list);
         if (!systemd->error) {

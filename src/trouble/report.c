@@ -21,7 +21,7 @@ struct entry {
         LIST_ENTRY(entry) link;
         struct trouble trouble;
         /* Both times are on CLOCK_MONOTONIC. begun_ms is when the report was first made. The report is shown from
-         * due_ms on. due_ms is 0 if that time had already passed at the last update. */
+         * due_ms on. due_ms is 0 if the report was already due at the last call of trouble_report. */
         uint64_t begun_ms, due_ms;
         int fd; /* its file, which this process has locked; -1: it has no file */
 };
@@ -69,6 +69,8 @@ static void write_file(struct entry *entry)
 
         if (mkdir(directory, 0755) == 0)
                 (void)chmod(directory, 0755);
+        /* The file's name is "+" and the key, with each slash replaced by "+". So the key "disk/web" gives
+         * "+disk+web". */
         (void)snprintf(path, sizeof(path), "%s/+%s", directory, entry->trouble.key);
         for (char *slash = path + strlen(directory) + 1; (slash = strchr(slash, '/'));)
                 *slash = '+';
@@ -150,6 +152,7 @@ void trouble_prove_life(const char *unit)
         const struct entry *entry = find_entry(unit);
         char command[TROUBLE_COMMAND_BYTES];
 
+        /* Each postponement writes a file, so skip it if the last one was recent. */
         if (entry && clock_monotonic_ms() - entry->begun_ms < TROUBLE_LIFE_MS / 2)
                 return;
         trouble_end(unit);

@@ -44,6 +44,7 @@ void trouble_prove_life(const char *unit);
 /* Appends the reports of this process whose after_ms has passed. */
 void trouble_list_own(struct bytes *list);
 
-/* trouble_command writes "VERB UNIT" into command, quoted for a shell, and returns command. */
+/* trouble_command writes "VERB UNIT" into the buffer "command", and returns that buffer. An example is "systemctl
+ * status nginx.service". If the unit's name has a backslash, the name is quoted for a shell. */
 #define TROUBLE_COMMAND_BYTES sizeof(((struct trouble *)NULL)->command)
 const char *trouble_command(const char *verb, const char *unit, char command[TROUBLE_COMMAND_BYTES]);
