@@ -58,8 +58,9 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
         if (period->job)
                 return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
         /* A period from an older feature level is stored without its user (names_user is false). After a restart, nodes
-         * can therefore disagree about period->account. All nodes must give the same answer here (S1), so such a period
-         * counts as having no owner. */
+         * can therefore disagree about period->account. From LEVEL_SUM on, all nodes must give the same answer here
+         * (S1). So from that level on, such a period has no owner, and anybody may change it. Below LEVEL_SUM,
+         * period->account decides, as for any other period. */
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
         /* The lock has a period but is not a job. It belongs to the user who used it last. */
@@ -77,8 +78,8 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
  * another uid on another host, and then looks like another user. So other users may send one kind of request: a
  * SET_HOST, which adds their host to the job's list. It must have the same schedule as the job.
  *
- * There are two more conditions. If root owns the job, the only other user who may do this is root of a guest. And the
- * new host must not push another host out of a full list. */
+ * There are two more conditions. If root owns the job, the sender must be root of a guest. And the new host must not
+ * push another host out of a full list. */
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
 {
@@ -88,15 +89,15 @@ static bool may_amend_as_other(const struct lock_job *job, const struct lock_fie
                (job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0);
 }
 
-/* Decides whether the user may send this DUE or REMOVE_JOB request. A DUE with a token begins a run. A DUE without one
- * declares the job, which sets its schedule, or it changes the pause or the hosts. asked->due.kind is 0 in a
- * REMOVE_JOB.
+/* Decides whether the user may send this DUE or REMOVE_JOB request. A DUE with a token begins a run. A DUE without a
+ * token either declares the job, which means that it sets the schedule, or changes the job's pause or hosts.
+ * asked->due.kind is 0 in a REMOVE_JOB.
  *
  * Root and the owner may do everything. But the owner may have different uids on two hosts, and then looks like another
  * user. So other users may also run the job with the same schedule, and declare it again without a change.
  *
- * If the job has no schedule yet, another user may only begin a run. If the job has a record already, the record must
- * include an earlier run of that user. */
+ * The rule is different if there is no schedule. Another user may then only begin a run, and only in two cases: the
+ * lock is not a job yet, or one of the job's recorded runs is by that user. */
 bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *user)
 {
         const struct period_record *period = lock_table_get_period(table, &asked->name);
