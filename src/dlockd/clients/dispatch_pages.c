@@ -1,4 +1,4 @@
-/* dispatch_pages.c - decides when the node writes a page, which is a long answer such as a part of a list.
+/* dispatch_pages.c - decides when the node writes a page. A page is a long answer, such as a part of a list.
  *
  * A page costs much time and memory, so it is not written at once. The request waits in the list of its connection.
  * When the client has read enough of its earlier answers, the connection joins a queue that serves users round-robin
@@ -33,7 +33,9 @@ void dispatch_offer_page(struct connection *connection)
 
         if (!waiting || !flow_has_capacity(connection))
                 return;
-        /* A HISTORY request that is not fresh gets only a failure as its answer, so it needs no read from the store. */
+        /* waiting->fresh is false if this node's table of locks has not reached the state that the request demands. The
+         * answer to a HISTORY request is then a failure. That needs no read from the store, so the request goes into
+         * the ordinary queue. */
         if (waiting->type == WIRE_HISTORY && waiting->fresh)
                 fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
         else
@@ -59,8 +61,9 @@ static struct waiting *take_page(struct fair_queue *queue)
         return NULL;
 }
 
-/* Asks the store for the log entries that a HISTORY request wants. The result goes to connection_history. With
- * request->exact, the store adds the grants to waiters and the older entries of operators (store/history.h). */
+/* Asks the store for the log entries that a HISTORY request wants. The result goes to connection_history. If
+ * request->exact is set, the result also has records that are not in the log (store/history.h). They say which waiter
+ * got a lock, and what operators did in entries that have since been trimmed. */
 static void read_history(const struct connection *connection, const struct waiting *waiting)
 {
         const struct wire_request *request = waiting->request;

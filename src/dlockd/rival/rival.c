@@ -40,8 +40,8 @@ static bool is_rival(const struct daemon *daemon, struct id128 cluster)
 }
 
 /* Lists the problem of a second cluster. That cluster may have several nodes. The text of the problem names one of
- * them. It keeps naming that node as long as the node keeps answering, so that the text does not change all the
- * time. */
+ * them. So that the text does not change all the time, it names another node only if the first has not been seen for
+ * GONE_MS / 2. The parameter "where" is the address of the node that was seen now. */
 static void report_rival(struct daemon *daemon, struct id128 cluster, const char *where)
 {
         const char *what = lineage_replaces(cluster, daemon->identity.cluster)
@@ -167,8 +167,13 @@ void rival_on_refused(void *context, uint64_t node)
         call_start(&rival->member_call, &caller, address, daemon->now);
 }
 
-/* A node of another cluster has dialled this one. If that cluster is a rival, list the problem. If the node also has
- * the key of one of our members, that member may have been recovered, so ask it for the proof. */
+/* A node of another cluster has dialled this node. If that cluster is a rival, this function lists the problem, with
+ * two exceptions. It ignores a node on another host that does not use TLS, unless allow_insecure is set
+ * (daemon_heeds_caller). It also ignores a node that has the key of one of our guests, because guests are not trusted
+ * (K4).
+ *
+ * If the node has the key of any other member, "dlockctl recover" may have turned that member into a new cluster. So
+ * the function then also asks that member for the proof (rival.h). */
 void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof)
 {
         struct daemon *daemon = context;
