@@ -13,7 +13,8 @@
 #include "bus/systemd.h"
 #include "format/hold_record.h"
 
-/* Opens the record, and reads the deadline. If the lock is not held, it returns NULL, and the deadline is 0. */
+/* Opens the record, and reads the deadline. If the record is damaged, or is missing because the lock is not held, it
+ * returns NULL, and the deadline is 0. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms);
 /* The "gate" lets the units of the service start on this host (group.h). Returns true if it is open. The gate is open
  * if two files exist: the symbolic link that the parameter "gate" names, and the record that the parameter "path" names
@@ -26,7 +27,7 @@ bool record_lacks_space(const char *path);
 /* What the supervisor remembers about the deadline from one call of record_open_expired to the next. */
 struct record_watch {
         const char *path, *hold; /* the path of the record, and the name of the hold unit */
-        uint64_t deadline_ms;    /* the deadline at the last call; 0: the lock was not held */
+        uint64_t deadline_ms;    /* the deadline at the last call; 0: no record could be read */
         /* A deadline that was read while the file system was full. The hold unit may have renewed its lease since,
          * without being able to write the new deadline. */
         uint64_t doubted_ms;

@@ -1,7 +1,8 @@
 /* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service (V5).
  *
  * A restart after a crash is a failure. A restart after a clean exit is not, because deployments often restart workers
- * that way. But if the unit keeps exiting soon after its start, each of these exits is a failure too. */
+ * that way. But if the unit keeps exiting soon after its start, the fifth such exit in a row is a failure, and so is
+ * each later one. */
 #pragma once
 
 #include "bus/systemd.h"
@@ -10,7 +11,7 @@
 struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;      /* the unit's NRestarts= at the last call */
-        uint64_t started_ms; /* when that count last rose */
+        uint64_t started_ms; /* when that count last rose, or the time of the first call */
         uint64_t ended_ms;   /* when the unit last exited, estimated as started_ms minus RestartSec= */
         unsigned short_runs; /* how many times in a row the unit has exited soon after its start */
         bool is_clean;       /* its last exit was clean, and it is not in a restart loop */
