@@ -5,9 +5,9 @@
  * So the node checks the database, its WAL and its -shm file every second. It ends if it finds such a change.
  *
  * A deleted or replaced file is easy to see, because its path no longer leads to the same inode. A file that was
- * overwritten in place keeps its inode, and only its ctime changes. But the node's own checkpoints change the ctime
- * too. So whenever the ctime of the database file changes, the writer thread reads the index of the base snapshot. If
- * that index has fallen, the file was overwritten with an older copy. */
+ * overwritten in place keeps its inode. Its ctime changes, but the node's own checkpoints change the ctime too. So
+ * whenever the ctime of the database file changes, the writer thread reads the index of the base snapshot. If that
+ * index has fallen, the file was overwritten with an older copy. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -43,7 +43,7 @@ static bool fail_for_file(struct store *store, enum store_file file, const char 
 }
 
 /* Reads the index of the base snapshot into *index, from the database file alone and without the WAL. That index never
- * falls unless the file was overwritten. Returns false if the file is no longer a database with a meta row.
+ * falls unless the file was overwritten. Returns false if the file is no longer a database, or lacks the table meta.
  *
  * Other errors leave *index as it is, and return true. They can be harmless: if a reader kept a checkpoint from
  * finishing, the pages in the file may not fit together without the WAL. */
@@ -104,8 +104,9 @@ bool files_check_names(struct store *store)
         return true;
 }
 
-/* Fails the store, and returns SQLITE_ABORT, if the database was overwritten with an older copy. The file itself is not
- * read during a checkpoint, because the checkpoint is writing to it. */
+/* Fails the store, and returns SQLITE_ABORT, if the database was overwritten with an older copy, or with something that
+ * is not a node's database. read_base_of_file is not called during a checkpoint, because the checkpoint is writing to
+ * the file. */
 int files_check_content(struct store *store)
 {
         struct writer *writer = &store->writer;

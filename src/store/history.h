@@ -32,7 +32,8 @@ void store_add_grant(struct store *store, const struct store_grant *grant);
  * - Older entries that the node saved when it trimmed its log. It saves them while dlock-redis is in use, because the
  *   many entries for Redis keys would otherwise push all others out of the history.
  * - The grants to waiters that each entry caused.
- * - The entries that gave the lock to a waiter without naming the lock, such as the expiry of a session. */
+ * - If the parameter "lock" is set: entries that gave this lock to a waiter without naming it, such as the expiry of a
+ *   session. */
 void store_read_exact_history(struct store *store, uint64_t cookie, const char *lock, uint64_t after, uint64_t applied,
                               size_t limit);
 

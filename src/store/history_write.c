@@ -5,9 +5,9 @@
  *   can the entry be trimmed from the log.
  * - "audit_span" has one row, with a time and an index. They say which part of the history "audit" covers: it has every
  *   operator's entry that was made after that time, up to the entry with that index.
- * - "displaced" has entries that were trimmed from the log while the log contained keys of dlock-redis. Each Redis key
- *   is a lock. The entries for these keys can fill the log within minutes, and must not push out the history of other
- *   locks (O3).
+ * - "displaced" is for clusters that use dlock-redis, where each Redis key is a lock. The entries for these keys can
+ *   fill the log within minutes, and must not push out the history of other locks (O3). So while the log has such
+ *   entries, all other entries are copied to this table when they are trimmed.
  * - "last_key" has one row, with the index of the newest entry for a Redis key. Entries after the base snapshot are not
  *   considered. */
 
@@ -121,8 +121,8 @@ static int trim_displaced(struct writer *writer, uint64_t rows_max)
 }
 
 /* The log is about to lose the entries whose index is below the parameter to. This function copies them into the table
- * displaced, except the entries for Redis keys. If the log has no entry for a Redis key, then no keys are pushing other
- * entries out. In that case, it empties the table instead. */
+ * displaced, except the entries for Redis keys. But if the entry that the table last_key names has left the log, or
+ * there is none, then no keys are pushing other entries out. In that case, it empties the table displaced instead. */
 int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max)
 {
         struct database *database = &writer->database;
@@ -140,7 +140,8 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
         return trim_displaced(writer, 2 * rows_max);
 }
 
-/* Deletes the grants whose entry is gone. An entry is gone when it is in none of the tables log, audit and displaced.
+/* Deletes the grants that are older than all entries in the tables log and displaced. A grant whose entry is in the
+ * table audit stays.
  *
  * bounds.first is the oldest index in the log. If the table displaced has rows, its oldest index replaces that value.
  * Grants below writer->grants_trimmed were handled by an earlier call. */
@@ -161,8 +162,8 @@ static int trim_grants(struct writer *writer)
 }
 
 /* Updates the tables after the base snapshot has moved forward. It handles the entries after writer->audited, up to the
- * new base snapshot. last_by_operator and last_of_key are upper bounds for the index of the newest entry of an
- * operator, and for a Redis key. They save a search if the log has no new entry of that kind. */
+ * new base snapshot. No operator's entry has an index above last_by_operator, and no entry for a Redis key has one
+ * above last_of_key. These two bounds save a search if there is no new entry of that kind. */
 int history_follow_base(struct store *store)
 {
         struct writer *writer = &store->writer;

@@ -43,7 +43,7 @@ static bool is_damage(int rc)
 /* Prepares both statements of a table_copy. The parameter "condition" is SQL that is appended to the SELECT.
  *
  * The SELECT is first prepared on the target, only to count the columns that the INSERT needs. If an older dlockd wrote
- * the source, its log lacks the last columns, and those stay NULL in the target. */
+ * the source, a table may lack its last columns, and those stay NULL in the target. */
 static int begin_table(struct salvage *salvage, struct database *target, const char *table, const char *condition,
                        struct table_copy *copy)
 {

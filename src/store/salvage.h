@@ -1,8 +1,8 @@
 /* salvage.h - copies the sound parts of a damaged database into a new file (U7). Internal to store/.
  *
- * Most of a database is old log entries from before the base snapshot, so that is where a bad disk usually hits. Only
- * the history needs those entries, and the node can run without them. But SQLite cannot delete rows from a damaged
- * page. So the rows that are still needed are copied to a new file, and the damaged ones are left behind. */
+ * Most of a database is old log entries from before the base snapshot, so that is where a bad disk usually hits. The
+ * node can run without those entries. But SQLite cannot delete rows from a damaged page. So the rows that are still
+ * needed are copied to a new file, and the damaged ones are left behind. */
 #pragma once
 
 #include "store/database.h"
