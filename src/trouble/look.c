@@ -28,11 +28,11 @@
 /* A unit is reported when it has been in the state "failed" for this long. The delay gives the supervisor time to reset
  * a unit that failed only because a lease was lost. */
 #define FAILED_MS 5000
-/* An enabled unit that is stopped is reported after this time, because an upgrade or a join stops sockets for a
- * moment. */
+/* An enabled unit that is stopped is reported after this time, unless it is a service. The delay is needed because an
+ * upgrade or a join stops sockets for a moment. */
 #define DEAD_MS 30000
-/* A service is in a restart loop if this many looks have each found a new restart, and no look in between has found it
- * running. */
+/* A service is in a restart loop if this many looks in a row have each found a new restart. A look that finds the
+ * service waiting for its restart does not break the series. */
 #define LOOP_LOOKS 4
 
 /* What a look remembers about one service. The field "count" is the service's NRestarts=. The field "rises" says how
@@ -127,7 +127,7 @@ static bool is_off_for(struct systemd *systemd, const char *unit, uint64_t time_
 }
 
 /* Returns true if the unit is enabled. With also_by_others, static and indirect units count too: nobody enables those,
- * but an enabled unit starts them. */
+ * but another unit may start them. */
 static bool is_wanted(struct systemd *systemd, const char *unit, bool also_by_others)
 {
         _cleanup_free_ char *state = systemd_get(systemd, unit, "UnitFileState");

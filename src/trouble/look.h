@@ -9,16 +9,16 @@
 /* What one look at the units keeps for the next. Zero it before the first look. */
 struct trouble_units {
         struct systemd systemd;
-        struct bytes found;    /* the troubles from the last look that systemd answered */
-        uint64_t answered_ms;  /* when systemd last listed its units; 0: never, perhaps there is no system bus */
+        struct bytes found;    /* the troubles from the last answered look, or "systemd does not answer" */
+        uint64_t answered_ms;  /* when systemd last listed its units, or else first timed out; 0: neither */
         struct restarts *seen; /* the restart count of each service at the last look */
         size_t seen_count;
 };
 
 /* Appends the reports that running programs have written to files (report.h). */
 void trouble_look_at_reports(struct bytes *list);
-/* Asks systemd about dlock's units, and puts their troubles into units->found. It waits up to patience_ms for systemd.
- * On a host without a system bus, it finds nothing. */
+/* Asks systemd about dlock's units, and puts their troubles into units->found. It waits up to patience_ms in all for
+ * systemd. On a host without a system bus, it finds nothing. */
 void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms);
 void trouble_units_done(struct trouble_units *units);
 

@@ -59,8 +59,8 @@ static void close_file(struct entry *entry)
 /* Creates a new file, locks it, writes the report, and renames the file into place. Only the owner can open the file
  * until it is locked. Otherwise another user could take a read lock first, and so suppress the report (O6).
  *
- * The report's previous file is unlocked even if the write fails, for example because /run is full. Otherwise the
- * previous report of trouble_prove_life would stay and become due, and a healthy program would seem to hang. */
+ * The report's previous file is unlocked even if the write fails, for example because /run is full. So readers then see
+ * no report, rather than an outdated one. */
 static void write_file(struct entry *entry)
 {
         char path[PATH_MAX], unfinished[PATH_MAX];

@@ -3,8 +3,8 @@
  * Each report is a small file, which the program keeps locked. The node of the host reads these files (look.h), and
  * tells the cluster. A report lasts until trouble_end, or until its process ends.
  *
- * These functions never wait, and return no error. If a report could not be written, the next call for it tries again.
- * Only one thread at a time may call them. */
+ * These functions never wait, and return no error. If a report could not be written, the next trouble_report with its
+ * key tries again. Only one thread at a time may call them. */
 #pragma once
 
 #include "base/cleanup.h"
