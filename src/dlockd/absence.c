@@ -22,8 +22,8 @@ bool absence_is_silent(const struct daemon *daemon, uint64_t node)
  * (gossip.h), and a member counts as present if it is in that list. All nodes get the same list, so they agree on who
  * is absent.
  *
- * This node judges by its own link to the member if it has no gossip from a leader, or if the member is the leader or
- * this node itself. */
+ * The list is not used if this node has no gossip from a leader, or if the member is the leader or this node itself.
+ * Then the member must be connected (daemon_is_connected) and not silent. */
 static bool is_present(const struct daemon *daemon, uint64_t node)
 {
         const struct raft *raft = replica_raft(daemon->replica);

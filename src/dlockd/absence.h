@@ -5,7 +5,7 @@
  *
  * A member without a vote is absent while it has no link to the leader, or does not answer the leader. Each node
  * measures the absence of such a member by itself, and counts from zero when it restarts. So the reported time may be
- * too short, but is never too long. */
+ * too short. */
 #pragma once
 
 #include <stdbool.h>

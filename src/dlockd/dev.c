@@ -21,8 +21,8 @@
 #include "lock/rules.h"
 
 #define SOCKET "/dlock.sock"
-/* The state is in a subdirectory with this name. So the node overwrites no existing file, even if the user names the
- * state directory of a real node. */
+/* The state is in a subdirectory with this name. So the files of a real node stay untouched, even if the user names
+ * that node's state directory. */
 #define STATE "/dlock.state"
 #define SCRATCH "/dlock-dev-XXXXXX"
 #define RULE_TIMEOUT_MS 60000

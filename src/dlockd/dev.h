@@ -1,6 +1,6 @@
 /* dev.h - "dlockd --dev": a lone node for tests and development.
  *
- * It reads no settings, and has one socket file and no port. */
+ * It reads no ini file, and has one socket file and no port. */
 #pragma once
 
 struct daemon;

@@ -31,7 +31,7 @@ struct waiting {
         struct connection *connection;
         uint64_t tag; /* chosen by the client, and repeated in the answer */
         enum wire_type type;
-        struct wire_request *request; /* a copy of the request if it is a read; NULL for a change */
+        struct wire_request *request; /* a copy of the request if it is a read or a watch; else NULL */
         /* These two are for pages. "due" means that the request is in connection->pages. "fresh" means that this node's
          * table of locks has reached the state that the request demands, for example its min_index. */
         bool due, fresh;
@@ -40,11 +40,12 @@ struct waiting {
         /* AWAIT: the id of the waiter or session that must end if the client's process ends; 0: none */
         uint64_t bound;
         bool of_session; /* the id in "bound" is that of a session */
-        /* PREEMPT that may wait: a copy of the request, to cancel it if the client's process ends; otherwise NULL */
+        /* PREEMPT that may wait: a copy of the request, to cancel it if the client's process ends. It is NULL if the
+         * node does not know the client's pid. */
         struct lock_request *wants;
         struct watcher watcher;
-        uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW, USER_NAME */
-        struct rule_wait *rule_wait; /* set while it waits for the name of a user, or is a preview; else NULL */
+        uint64_t deadline;           /* set only for reads and watches */
+        struct rule_wait *rule_wait; /* set while it is in the list that rules.c retries; else NULL */
         struct invite_code *code;    /* INVITE */
         unsigned codes;              /* REMOVE: the number of open invites that were made on the removed node */
         bool guest;                  /* REMOVE: the removed node is a guest */
@@ -74,7 +75,7 @@ struct connection {
         bool backlog; /* it may have sent requests that were not taken yet */
         bool backup;  /* the client has asked for a backup */
         /* The node was nearly full when it accepted this connection, and the client is not root. So the hello is
-         * refused, unless the client holds or waits for a lock. */
+         * refused, unless the client has a hold, a waiter or a session. */
         bool uses_reserve;
         bool is_relayed;   /* the client is behind "dlockctl relay", on another machine */
         bool lacks_name;   /* behind a relay: the hello waits for the name of the user */
@@ -96,7 +97,7 @@ struct connection {
         pid_t pid;         /* the client's process, confirmed by the kernel; 0: not known */
         uint64_t *waiters; /* ids of the client's waiters that have no AWAIT yet */
         size_t waiter_count, waiter_capacity;
-        size_t waiting_rows;            /* the sum of the row limits of all requested pages */
+        size_t waiting_rows;            /* the sum of the row limits of its LIST and HISTORY requests */
         TAILQ_HEAD(, waiting) pages;    /* pages that are ready to be written */
         struct fair_item reader, pager; /* its places in table->readers, and in table->pages or table->histories */
         size_t unread_bytes;            /* the memory for its unsent answers */
@@ -142,7 +143,7 @@ struct connection_table {
         /* All times here are milliseconds of the monotonic clock. next_scan is when flow_tick next looks at all
          * connections. The two fields for warnings say when the node may log each warning again. */
         uint64_t now, next_scan, next_unread_warning;
-        uint64_t accept_again, next_accept_warning; /* accept_again is 0 while the node accepts clients */
+        uint64_t accept_again, next_accept_warning; /* accept_again ends the pause after a failed accept; 0: none */
         uint64_t lacks_files_until;                 /* until then, the node reports that it lacks descriptors */
         bool held;                                  /* connection_hold has paused the reading of requests */
         bool stopped;
@@ -161,7 +162,7 @@ struct connection *connection_find(const struct connection_table *table, uint64_
 /* Returns the buffer for the next frame, and marks the connection as dirty. Dirty connections are written at the end of
  * the iteration. */
 struct bytes *connection_out(struct connection *connection);
-/* Sends a refusal, and then closes the connection. */
+/* Queues a refusal. The connection is closed when the refusal has been sent. */
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
 /* Answers the hello. The client may then send requests. */
 void connection_welcome(struct connection *connection);
@@ -215,8 +216,8 @@ bool host_is_relay(const struct connection *connection);
 /* The client's principal, in a form that all members understand. */
 struct principal connection_principal(const struct connection *connection);
 /* The "holder" in a request describes the client for people, for example by its host and unit. If the client is local,
- * this function writes this host's name there. The new holder is in table->holder, and is valid until the next
- * request. */
+ * this function writes this host's name there. host.c explains the exceptions for guests and relays. The new holder is
+ * in table->holder, and is valid until the next request. */
 void host_name_holder(struct connection *connection, struct wire_request *request);
 
 /* --- rules.c --- */
@@ -284,8 +285,8 @@ void dispatch_park_watch(struct waiting *waiting);
  * these two moments, the connection remembers the id. */
 void dispatch_remember_waiter(struct connection *connection, uint64_t id);
 void dispatch_forget_waiter(struct connection *connection, uint64_t id);
-/* Call it before the connection is closed. If the client's process has ended, departed.c ends its waiters. It also ends
- * each session without a lock-delay that the client has bound to its process. */
+/* Call it before the connection is closed. If the client's process has ended, or ends within a few seconds, departed.c
+ * ends its waiters. It also ends each session without a lock-delay that the client has bound to its process. */
 void dispatch_gone(const struct connection *connection);
 /* The callbacks for table->watch. */
 extern const struct watch_owner dispatch_watch_owner;

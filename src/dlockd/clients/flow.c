@@ -1,9 +1,9 @@
 /* flow.c - limits how much the node reads from its clients, and how many unsent answers it keeps for them.
  *
- * An iteration does a limited amount of work for clients. One request is one unit of work. While the limit is not
- * reached, a readable connection is served at once. Otherwise the connection has a "backlog": epoll stops reporting it,
- * and it waits in a queue that serves users round-robin. Requests that the node cannot take yet stay in the kernel, so
- * the sender blocks.
+ * An iteration does a limited amount of work for clients. One request is one unit of work. A readable connection is
+ * served at once, unless this limit or one of those below is reached. The connection then has a "backlog", and epoll
+ * stops reporting it as readable. When it may continue, it joins a queue that serves users round-robin. Requests that
+ * the node cannot take yet stay in the kernel, so the sender blocks.
  *
  * A request is "waiting" from the time the node takes it until the node answers it. A user may have LIMIT_USER_REQUESTS
  * waiting requests, which is called the user's "share". While the whole node has LIMIT_REQUESTS_WAITING waiting
@@ -29,7 +29,7 @@
 /* A stricter limit for a user whose connections have many unread answers in total. The node then takes no requests from
  * a connection of that user that has more than this many unsent bytes. */
 #define TIGHT_BYTES 4096
-/* A client that has no further requests may leave this many bytes unread for any time, without being disconnected. */
+/* A client that has no further requests may leave this many bytes unread for any time, without counting as stalled. */
 #define PAUSED_BYTES (128 * 1024)
 /* The time between two scans of all connections, and between two warnings about clients that do not read. */
 #define SCAN_MS 1000

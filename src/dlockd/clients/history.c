@@ -49,8 +49,8 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
         };
         size_t shown = 0, frame;
 
-        /* The page ends at the last entry that this node has applied. A later entry may be uncommitted, and a new
-         * leader could still replace it. */
+        /* The page has only entries that this node has applied. A later entry may be uncommitted, and a new leader
+         * could still replace it. */
         while (event && shown < event->entry_count && event->entries[shown]->index <= page.index)
                 shown++;
         if (event && shown < event->entry_count) {

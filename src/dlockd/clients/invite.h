@@ -1,8 +1,8 @@
 /* invite.h - makes the codes that let other hosts join.
  *
- * A code has two parts. The first is the beginning of the hash of this node's key, by which the joining host recognizes
- * this node. The second is a random secret. Only the operator gets the code. The cluster stores an invite, which has
- * the hash of the secret, and says how often and how long the code may be used. */
+ * A code has two parts. The first is the beginning of the hash of this node's public key, by which the joining host
+ * recognizes this node. The second is a random secret. Only the operator gets the code. The cluster stores an invite,
+ * which has the hash of the secret, and says how often and how long the code may be used. */
 #pragma once
 
 #include "dlockd/daemon.h"

@@ -5,8 +5,8 @@
  * A period records who last acquired a lock that is granted only once in a certain time. All these records have only
  * uids, but rules name users. Only the node on a user's own host knows the name for a uid.
  *
- * So the caller works in three steps. It passes pages of the log to preview_take_log. It then asks other nodes for the
- * names that preview_next_nameless lists. Finally it calls preview_write. */
+ * So the caller works in three steps. It passes pages of the log to preview_take_log. It then gets the name of each
+ * user that preview_next_nameless lists, from this node or another. Finally it calls preview_write. */
 #pragma once
 
 #include "lock/rules.h"
@@ -30,6 +30,6 @@ bool preview_next_nameless(const struct preview *preview, const struct replica *
 /* Records the name of a user. The parameters "node" and "uid" are values that preview_next_nameless has returned. */
 void preview_take_name(struct preview *preview, uint64_t node, uint32_t uid, const char *name);
 
-/* Appends one line for each user whom the changed rule would refuse. dlock.h describes the fields at
- * DLOCK_OP_PREVIEW. */
+/* Appends one line for each user whom the changed rule would refuse. A user who has asked through several nodes can
+ * have a line for each. dlock.h describes the fields at DLOCK_OP_PREVIEW. */
 void preview_write(const struct preview *preview, const struct replica *replica, struct bytes *text);

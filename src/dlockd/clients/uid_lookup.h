@@ -19,5 +19,5 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names);
 
 /* Gets the name from the cache. If it is not there, this returns false and leaves *ret_name unchanged. */
 bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name);
-/* Works like uid_lookup_recall, but also begins a lookup if the name is not in the cache. */
+/* Works like uid_lookup_recall, but also tries to begin a lookup if the name is not in the cache. */
 bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name);
