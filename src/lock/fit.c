@@ -6,7 +6,7 @@
 #include "lock/record.h"
 
 /* True if the change's session is open, belongs to the change's client, and can take more locks. A session with the
- * flag "lease" was made for one lock only. */
+ * flag "lease" was made for the locks of one request, and takes no others. */
 static bool has_session(const struct lock_table *table, const struct lock_change *change)
 {
         const struct session_record *session = lock_table_get_session(table, change->session);
@@ -35,7 +35,7 @@ static bool has_hold(const struct lock_table *table, const struct lock_change *c
         if (!hold)
                 return false;
         /* An operator can break any hold at once, with change->now. Without that flag, the hold must have no session,
-         * or a session that was made for this hold only. */
+         * or a session with the flag "lease". */
         if (change->kind == LOCK_CHANGE_BREAK)
                 return change->now || !hold->session || hold->session->lease;
         if (change->kind == LOCK_CHANGE_EXTEND)

@@ -26,7 +26,7 @@ enum subject {
         WANT,    /* it asks for a lock in a session: the session's id and the lock's name */
         HOLD,    /* it ends or changes a hold or a waiter: the token, or the waiter's id */
         TIME,    /* it extends a fixed lease: the token */
-        PERIOD,  /* it may reset a period: the token of the grant that began the period */
+        PERIOD,  /* it may reset a period: the token in the record of that period */
         SESSION, /* it ends a session: the session's id */
         CLIENT,  /* it uses a client id: that id, and the result of names_client */
         REQUEST, /* it was made for a request: the handle, which is the first part of the request's id */
@@ -65,7 +65,7 @@ struct lock_flight {
         struct mark_tree marks[TREES];
         TAILQ_HEAD(, mark) order; /* all marks, ordered by index */
         uint64_t applied, last;   /* the last applied and the last appended index */
-        /* The indexes of the last entry that may end a session, and of the last entry that may begin a lock-delay. */
+        /* The indexes of the last CLOSE, EXPIRE or EVICT, and of the last entry for which may_delay was true. */
         uint64_t last_end, last_delay;
         struct lock_account_tree accounts; /* what the entries of each user add to each count */
         size_t adds[LOCK_LIMIT_END];       /* what the entries of all users add to each count */
@@ -207,8 +207,8 @@ static bool names_client(const struct lock_table *table, const struct lock_chang
                (principal_is_remote(client.principal) && !principal_is_remote(change->principal.text));
 }
 
-/* True if this change may begin a lock-delay. That happens when a session with a lock-delay expires or is evicted, but
- * not when its own client closes it (L1). */
+/* True if this change may expire or evict a session that has a lock-delay. No lock-delay begins if a client closes its
+ * own session (L1). */
 static bool may_delay(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_session_view session;
@@ -247,7 +247,7 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 flight->last_end = index;
         if (may_delay(table, change))
                 flight->last_delay = index;
-        /* An entry that the leader makes by itself, such as an expiry, has no request and no user. */
+        /* An entry that the leader makes by itself, such as an expiry, has no request id, and is charged to no user. */
         if (lock_change_is_leaders(change->kind))
                 return;
         add_request(flight, change);

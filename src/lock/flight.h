@@ -28,7 +28,8 @@ void lock_flight_clear(struct lock_flight *flight);
 
 /* --- what the entries in flight may change --- */
 
-/* True if an entry in flight may change who holds this lock, or who waits for it. */
+/* True if an entry in flight names this lock, and so may change who holds it or waits for it. The end of a session can
+ * free the lock without naming it, so ask lock_flight_ends too. */
 bool lock_flight_moves(const struct lock_flight *flight, const struct lock_name *name);
 /* True if a GRANT is in flight for this lock. With that entry, the leader gives the lock to its first waiter. */
 bool lock_flight_lets_in(const struct lock_flight *flight, const struct lock_name *name);
@@ -40,15 +41,16 @@ bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id);
 /* True if an entry in flight gives a new end to the fixed lease with this token. */
 bool lock_flight_extends(const struct lock_flight *flight, uint64_t token);
 /* True if an entry in flight may reset a period, which means that it ends the period early. A period is the time in
- * which a lock must not be used again. "token" is the token of the grant that began the period. */
+ * which a lock must not be used again. "token" is the token in the record of that period. */
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
-/* True if an entry in flight ends this session. The second function asks the same about any session. */
+/* True if an entry in flight names this session in order to end it. The second function is true if any CLOSE, EXPIRE or
+ * EVICT is in flight. */
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
 bool lock_flight_ends_some(const struct lock_flight *flight);
 /* True if an entry in flight ends this session, or if the session has ended and the leader is still freeing its locks.
  * Nothing is decided about those locks in the meantime (T7). False for session 0, which means "no session". */
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
-/* True if an entry in flight may begin a lock-delay, during which nobody gets the lost lock. */
+/* True if an entry in flight may expire or evict a session that has a lock-delay. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
 /* True if an entry in flight may assign this client id to a user. An id is assigned by the first entry that uses it.
  * The table forgets ids that own nothing. So if the id is not in the table now, the result is true for any entry in
@@ -66,7 +68,8 @@ bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
 /* A shared lock or a semaphore can have several holders, and "slots" is their maximum number. If all entries in flight
  * for this lock only add a holder, and all ask for the given number of slots, this function returns the number of these
- * entries. Otherwise it returns SIZE_MAX. */
+ * entries. Otherwise it returns SIZE_MAX. Entries that are already applied still count, until no entry for this lock is
+ * in flight. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
 /* Marks a lock as "closed". The leader does that when a request for the lock has to wait for the entries in flight.

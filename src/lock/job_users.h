@@ -4,8 +4,8 @@
  * else's job. So only root and the job's owner may change its schedule, pause it or remove it.
  *
  * A job with a schedule stores its owner. A job without a schedule belongs to root if root has made any of its recorded
- * runs, and otherwise to the user of its last run. Users are compared by their uid, without the host, because a job
- * runs on many hosts.
+ * runs, and otherwise to the user of its last run. Root's repeats of another user's job do not count here. Users are
+ * compared by their uid, without the host, because a job runs on many hosts.
  *
  * After a run, a job must not run again for some time, called its period. A "reset" ends the period early. It allows
  * one extra run, which is called a "repeat".

@@ -1,7 +1,7 @@
 /* outcome.h - the outcome of a request. It travels from the leader's decision to the client's node.
  *
- * dlockd/clients/outcome.c turns an outcome into the client's answer. If only some requests can have an outcome, its
- * comment begins with their names, such as PREEMPT. "No" is a normal negative answer, and "rejected" means that the
+ * dlockd/clients/outcome.c turns an outcome into the client's answer. If the comment of an outcome begins with names
+ * such as PREEMPT, those are the requests that get it. "No" is a normal negative answer, and "rejected" means that the
  * request is not allowed or not possible. .owner, .token and .index are the fields of struct lock_answer, which hold
  * the details.
  *
@@ -11,15 +11,15 @@
 
 #include "base/name.h"
 
-/* The numbers up to LOCK_OTHER_LEASE are sent between nodes, so a number must never get another meaning. */
+/* Most numbers up to LOCK_OTHER_LEASE are sent between nodes, so a number must never get another meaning. */
 enum lock_outcome {
         LOCK_YES = 1,
         /* PREEMPT, no: the lock is held by the client .owner, which may be the asking client itself. If the request was
          * for several locks, .owner holds one of them. If .owner is empty, the lock is reserved for a waiter that also
          * waits for other locks. */
         LOCK_HELD = 2,
-        /* RELEASE, KEEP, no: the asking client does not hold the lock with the token that the request names. BREAK, no:
-         * nobody holds the lock with that token. */
+        /* No: the asking client does not hold the lock with the token that the request names. For a BREAK, nobody holds
+         * the lock with that token. For a REMOVE_JOB, or a DUE without a token, there is nothing to change. */
         LOCK_NOT_OWNER = 3,
         LOCK_FOREIGN_CLIENT = 4, /* rejected: the client id belongs to another user */
         /* Rejected: a limit was reached. .token is the enum lock_limit, plus LOCK_LIMIT_OF_USER if it is the limit of
@@ -31,11 +31,12 @@ enum lock_outcome {
         LOCK_NO_LEADER = 7,
         LOCK_NOT_LEADER = 8, /* between nodes only: this node does not lead, so ask another one */
         /* The session has ended, or it is not this client's. A PREEMPT also gets this outcome if its session was made
-         * for a single lease, because no other lock can join such a session. A KEEP also gets it if an operator broke
-         * the lease. */
+         * for a single lease, because no other lock can join such a session. A RENEW, KEEP, EXTEND, BEGIN or DUE also
+         * gets it if an operator broke the lease. */
         LOCK_NO_SESSION = 9,
-        /* PREEMPT, BEGIN, no: the lock may be used only once in each period, as with --once-per, and was already used
-         * in this one. .owner and .token identify the hold that used it. */
+        /* PREEMPT, BEGIN, DUE, no: the lock may be used only once in each period, as with --once-per, and was already
+         * used in this one. .owner and .token identify the hold that used it. A run is also refused in this way if its
+         * job is paused, or if its due time is done. */
         LOCK_TOO_SOON = 10,
         /* PREEMPT, rejected: the cluster was just restored or recovered. It grants nothing until the leases of the old
          * cluster have surely expired. */
@@ -59,11 +60,11 @@ enum lock_outcome {
         LOCK_BROKEN = 19,
         LOCK_GUEST = 20,      /* rejected: users on a guest may not do this */
         LOCK_OLD_MEMBER = 21, /* rejected: some member runs a version that does not know this request */
-        /* PREEMPT, rejected: a rule forbids it. .token is the index of the entry that set the rule. .owner is the name
-         * of the refused user, or empty for a client over TCP. */
+        /* Rejected: a rule does not allow this user to use the lock. .token is the index of the entry that set the
+         * rule. .owner is the name of the refused user, or empty for a client over TCP. */
         LOCK_FORBIDDEN = 22,
-        /* PREEMPT: a rule needs the user's name, so the client's node must look it up and ask again. A client gets this
-         * outcome only if that lookup takes too long. */
+        /* A rule needs the user's name, so the client's node must look it up and ask again. A client gets this outcome
+         * only if that lookup takes too long. */
         LOCK_NAMELESS = 23,
         /* DUE, REMOVE_JOB, rejected: the job belongs to another user. */
         LOCK_FOREIGN_JOB = 24,
@@ -82,16 +83,18 @@ enum lock_outcome {
 
 /* A node gives up on a request that is too old (A1), and it measures that in cluster time. But a node's cluster time
  * jumps forward when the node catches up with the log, so a new request can look old. Therefore, if such a request has
- * had no effect, the node answers LOCK_NO_LEADER with LOCK_SEND_AGAIN in .token. The client checks its own clock, and
- * sends the request again if there is still time. */
+ * had no effect, the replica answers LOCK_NO_LEADER with LOCK_SEND_AGAIN in .token. The client never sees that answer:
+ * finish_change in dlockd/clients/dispatch.c closes the connection instead. The client then connects again, and repeats
+ * the request if its deadline has not passed. */
 #define LOCK_SEND_AGAIN 1
 
 /* An outcome and its details. Unused fields are zero. */
 struct lock_answer {
         enum lock_outcome outcome;
-        uint64_t token;            /* the token of the hold, or the id of the waiter or session */
+        uint64_t token;            /* a hold's token, or a waiter's or session's id; some outcomes above differ */
         uint64_t index;            /* the log index that the answer is based on */
         uint64_t until_cluster_ms; /* LOCK_DELAYED: when the lock-delay ends */
-        /* The client that holds the lock, or a newly assigned client id. It is empty if there is none to report. */
+        /* The client that holds the lock, or a newly assigned client id. It is empty if there is none to report. With
+         * LOCK_FORBIDDEN, it is the name of a user. */
         struct client_id owner;
 };

@@ -30,8 +30,9 @@ static bool is_over(const struct lock_change *change, enum lock_limit limit, boo
 }
 
 /* True if the change should be accepted although a limit is reached. Expired records are removed only while an entry is
- * applied, so a full table that refused every request would stay full for ever. So if the table has expired records and
- * no other request is in flight, the leader accepts this request. Applying its entry then removes expired records.
+ * applied, so a full table that refused every request would stay full for ever. So if some of the records that this
+ * limit counts have expired, and no other request is in flight, the leader accepts this request. Applying its entry
+ * then removes expired records.
  *
  * Each request adds one result, so the number of results in flight is the number of requests in flight. */
 static bool will_forget(const struct lock_table *table, const struct lock_flight *flight, enum lock_limit limit,
@@ -41,8 +42,9 @@ static bool will_forget(const struct lock_table *table, const struct lock_flight
                lock_table_has_old((struct lock_table *)table, limit, cluster_ms);
 }
 
-/* True if this request is for a watched job: one with a schedule, --every or --once-for. Such a job does not work
- * without its record, which stores its next due time, the time of its last success, or the key of --once-for. */
+/* True if this request is for a job with a schedule, --every or --once-for. For the limits, all three kinds count as
+ * "watched". Such a job does not work without its record, which stores its next due time, the time of its last success,
+ * or the key of --once-for. */
 static bool is_watched(enum lock_change_kind kind, uint16_t run)
 {
         return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
@@ -98,8 +100,8 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
         bool is_root = is_trusted_root(user);
 
-        /* A job that has a record needs no new record. dlock's own jobs, such as its alarms, always get a record, so
-         * that other jobs cannot crowd them out. */
+        /* A job that has a record needs no new record. If root runs one of dlock's own jobs, such as an alarm, that job
+         * always gets a record, so that other jobs cannot crowd it out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
         /* Each user may have one share of the cluster's limit, and LIMIT_USERS is the number of shares. */

@@ -1,9 +1,9 @@
 /* quota.h - checks a request against the limits of the cluster and of its user. Internal to lock/.
  *
  * The cluster can hold only so many locks, sessions, waiters, periods (job.h), stored results of requests (repeat.h)
- * and jobs. A user other than root may have a quarter of each, so that one user cannot stop the others. Such a user
- * also has a limit on the total size of its lock names and of the descriptions of its holders. account.h does the
- * counting.
+ * and jobs. One user may have a quarter of each, so that it cannot stop the others. A user also has a limit on the
+ * total size of its lock names and of the descriptions of its holders. Root has no limits of its own, except on a
+ * guest. account.h does the counting.
  *
  * Only the leader checks a limit, when it decides. Applying an entry checks no limit, so nodes whose versions have
  * different limits still get the same table.

@@ -11,7 +11,8 @@
 #include "lock/decide.h"
 
 /* Returns false if the request is new, and leaves the decision unchanged. Otherwise it fills in the decision, and
- * returns true. A copy of a request gets the earlier answer. A request whose result is no longer known gets
- * LOCK_UNKNOWN. Only a CANCEL of a request that waits in a queue makes a new entry. */
+ * returns true. A copy of a request gets the earlier answer. A request that may be a copy, but whose result is no
+ * longer known, gets LOCK_UNKNOWN. The decision makes a new entry only for the CANCEL of a request that was queued and
+ * has not got its lock. */
 bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, struct lock_decision *decision);
