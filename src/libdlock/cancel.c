@@ -47,7 +47,7 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         request->wait_ms = doubt->wait_ms;
         request->ttl_ms = doubt->ttl_ms;
         request->timeout_ms = dlock->timeout_ms;
-        /* If the preempt got a place in the queue, the cancel removes that waiter at once. */
+        /* If the node answers that the preempt waits in the queue, this flag makes the library remove the waiter. */
         request->given_up = true;
         /* Send a CANCEL instead of the preempt itself. "kept" and "kept_answer" are what the caller is told if the
          * cancel succeeds. */

@@ -30,14 +30,15 @@ struct dlock_doubt {
  * not limit the number of such requests, so the caller must. If "client" is NULL, the function uses the client id of
  * the struct dlock, and the usual limit applies. */
 int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dlock_request *request, size_t size);
-/* A preempt that wants to wait may time out before it gets a place in the lock's queue. By default, the library then
- * sends it again. After this function has been called, such a preempt ends at its first timeout instead. */
+/* A preempt that wants to wait may time out before it gets a place in the lock's queue, or lose its place because its
+ * lease expires. By default, the library then sends it again. After this function has been called, such a preempt ends
+ * instead. */
 void dlock_ask_once(struct dlock *dlock);
 /* Gets the doubt for the answer that dlock_next has just returned. Returns false unless that answer belongs to a
  * preempt and is DLOCK_UNKNOWN. */
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);
-/* Cancels the preempt that the doubt names. Returns the id of the cancel, or -errno as dlock_submit does. The answer to
- * the cancel is one of these:
+/* Cancels the preempt that the doubt names. Returns the id of the cancel, or -errno. The answer to the cancel is one of
+ * these:
  *   DLOCK_NO                           The preempt was not granted, and never will be.
  *   DLOCK_YES                          It was granted, so release the token.
  *   DLOCK_UNKNOWN, DLOCK_UNREACHABLE   The doubt remains.

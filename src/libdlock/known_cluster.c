@@ -82,10 +82,10 @@ static struct id128 read_generation(const struct servers *servers)
 /* Up to version 1.2.0, each user had a single file, with one cluster id and no address. The cluster in that old file is
  * called "unplaced". This function reads its id.
  *
- * A handle expects the unplaced cluster if none of the handle's addresses has a file yet. Once that cluster has
- * answered somewhere, its address is known, and the old file must be ignored. But the old file cannot be deleted,
- * because older programs still read it. So remember_cluster writes a marker file, whose key is the cluster's id. If the
- * marker exists, this function returns -ENOENT. */
+ * A handle expects the unplaced cluster if none of the handle's addresses has a file yet, and read_generation returns
+ * the null id. Once that cluster has answered somewhere, its address is known, and the old file must be ignored. But
+ * the old file cannot be deleted, because older programs still read it. So remember_cluster writes a marker file, whose
+ * key is the cluster's id. If the marker exists, this function returns -ENOENT. */
 static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
@@ -102,8 +102,8 @@ static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES]
         return 0;
 }
 
-/* Finds the cluster that the user remembers for these servers. Returns 0, an error of state_read, -ENOENT if none of
- * the addresses is known, or -EXDEV if different clusters have answered at them. */
+/* Finds the cluster that the user remembers for these servers. That may be the unplaced cluster. Returns 0, an error of
+ * state_read, -ENOENT if no cluster is known for them, or -EXDEV if different clusters have answered at them. */
 static int recall_cluster(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
                           char problem[STATE_ERROR_BYTES])
 {
@@ -135,8 +135,8 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
         return 0;
 }
 
-/* Records that the cluster "id" has answered at the address to which the handle is connected. Returns the cluster that
- * is recorded for the address. The result differs from "id" if another process of this user has recorded another
+/* Records that the cluster "id" has answered at the address to which the handle is connected. Returns "id", even if no
+ * file was written. But it returns the recorded cluster instead if another process of this user has recorded another
  * cluster first. */
 static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
@@ -169,7 +169,7 @@ static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 
         dlock->generation = read_generation(&dlock->servers);
         r = recall_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
-        /* -EACCES is no error: a user without a home directory just remembers nothing from one program to the next. */
+        /* -EACCES is no error: a user who may not read the files just remembers nothing between programs. */
         if (r < 0 && r != -ENOENT && r != -EACCES && r != -EXDEV)
                 return r;
         dlock->cluster_kept = r == 0;
@@ -186,8 +186,8 @@ int identity_load_cluster(struct dlock *dlock)
         return r < 0 ? set_error(dlock, r, "cannot read the cluster id of this user: %s", problem) : 0;
 }
 
-/* True if different clusters have answered at the handle's addresses. The files are read again first, because the user
- * may have run "dlockctl forget-cluster" in the meantime. */
+/* True if different clusters have answered at the handle's addresses. Before it returns true, it reads the files again,
+ * because the user may have run "dlockctl forget-cluster" in the meantime. */
 bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         if (dlock->mixes_clusters)
@@ -203,7 +203,7 @@ bool identity_reread_cluster(struct dlock *dlock)
         char problem[STATE_ERROR_BYTES];
         int r;
 
-        /* A handle that holds locks stays with its cluster.
+        /* A handle that is renewing a lease or a session stays with its cluster.
          *
          * cluster_kept is false if the handle's cluster was never saved in a file. For such a handle, a missing file
          * does not mean that the user ran "dlockctl forget-cluster". So it stays with its cluster too, unless the
@@ -263,8 +263,8 @@ int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
                 return set_error(dlock, -EINVAL, "buffer too small for a cluster id: expected %d bytes",
                                  ID128_TEXT_BYTES);
         r = recall_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
-        /* The addresses do not identify one cluster. If the handle has made no request yet, report the cluster that
-         * this user has recorded last, at any address. */
+        /* These two errors mean that the user knows no cluster at the handle's addresses, or several. If the handle has
+         * made no request yet, report the cluster that this user has recorded last, at any address. */
         if ((r == -ENOENT || r == -EXDEV) && !dlock->submitted)
                 r = state_read_last_cluster(&id, problem);
         if (r < 0)

@@ -274,8 +274,9 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
         while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
         }
         /* ssh passes on the exit status of the remote command. "dlockctl relay" exits with RELAY_EXIT_NO_NODE if its
-         * node is gone, and a status from 128 up comes from a signal or from ssh itself. Every remaining status means
-         * that no relay ran: the shell did not find dlockctl, dlockctl is too old, or sshd forces another command. */
+         * node is gone, and a status from 128 up comes from a signal or from ssh itself. Every remaining status is
+         * taken to mean that no relay ran: the shell did not find dlockctl, dlockctl is too old, or sshd forces another
+         * command. */
         is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
         /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host. */
