@@ -7,7 +7,7 @@
 
 #include "replica/replica.h"
 
-/* Asks the members in the replica's configuration, and prints their answers as lines of "dlockd --facts". It takes at
- * most three seconds, and returns 0 or -errno. "own" is the id of the member that is rescued, which is not asked. Pass
- * 0 if there is none. "end" is the end of the replica's log. "scratch" is a directory for a temporary key. */
+/* Asks the members in the replica's configuration, and prints their answers as lines of "dlockd --facts". It takes up
+ * to about three seconds, and returns 0 or -errno. "own" is the id of the member that is rescued, which is not asked.
+ * Pass 0 if there is none. "end" is the end of the replica's log. "scratch" is a directory for a temporary key. */
 int survey_print(struct replica *replica, uint64_t own, struct raft_acked end, const char *scratch);
