@@ -16,9 +16,10 @@ struct gossip {
 };
 
 void gossip_collect(const struct daemon *daemon, struct gossip *ret_gossip);
-/* True if another member names the given node as its leader. A leader names itself. */
+/* True if another member names the given node as its leader. A leader names itself. Members name their leader only
+ * while they, or a member linked to them, search for one. */
 bool gossip_leads(const struct gossip *gossip, uint64_t node);
-/* True if another member has a link to the given node. */
+/* True if another voter reports a link to the given node. Learners do not report their links. */
 bool gossip_is_linked(const struct gossip *gossip, uint64_t node);
 /* Returns an address at which another member has reached the given node. It skips the address in the parameter "known",
  * which may be NULL. Returns NULL if there is no other address. */

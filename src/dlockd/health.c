@@ -78,7 +78,8 @@ static void check_log(const struct daemon *daemon)
 }
 
 /* Reports a node that listens on an address that its host does not have. systemd binds the socket to such an address
- * without an error. No other node can then reach this one, so it has only the links that it dials itself. */
+ * without an error. No other node can then reach this one, so it has only the links that it dials itself. A node with
+ * the setting "advertise" is not checked. */
 static void check_address(const struct daemon *daemon)
 {
         const struct address *peers = &daemon->config.peers;

@@ -1,8 +1,8 @@
 /* health.h - a node checks itself for faults that keep its clients from getting locks. Some faults do that at once
  * (O14), and others only after the leader has changed (O15).
  *
- * Other nodes only see whether this node answers. Only the node itself can see that it has too many connections, does
- * not catch up, or listens on a wrong address. It reports these faults as troubles of its host. */
+ * A node may have too many connections, fail to catch up, or listen on a wrong address. It can still answer the other
+ * nodes then, so it must report these faults itself, as troubles of its host. */
 #pragma once
 
 #include "dlockd/daemon.h"

@@ -15,7 +15,7 @@ struct metrics {
         uint64_t entries;                /* entries applied since the start, without those in snapshots */
         uint64_t applied;                /* the index up to which "entries" has counted */
         uint64_t requests;               /* requests read from clients */
-        uint64_t messages;               /* messages sent to other nodes */
+        uint64_t messages;               /* the replica's messages to other nodes */
         uint64_t answers[LOCK_ACCEPTED]; /* answers to changes, by enum lock_outcome */
         uint64_t turned_away[WIRE_REFUSAL_STOPPING + 1]; /* refused connections, by enum wire_refusal_code */
         uint64_t started_ns;                             /* on CLOCK_MONOTONIC */

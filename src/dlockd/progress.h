@@ -6,7 +6,8 @@
  * hang. An idle voter writes one page now and then, to test its disk. Nodes of older versions do not report a hung
  * disk. So each node also watches for the symptom: it knows of new entries, but applies none of them.
  *
- * The result is only for people and monitors. No decision about a lock or a leader depends on it. */
+ * The result is for people and monitors, and for the survey before a restore or a recovery (survey.h). No decision
+ * about a lock or a leader depends on it. */
 #pragma once
 
 #include <stdbool.h>
@@ -32,6 +33,6 @@ void progress_tick(struct daemon *daemon);
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);
 /* Returns true if this voter answers, its disk finishes writes, and its table of locks is not damaged. */
 bool progress_is_working(const struct daemon *daemon, uint64_t node);
-/* Returns true if a change that a client sent to this node now would be committed and answered. Output for people says
- * "majority" only in this case. */
+/* Returns true if this node knows of nothing that keeps a client's change from being committed and answered. Output for
+ * people says "majority" only in this case. */
 bool progress_can_commit(const struct daemon *daemon);

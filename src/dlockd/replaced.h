@@ -21,12 +21,12 @@ struct replaced {
 
 /* Starts the child. Call it before any thread is started. Returns 0 or -errno. */
 int replaced_begin(struct replaced *replaced);
-/* Prints a line for each of this host's other nodes that belongs to the given cluster. It changes nothing, and is a
- * preview of replaced_end. */
+/* Prints a line for each of this host's other nodes that belongs to the given cluster. It changes nothing. */
 void replaced_tell(const struct replaced *replaced, struct id128 cluster);
 /* Disables this host's nodes of the given cluster, which is the old one, and renames their directories. It also
- * disables a dlock-leader that is in no cluster, because that node would create one. It prints a line for each node. If
- * it fails to disable a node, the line says what to do by hand. Nodes of other clusters only get a warning. */
+ * disables a dlock-leader that is in no cluster, because that node would create one. It prints a line for each node
+ * that it disables. If it fails to disable a node, it says what to do by hand. Nodes of other clusters only get a
+ * warning. */
 void replaced_end(struct replaced *replaced, struct id128 cluster);
 /* Tells the child to exit, and waits for it. It does nothing if there is no child. */
 void replaced_done(struct replaced *replaced);

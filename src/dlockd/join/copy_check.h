@@ -18,8 +18,7 @@
 
 struct daemon;
 
-/* Returns true if the database in this directory is a copy, or if all voters of its cluster have started from copies
- * (P14). */
+/* Returns true if the database in this directory is a copy, or if the directory has the file "all-copies" (P14). */
 bool copy_check_may_repeat_tokens(const char *directory);
 /* Deletes the files "origin" and "all-copies". Call it after an operator has restored or recovered the cluster. The
  * next start then trusts the database, and lists no problem. */

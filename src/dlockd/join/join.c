@@ -4,8 +4,8 @@
  * there. Then it writes the node's settings, and moves the files to its state directory. Each step can be repeated, so
  * the operator can run the command again after an interruption.
  *
- * Only the steps that need root's rights run as root. The others run in a child process (as_owner), as the "user of the
- * nodes". That is the Unix user "dlock".
+ * The command normally runs as root. The steps that use the network or open a database then run in a child process
+ * (as_owner), as the "user of the nodes". That is the Unix user "dlock".
  *
  * Each node of a host has a "number", which selects its systemd unit: N for follower N, or 0 for dlock-leader. */
 #include "dlockd/join/join.h"
@@ -348,8 +348,8 @@ int join_become_user(uid_t user, gid_t group)
 }
 
 /* Runs a step as the user of the nodes, in a child process. The steps that talk to the network or open a database run
- * this way, so that hostile data cannot gain root's rights there. The file "joined" is an exception: root reads it
- * itself, to write the settings. */
+ * this way, so that hostile data cannot gain root's rights there. But root itself reads the file "joined", to write the
+ * settings. If work->user is NULL, the step runs in this process. */
 static int as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
@@ -423,7 +423,7 @@ static int write_settings(const struct join *join, const struct edit *edit)
         return EXIT_SUCCESS;
 }
 
-/* Writes the settings that follow from the file "joined" in this directory. */
+/* Writes the settings that follow from the file "joined" in the given directory. */
 static int write_joined_settings(const struct work *work, const char *directory)
 {
         char peers[JOINED_LINE_BYTES], join[JOINED_LINE_BYTES], name[JOINED_LINE_BYTES], role[JOINED_LINE_BYTES];

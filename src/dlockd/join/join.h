@@ -2,8 +2,8 @@
  * to ask the cluster.
  *
  * With a code, the node joins before it runs. "dlockctl join" starts "dlockd --join" (join.c), and afterwards the
- * node's unit. First member_query.c and neighbour.c examine the nodes that the host already has, and state_dir.c checks
- * the new node's directory. Then with_code.c shows the code to the cluster, and joined.c saves the reply. All files are
+ * node's unit. First member_query.c and neighbour.c examine the nodes that the host already has. Then with_code.c shows
+ * the code to the cluster, state_dir.c checks the new node's directory, and joined.c saves the reply. All files are
  * prepared in a directory named "joining", so an interrupted join can be run again.
  *
  * Without a code, the node joins while it runs. discovery.c asks the addresses in the settings, or creates a new
@@ -26,11 +26,12 @@ struct join {
 /* The functions below return an exit status. After a failure, they have printed the reason on stderr. */
 /* Reads the code from standard input. ret_secret gets the SHA-256 of the code's secret. */
 int join_read_code(struct invite_code *ret_code, struct digest *ret_secret);
-/* Changes to this user and group if the process runs as root. Otherwise it does nothing. */
+/* Changes to this user and group. It does nothing if the process does not run as root, or if "user" is root. */
 int join_become_user(uid_t user, gid_t group);
-/* Joins with the code from standard input, and prints the new node's identity. */
+/* Joins with the code from standard input, and prints the new node's identity. If a member already listens on the
+ * address that the new node needs, it makes no node, and prints that member's identity. */
 int join_run(const struct join *join);
-/* Writes two lines into the ini file of a node. The line "peers = ..." gets the parameter "peers", which is the address
- * on which the node listens for other nodes. The line "join = ..." gets join->address. The parameter "number" selects
- * the node: N for follower N, or 0 for dlock-leader. */
+/* Sets two lines in the ini file of a node, by the rules of config/edit.h. The line "peers = ..." gets the parameter
+ * "peers", which is the address on which the node listens for other nodes. The line "join = ..." gets join->address.
+ * The parameter "number" selects the node: N for follower N, or 0 for dlock-leader. */
 int join_set_peers(const struct join *join, unsigned number, const char *peers);

@@ -5,7 +5,7 @@
  *
  * The file "members" has the cluster's configuration and a "voucher". The voucher is a signature of the new node's key,
  * made by the leader that admitted the node. A new node has no log yet. It recognizes the members by this
- * configuration, and they recognize it by the voucher. */
+ * configuration. A member that has missed the join recognizes the new node by the voucher. A guest gets no voucher. */
 #pragma once
 
 #include <stdbool.h>

@@ -1,7 +1,8 @@
 /* joining.h - a node that is not a member asks to become one, with a code (with_code.c) or without (discovery.c).
  *
  * The node makes one attempt after the other. An attempt dials one address, and sends the request to join. If the node
- * at that address is not the leader, it replies with the leader's address, and the next attempt goes there.
+ * at that address is not the leader, it replies with the leader's address if it knows one, and the next attempt goes
+ * there.
  *
  * This module times the attempts, and turns a refusal into a message for people. Its caller does the rest. The caller
  * chooses the addresses and decides when to give up, in the callbacks choose() and failed(). The caller also builds the
@@ -22,7 +23,8 @@ struct joining {
         void (*failed)(void *context, const char *reason, bool is_permanent);
 
         char at[JOINING_ADDRESS_BYTES]; /* the address of the node that is asked */
-        /* The key that the node must have. The TLS handshake checks that. If pin.size is 0, any key will do. */
+        /* The first bytes of the hash of the public key that the node must have. They are checked after the TLS
+         * handshake, which a node on this host normally skips. If pin.size is 0, any key will do. */
         struct peer_pin pin;
         /* True while an attempt is running. */
         bool dialling;
@@ -34,8 +36,8 @@ struct joining {
 void joining_tick(struct joining *joining, struct peer_hub *hub, uint64_t now);
 /* Ends the attempt, and calls the callback failed(). */
 void joining_fail(struct joining *joining, const char *reason, bool is_permanent);
-/* Ends the attempt. The next attempt goes to the given address at once. The node there must own the given key. Pass
- * NULL if its key is not known. */
+/* Ends the attempt. The next attempt goes to the given address at once. "key" is the hash of the public key that the
+ * node there must have, or NULL if that is not known. */
 void joining_go_to(struct joining *joining, const char *address, const struct digest *key);
 
 /* Call it from the hub's callback join_up. "welcome" is the first message of the dialled node. Returns true if that
@@ -45,7 +47,7 @@ bool joining_is_up(struct joining *joining, const struct peer_hello *welcome);
 void joining_ask(struct peer_hub *hub, const struct node_message *request);
 /* Call it from the hub's callback join_message. Returns true if the message is the leader's decision, and stores the
  * decision in *ret_reply. The pointers in *ret_reply point into the buffer "data". For any other message, this function
- * ends the attempt and returns false. Another attempt then follows. */
+ * ends the attempt and returns false. */
 bool joining_read(struct joining *joining, const void *data, size_t size, struct node_message *ret_reply);
 /* Calls joining_fail with a message that explains the leader's refusal. has_code says whether the request had an invite
  * code, because the advice depends on that. */

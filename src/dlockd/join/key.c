@@ -13,7 +13,7 @@
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
 
-/* systemd can pass the key as a credential, which is a file that systemd decrypts for this service alone. Returns true
+/* systemd can pass the key as a credential, which is a file that systemd provides for this service alone. Returns true
  * if there is such a file, and writes its name into "path". */
 static bool find_credential(char path[CONFIG_PATH_BYTES])
 {

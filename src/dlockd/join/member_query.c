@@ -29,7 +29,7 @@
 /* What is known about the node that is examined. "This code" is the invite code on standard input. */
 struct node {
         struct config config;
-        struct tls_key *key; /* NULL: it has no key file */
+        struct tls_key *key; /* NULL: it has no readable key file */
         /* Read from the database. identity.node is 0 if the node is running, if its database is missing or unreadable,
          * or if the database belongs to no cluster. */
         struct store_identity identity;
@@ -63,8 +63,8 @@ static int read_settings(const struct join *join, unsigned number, struct config
 }
 
 /* Reads the node's key and database. The process first switches from root to the user who owns the directory, because
- * SQLite creates files there, and those must not belong to root. As a result, the process is no longer root when it
- * later uses the network. */
+ * SQLite creates files there, and those must not belong to root. If that owner is root, the process switches to the
+ * user "dlock" at the end, so that it does not use the network as root. */
 static int read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
@@ -110,7 +110,7 @@ static int query_cluster(const struct join *join, struct node *node)
 }
 
 /* Returns true if the code was made to replace this node. There are two kinds of such codes: an invite that has the
- * node's name, and the code that the node made for its own successor (rejoin.h).
+ * node's name and a use left, and the code that the node made for its own successor (rejoin.h).
  *
  * The second kind is ignored while the node is running and connected to the cluster. Such a node needs no successor,
  * and the cluster may need its vote. reply.address is empty unless the node is connected. */
@@ -187,15 +187,16 @@ static bool lacks_settings(const struct node *node)
 }
 
 /* Returns the standing of a node whose key the cluster knows:
- *   copy       this host is a copy of the member's host
- *   joined     the node has already joined with this code
+ *   copy       this host is a clone of the member's host, and the original node still runs
+ *   joined     the node has joined with this code, is stopped, and still has the member's database
  *   replaced   the code was made to replace the node, or the node is stopped and has lost the member's database
  *   member     the node can keep running as it is
  *   moved      the node is a member, but must listen on another address
  * For "moved", this function also sets node->peers to the new address. */
 static const char *judge_member(struct node *node)
 {
-        /* is_whole: the node has both the key and the database that the cluster knows for this member. */
+        /* is_whole: the node is stopped, and has both the key and the database that the cluster knows for this member.
+         * The database of a running node cannot be read. */
         bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
 
         if (is_copy(node))

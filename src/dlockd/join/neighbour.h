@@ -42,11 +42,11 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
  * belongs to the same cluster, or to an old cluster that a rescue has replaced by this one. */
 bool neighbour_gives_way(const struct neighbour *member, struct id128 cluster);
 /* If a rescue created the given cluster, this host may still have a node of the old cluster. Finds the name of that
- * node. Returns false if the host has no such node. */
+ * node. Returns false if the host has no such node, or if that node is running. */
 bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char ret_name[LIMIT_NODE_NAME_BYTES + 1]);
 /* Fills a bitmap with the follower numbers that a new node of this cluster may not take. The lowest bit of the first
- * byte stands for follower 1. The new node may take the number of a stopped member that gives way, so that bit stays
- * 0. */
+ * byte stands for follower 1. The new node may take the number of a stopped member that gives way, so that bit stays 0.
+ * If no number is available, all bits are 0. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
 /* Loads the key of the old node that the new node replaces. Returns NULL if there is none. The caller frees the key.
  * There are two kinds of invite code.
@@ -59,8 +59,9 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code);
 /* Chooses the number for a new follower with this name. Returns 0 if there is none.
  *
- * The first choice is a number whose settings already have this name. A stopped member may have that number, if it
- * gives way. The second choice is the lowest number that has no running node, no member and no unreadable database. */
+ * It never chooses the number of a running node or of an unreadable database. The first choice is a number whose
+ * settings already have this name. A stopped member may have that number, if it gives way. The second choice is the
+ * lowest number that has no member. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
 /* Returns true if these settings make a node listen for other nodes at this address. A wildcard such as 0.0.0.0 matches
  * every address with the same port. */

@@ -1,5 +1,5 @@
-/* rejoin.c - keeps the address and key of another voter in a file, and builds the advice for a damaged node from it.
- * See rejoin.h. */
+/* rejoin.c - keeps the address and the key hash of another voter in a file, and builds the advice for a damaged node
+ * from it. See rejoin.h. */
 #include "dlockd/join/rejoin.h"
 
 #include <stdio.h>

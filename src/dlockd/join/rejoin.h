@@ -1,9 +1,9 @@
 /* rejoin.h - prepares the "dlockctl join" command that replaces this node if its database gets damaged.
  *
  * A member may invite its "successor", which is the node that replaces it. The member proves that right by signing with
- * its private key (K6). The join command for this needs the address and the key of another voter, which a damaged
- * database can no longer supply. So a healthy node keeps both in the file "rejoin". The code in the command is no
- * secret, because it works only together with this node's private key. */
+ * its private key (K6). The join command for this needs another voter's address and the hash of its public key, which a
+ * damaged database can no longer supply. So a healthy node keeps both in the file "rejoin". The code in the command is
+ * no secret, because it works only together with this node's private key. */
 #pragma once
 
 #include <pthread.h>
@@ -17,7 +17,7 @@ struct daemon;
 
 /* The content of the file. All zero: no voter is known. */
 struct rejoin_voter {
-        struct digest key;
+        struct digest key; /* the hash of the voter's public key */
         char address[LIMIT_ADDRESS_BYTES + 1];
 };
 

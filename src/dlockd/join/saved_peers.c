@@ -1,7 +1,7 @@
 /* saved_peers.c - reads and writes the file with the addresses of the other members. saved_peers.h says why it exists.
  *
- * The file has one address on each line. It also has the line "bootstrap = now" if the node had that setting when it
- * wrote the file. */
+ * After a comment, the file has one address on each line. It also has the line "bootstrap = now" if the node had that
+ * setting when it wrote the file. */
 #include "dlockd/join/saved_peers.h"
 
 #include <errno.h>

@@ -33,7 +33,7 @@ struct saved_peers {
         pthread_t writer;
         bool is_writing, has_warned;
         bool is_needed; /* without the file, the settings would allow a second cluster */
-        int error;      /* the result of the last write */
+        int error;      /* the result of the last write: 0 or -errno */
 };
 
 /* Reads the file, if it exists. *saved must be zeroed before. */

@@ -21,8 +21,8 @@ struct place {
 
 /* Loads the settings of a node. The parameter "number" selects it: N for follower N, or 0 for dlock-leader. */
 int state_dir_find(const struct join *join, unsigned number, struct place *ret_place);
-/* Checks that a new node of this cluster and name may use the directory. It changes nothing. Call it as the Unix user
- * that runs the nodes, which is normally "dlock". */
+/* Checks that a new node of this cluster and name may use the directory. Call it as the Unix user that runs the nodes,
+ * which is normally "dlock". */
 int state_dir_check(const struct place *place, struct id128 cluster, const char *name);
 
 /* Returns false if a rename must not replace the state directory. Examples are a mount point, and a directory other

@@ -36,7 +36,7 @@ struct attempt {
         struct joining joining;
         struct node_message request;
         uint64_t begin;
-        bool met;            /* a node has proved its key */
+        bool met;            /* a node has answered */
         char waits_for[512]; /* the last reason that was printed */
         enum with_code_outcome outcome;
 };
@@ -51,8 +51,9 @@ static void end_attempt(struct attempt *attempt, enum with_code_outcome outcome)
 
 /* --- one node after the other --- */
 
-/* Chooses the node to dial after a failure, and at the start. That is always the node that made the code, because the
- * leader may have changed meanwhile. The "pin" is the part of that node's key that the code contains. */
+/* Chooses the node to dial after a failure, and at the start. That is always the member at options->address, because
+ * the leader may have changed meanwhile. The "pin" comes from the code: it is the first bytes of the hash of that
+ * member's public key. */
 static bool choose_code_node(void *context)
 {
         struct attempt *attempt = context;
@@ -78,8 +79,8 @@ static bool is_silence(int error, const char *reason)
                strcmp(reason, PEER_REASON_SILENT) == 0;
 }
 
-/* Is called when a connection or a request has failed. It ends the join if the node has the wrong key, if only a person
- * can remove the cause, or if the time is up. Otherwise joining.c tries again. */
+/* Is called when a connection or a request has failed. It ends the join if the first member's key does not match the
+ * code, if only a person can remove the cause, or if the time is up. Otherwise joining.c tries again. */
 static void on_failed(void *context, const char *reason, bool is_permanent)
 {
         struct attempt *attempt = context;
@@ -122,8 +123,8 @@ static void on_timer(void *context, _unused_ uint32_t events)
 /* --- what comes back --- */
 
 /* Chooses the address on which the new node will listen: the local address of the connection to the member. If the
- * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit.
- * Returns false, and ends the attempt, if the address is in use. */
+ * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit. It
+ * also stays empty with only_asks. Returns false, and ends the attempt, if the address is in use. */
 static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
@@ -204,9 +205,9 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
 
 /* The member has redirected this node to the leader. This function checks two things before the leader is dialled.
  *
- * First, the member must have told the leader's key, because only a node with that key may learn the secret. Otherwise
- * the join starts over. Second, the leader must be reachable. If it listens only on the loopback address of another
- * host, the join fails. */
+ * First, the member must have sent the hash of the leader's public key, because only a node with that key may learn the
+ * secret. Otherwise the join starts over. Second, the leader must be reachable. If it listens only on the loopback
+ * address of another host, the join fails. */
 static void check_leader(struct attempt *attempt, const struct address *member)
 {
         struct address leader = dialled_address(attempt);
@@ -310,8 +311,9 @@ static int start_attempt(struct attempt *attempt)
         const struct peer_handler handler = {
                 .context = attempt, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
         };
-        /* With only_asks, the node that answers may be the very node that the question is about. A node refuses a hello
-         * that carries its own incarnation, so this hello gets a random one. */
+        /* With only_asks and no given incarnation, the node that the question is about may be running, and may be the
+         * one that answers. A node refuses a hello that carries its own incarnation, so the hello then gets a random
+         * one. */
         const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
         const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,

@@ -1,11 +1,12 @@
 /* with_code.h - joins a cluster with an invite code, before the new node runs.
  *
  * The new node dials the member that made the code. If that member is not the leader, the new node then dials the
- * leader.
+ * leader. A code for a successor (rejoin.h) names another voter, which is dialled in place of that member.
  *
- * A code has two parts: the first bytes of that member's key, and a secret. The member tells the new node the leader's
- * key. So the new node knows which key to expect at each step, and sends the secret only to a node that proves that it
- * owns this key. Nobody in between learns the secret. The key is not checked if both nodes are on the same host.
+ * A code has two parts: the first bytes of the hash of the dialled member's public key, and a secret. The member tells
+ * the new node the hash of the leader's public key. So the new node knows which key to expect at each step, and sends
+ * the secret only to a node that proves that it owns this key. Nobody in between learns the secret. The key is not
+ * checked if both nodes are on the same host.
  *
  * If the new node asks twice with the same key, the cluster gives the same answer. So an interrupted join can be
  * repeated. */
@@ -22,7 +23,7 @@
 struct with_code_answer;
 
 struct with_code {
-        struct address address; /* the address of the member that made the code */
+        struct address address; /* the address of the member to dial first */
         struct invite_code code;
         const struct tls_key *key; /* the key of the new node */
         bool only_asks;            /* only ask what the cluster knows about this key; the code then has no secret */
@@ -42,10 +43,10 @@ struct with_code {
 struct with_code_answer {
         struct node_message reply; /* usually JOIN_WELCOME; its configuration is copied to "members" */
         struct bytes members;
-        struct id128 incarnation;
+        struct id128 incarnation;               /* the id of the node's database, as sent in the request */
         char address[LIMIT_ADDRESS_BYTES + 16]; /* where the new node listens; "": on loopback only */
         char local_host[LIMIT_HOST_BYTES + 1];  /* the address of this host that reaches the cluster */
-        char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that admitted the new one */
+        char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that has answered */
         char join[LIMIT_ADDRESS_BYTES + 16];    /* the address of that node */
         /* These two are set for WITH_CODE_NO_ADDRESS. "neighbour" has the settings of the node that already listens on
          * the address. Its name is empty if some other program listens there. "problem" is a message for people. */

@@ -19,7 +19,7 @@ struct call {
         bool is_open, is_of_member, has_result;
         uint64_t started_at;
         struct id128 cluster; /* the cluster of the node that has answered; null: no answer */
-        struct digest key;    /* the key of the answering node, as proved by the TLS handshake */
+        struct digest key;    /* the hash of that node's public key, as proved by the TLS handshake */
 };
 
 struct caller {

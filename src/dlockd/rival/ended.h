@@ -3,7 +3,7 @@
  *
  * Suppose that this node is started again while the recovered node is down. Nobody could tell it then that it has been
  * replaced, and the old cluster could come back to life. To prevent that, this node writes the file "replaced" into its
- * state directory. The file has the address and key of the recovered node.
+ * state directory. The file has the recovered node's address and the hash of its public key.
  *
  * While that file exists, a starting node only connects to the recovered node, again and again (call.h). If the
  * recovered node answers as a member of the old cluster, somebody has undone the recovery, and the start continues. */
@@ -18,7 +18,7 @@ struct daemon;
 /* The content of the file. It describes the member on which "dlockctl recover" was run. */
 struct successor {
         struct id128 old_cluster;
-        struct digest key;
+        struct digest key; /* the hash of its public key */
         char address[LIMIT_ADDRESS_BYTES + 1];
         char host[LIMIT_HOST_BYTES + 1]; /* only for messages */
 };

@@ -11,8 +11,9 @@
  *   stopped cleanly, and do not know a node on a new host.
  *
  * Either way, both sides list a problem. But anybody can claim to be a rival, so a claim alone stops no node. The old
- * node first gets a proof. It looks up the member's address and key in its own log, and calls that address. If the
- * answering node owns that key, and is in a cluster that replaces the old one, the old node stops for good (ended.h).
+ * node first gets a proof. It looks up the member's address and the hash of its public key in its own log, and calls
+ * that address. If the answering node owns that key, and is in a cluster that replaces the old one, the old node stops
+ * for good (ended.h).
  *
  * This works after "dlockctl recover", because a recovered node keeps its key. A node that was restored from a backup
  * has a new key, so it can give no such proof. */
@@ -39,7 +40,7 @@ struct rival {
         /* For an old node: the connection that asks a member for the proof. */
         struct call member_call;
         uint64_t member;            /* the member that member_call asks */
-        struct successor successor; /* the address and key of that member, from the log */
+        struct successor successor; /* the address and the key hash of that member, from the log */
         uint64_t proved_at;         /* when that member proved that its cluster replaces this one; 0: no proof */
 
         char seen_where[LIMIT_ADDRESS_BYTES + 1]; /* the address of the rival that the problem names */
