@@ -49,7 +49,7 @@ def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_m
         leader, survivor, _ = cluster.nodes
         tokens = take_locks(leader, "old")
         cluster.wait_until_equal()
-        survivor.kill()
+        cluster.kill()
         assert recover(survivor, "--accept-loss")[0] == 0
         survivor.bring_up()
         take_locks(survivor, "new")
@@ -59,8 +59,10 @@ def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_m
         before = picture(survivor.data)
         assert "delete the -wal" in survivor.refusal() and picture(survivor.data) == before
         subprocess.run(delete, shell=True, check=True)
-        survivor.start()
+        for node in cluster.nodes:
+            node.start()
         cluster.wait_for_voters(3)
+        cluster.wait_until_equal()
         assert survivor.status()["cluster"] == leader.status()["cluster"] and set(held_by(survivor)) == set(tokens)
 
 
