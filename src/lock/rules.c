@@ -121,8 +121,8 @@ bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
 
 /* --- deciding --- */
 
-/* A rule never allows a client that connects over TCP. That holds even for a client on this host, because such a client
- * could be a proxy that asks on behalf of anybody. */
+/* No word of a rule matches a client that connects over TCP. That holds even for a client on this host, because such a
+ * client could be a proxy that asks on behalf of anybody. Root of a trusted host is allowed before this check. */
 static bool is_over_tcp(const struct principal *principal, const struct lock_asker *asker)
 {
         return asker->over_tcp || !principal_is_local(principal->text);
@@ -192,7 +192,7 @@ struct lock_answer lock_rules_judge(const struct lock_rules *rules, const struct
         return (struct lock_answer){ .outcome = LOCK_YES };
 }
 
-/* Returns the rule with this index, or NULL if that rule has been replaced or removed since. */
+/* Returns the rule with this index, or NULL if the table has none, as when that rule was replaced or removed. */
 static const struct lock_rule *find_index(const struct lock_rules *rules, uint64_t index)
 {
         for (size_t i = 0; i < rules->count; i++)

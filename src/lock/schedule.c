@@ -24,9 +24,9 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
         schedule->tries = 0;
 }
 
-/* Moves the alarm time by the difference between the new grace and the old one, but not into the past. The alarm time
- * is not computed anew from now_ms. Otherwise a host that declares the job again every few minutes would postpone the
- * alarm for ever. */
+/* Moves the alarm time by the difference between the new grace and the old one, but not into the past. It does not move
+ * if the job is in trouble or its last run has failed. The alarm time is not computed anew from now_ms. Otherwise a
+ * host that declares the job again every few minutes would postpone the alarm for ever. */
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms)
 {
         if (schedule->alarm_age_ms != 0 && is_well(schedule, now_ms))
