@@ -37,8 +37,8 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
 /* Call this when another node reports what this node once acknowledged to it. The parameter "node" is the id of the
  * reporting node. If this node's log does not reach *acked, this node was rolled back, and restricts its vote. */
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
-/* Returns the last node whose report proved that this node was rolled back, or 0 if none did. *ret_acked gets the acked
- * index that was reported. */
+/* Returns a node whose report proved that this node was rolled back, or 0 if none did. Among several such reports, the
+ * one with the highest acked index counts. *ret_acked gets that index. */
 uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked);
 
 /* Call this if the database file is a copy, and so may be out of date. Call it before Raft handles its first message or
