@@ -1,8 +1,8 @@
 /* admission.c - decides which nodes may link to this one.
  *
- * The configuration lists each member with its public key. A process on another host is accepted as a member only if it
- * proves on the link that it has the matching private key (K1). A process on this host needs no key, because the kernel
- * tells who runs it.
+ * The configuration lists each member with the hash of its public key. The fields "key" and "signer" are such hashes. A
+ * process on another host is accepted as a member only if it proves on the link that it has the matching private key
+ * (K1). A process on this host needs no key if the kernel says that root or this node's user runs it.
  *
  * A node that was off for a while has an old configuration, and would refuse the members that have joined since. Two
  * things prevent that. First, members send each other their newest committed configuration when they link. The receiver
@@ -166,14 +166,14 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
 
 /* --- the keys of members that joined before there were keys --- */
 
-/* A member has sent its public key. The leader records that key in the configuration. */
+/* A member has sent the hash of its public key. The leader records that hash in the configuration. */
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key)
 {
         if (raft_role(replica->raft) == RAFT_LEADER)
                 (void)raft_set_key(replica->raft, node, key); /* if this fails now, the member sends its key again */
 }
 
-/* Sends this node's key to the leader again and again, until the configuration has it. */
+/* Sends the hash of this node's key to the leader again and again, until the configuration has it. */
 void replica_tell_key(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);

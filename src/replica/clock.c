@@ -8,8 +8,8 @@
  * That clock does not help across a restart. So the node also stores the "birth" of the cluster, which is the
  * wall-clock time at which the age was 0. After a restart, the node computes the age from the birth and its wall clock.
  *
- * In an election, each vote carries the voter's age, and the new leader takes the median. So one wrong clock does not
- * change the age. */
+ * In an election, each vote carries the voter's age, and the new leader takes the median, or the lower of two. So with
+ * two or more voters, one clock that is ahead ends no period early. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -9,8 +9,8 @@
  * the nodes of a busy cluster pick the same entries. All versions of dlockd must use the same length. */
 #define SPAN_MS 10000
 /* A node also computes its sum when no entry has come for this time multiplied by the number of members. With five
- * members, that is one second. Each sum is sent to all members, so a larger cluster must wait longer to keep the number
- * of messages per second the same. */
+ * members, that is one second. Each sum is sent to all members, so in a larger cluster a node waits longer, and sends
+ * no more messages per second. */
 #define QUIET_MS_PER_MEMBER 200
 
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node)

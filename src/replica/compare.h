@@ -9,7 +9,8 @@
  * for a moment.
  *
  * If a majority of the voters agrees on a sum that differs from a node's own, that node is outvoted, and counts as
- * damaged (damage.h). This can happen to the leader too. */
+ * damaged (damage.h). This can happen to the leader too. But if the cluster has only one voter, that voter outvotes
+ * only guests. */
 #pragma once
 
 #include "replica/replica.h"
@@ -55,5 +56,5 @@ void compare_reset(struct replica *replica);
 void compare_tick(struct replica *replica);
 /* Call this when the link to a member comes up, ends, or has lost messages. */
 void compare_link(struct replica *replica, uint64_t node);
-/* Handles the report that a member has sent. If that member is damaged and this node leads, a repair begins. */
+/* Handles the report that a member has sent. If that member is damaged and this node leads, a repair may begin. */
 void compare_message(struct replica *replica, uint64_t node, const struct node_sum *told);

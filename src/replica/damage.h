@@ -2,7 +2,7 @@
  *
  * A wrong table could grant a lock twice. So a damaged node applies no entries, decides no requests, and answers
  * nothing from its table. It reports the damage to the other members (compare.c), and the leader repairs it by sending
- * a snapshot (raft/repair.h). The requests of its clients wait until then.
+ * a snapshot (raft/repair.h). Answers that depend on its table wait until then.
  *
  * The damage must also survive a restart. The rows on disk are stored with a checksum, the row "sum" (raft/base_sum.h).
  * If the node has noticed the damage in another way than by that checksum, it stores a wrong checksum on purpose. So

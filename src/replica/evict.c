@@ -2,7 +2,8 @@
  *
  * A user can have millions of records, so an eviction takes many iterations. It has four stages, which scan the
  * sessions, the waiters, the holds and the periods. Each iteration looks at a batch of records, and proposes one entry
- * for each that belongs to the user. Anything that the user acquires after the start of the eviction stays.
+ * for each that belongs to the user. A session that the user opens after the start of the eviction stays, and so do its
+ * locks.
  *
  * A stage begins only when all entries that were appended before it are applied. So it also finds records that have
  * escaped an earlier stage. For example, a waiter may get its lock just before the eviction removes that waiter. The
@@ -22,8 +23,8 @@
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
-/* Starts an eviction. It ends only records that were created up to the log index eviction->until. It goes on only when
- * the entry at eviction->from is applied. */
+/* Starts an eviction. It ends only records that were created up to the log index eviction->until. Its first stage
+ * begins when the entry at eviction->from is applied. */
 void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction)
 {
         *eviction = (struct eviction){ 0 };

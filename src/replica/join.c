@@ -6,12 +6,14 @@
  * - A node with the code of an invite. The invite or the leader normally chooses its name.
  * - A node on the leader's own host, which needs no invite because the kernel vouches for its user. It chooses its own
  *   name. With allow_insecure, nodes on other hosts may join in this way too.
- * - The successor of a member, which proves that it has that member's key, and takes over its name.
+ * - The successor of a member, which shows a signature made with that member's key, and takes over its name.
  *
  * If a member already has the name, the candidate may replace it, but never while that member is connected (K6).
  *
  * One entry adds the candidate as a learner and also counts the use of its invite. So an invite for three nodes can
- * never admit a fourth (K2). The candidate gets the reply JOIN_WELCOME when that entry is committed. */
+ * never admit a fourth (K2). The candidate gets the reply JOIN_WELCOME when that entry is committed.
+ *
+ * The fields "key" and "signer" hold the hash of a public key, and not the key itself. */
 #include <stdio.h>
 #include <string.h>
 
@@ -71,7 +73,7 @@ static enum join_outcome check_key(const struct raft_configuration *configuratio
 }
 
 /* Checks that the invite exists, has a use left, and has not expired. If it is used up, the reply gets the name and the
- * address of the member that has used it. */
+ * address of the member that used it last. */
 static enum join_outcome check_invite(const struct replica *replica, const struct raft_invite *invite,
                                       struct node_message *reply)
 {
@@ -184,10 +186,11 @@ static const struct raft_member *find_former(const struct replica *replica, cons
 /* Returns the newest former member that ran on the candidate's host, or NULL if none is known. Former members are in
  * the list revoked[].
  *
- * A host that joined with a code is recognized by a secret of that host. The first host of a cluster never joined, so
- * it is recognized by its machine id instead. The machine id is weak evidence, so it is ignored in three cases. The
- * first is a candidate that is a guest, because a guest could claim any id. The second is a candidate that asks for a
- * name of its own. The third is an id that former members with different names share, as cloned hosts do. */
+ * A host that joined with a code is recognized by entrance.host, a hash of its secret and its address. If no such hash
+ * matches, the machine id is compared instead. That finds the first host of a cluster, which never joined. The machine
+ * id is weak evidence, so it is ignored in three cases. The first is a candidate that is a guest, because a guest could
+ * claim any id. The second is a candidate that asks for a name of its own. The third is an id that former members with
+ * different names share, as cloned hosts do. */
 static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
                                                       const struct candidate *candidate)
 {
@@ -255,7 +258,7 @@ static bool has_preferred(const struct raft_configuration *configuration)
  *
  * At most one member is "preferred", which means that it should lead. A candidate inherits that flag from the member
  * that it replaces. A new member named "leader" gets the flag if its invite gave it that name, or if no member has the
- * flag yet. */
+ * flag yet. A guest or a witness never gets it. */
 static enum join_outcome make_invited(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_invite *invite = candidate->invite;

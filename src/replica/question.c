@@ -85,7 +85,8 @@ uint64_t question_queue(struct replica *replica, struct question *question, enum
 }
 
 /* Hashes a user to an index of replica->users, with the multiplier of FNV-1a. The index is never 0, which means "no
- * user". Users with the same hash count as one user in the laps. */
+ * user". Users with the same hash count as one user in the laps. So do users who share an account, such as the users of
+ * one guest. */
 static unsigned user_of(const struct replica *replica, const struct principal *principal)
 {
         struct principal account = principal_account(principal);

@@ -20,7 +20,7 @@ struct question;
 /* The queues. Each comment names the event that ends the wait, and says what the question's number means there. */
 enum waits_for {
         /* A change of the leader affects the questions in these queues. */
-        FOR_LEADER, /* a leader can take the question; the number is its place in line */
+        FOR_LEADER, /* a leader can take the question; the number is its lap (question.c) */
         FOR_CHANGE, /* on the leader: another entry is applied, so the question can be decided again */
         FOR_REPLY,  /* the leader replies; the question was forwarded under this number */
         FOR_ROUND,  /* on the leader: a majority answers this round of heartbeats, which proves leadership */
@@ -39,7 +39,8 @@ struct question_kind {
         /* The kind of the answer to a local client, and the kind of the reply to a node that forwarded the question. */
         enum replica_answer_kind answer;
         enum node_message_kind reply;
-        /* Called in each iteration while the question waits FOR_LEADER, if this node leads. */
+        /* Called in each iteration while the question waits FOR_LEADER, if this node leads. The call is put off while
+         * too many entries are in flight (has_capacity in question.c). */
         void (*decide)(struct replica *replica, struct question *question);
         /* Called instead of decide if another node leads, and this node has a link to it. */
         void (*forward)(struct replica *replica, struct question *question);
@@ -47,7 +48,7 @@ struct question_kind {
         void (*wake)(struct replica *replica, struct question *question);
         /* Called when the deadline has passed. */
         void (*expire)(struct replica *replica, struct question *question);
-        /* Called 20 times a second until the deadline. It may be NULL. */
+        /* Called up to 20 times a second until the deadline. It may be NULL. */
         void (*sweep)(struct replica *replica, struct question *question);
 };
 
@@ -115,6 +116,6 @@ void questions_ask(struct replica *replica);
 void questions_wake(struct replica *replica);
 /* Calls the function "expire" of each question whose deadline has passed, and "sweep" of the others. */
 void questions_sweep(struct replica *replica);
-/* Call it when this node stops leading, the leader changes, or the link to the leader goes up or down. was_leader is
- * true in the first of these cases. */
+/* Call it when the leader changes, or when the link to the leader comes up, ends, or has lost messages. was_leader is
+ * true if this node has stopped leading, or leads but has just become damaged. */
 void questions_leader_changed(struct replica *replica, bool was_leader);

@@ -6,7 +6,7 @@
 
 #include "format/principal.h"
 
-/* --- what a new member inherits. Its own word is never enough, because a guest could lie (K4) --- */
+/* --- what a new member inherits. A guest's own word is never enough, because it could lie (K4) --- */
 
 /* True if a member other than "except" has this guest id. The guest id is the node id that appears in the principals of
  * a guest's users. */
@@ -18,9 +18,9 @@ static bool has_guest(const struct raft_configuration *configuration, uint64_t g
         return false;
 }
 
-/* Copies the guest id and the machine id of an earlier member into *users. The guest id is copied only if no other
- * member has it, apart from the member that is being replaced. The machine id is copied only if the newcomer reports
- * the same one. */
+/* Copies the guest id and the machine id of an earlier member into *users. The guest id is copied only if *users has
+ * none yet, and if no member has that id except the one that is being replaced. The machine id is copied only if the
+ * newcomer reports the same one. */
 static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
                     uint64_t guest, uint32_t machine, struct raft_users *users)
 {
@@ -49,7 +49,8 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
         else if (newcomer->address)
                 (void)snprintf(users.address, sizeof(users.address), "%s", newcomer->address);
         /* The newcomer inherits from the member that it replaces. It also inherits from former members, which are in
-         * the list revoked[]: from those of its own host, and from the one whose name its invite gives it. */
+         * the list revoked[]: from those of its own host and, if it replaces no member, from the one whose name its
+         * invite gives it. */
         if (replaced)
                 inherit(configuration, newcomer, raft_member_guest(replaced), replaced->users.machine, &users);
         for (size_t i = configuration->revoked_count; i-- > 0;) {

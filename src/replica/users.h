@@ -5,9 +5,9 @@
  * user gets a new principal when its host becomes a guest or stops being one, and could then no longer release its own
  * locks.
  *
- * To prevent that, the configuration records for each member all the ways in which its host has been identified (struct
- * raft_users). A new member inherits them from the earlier members on its host. The leader then accepts the new
- * principal in the place of the old one. */
+ * To prevent that, the configuration records for each member how its host has been identified (struct raft_users). A
+ * new member can inherit the machine id and the guest's id from the earlier members on its host. The leader then
+ * accepts the new principal in the place of the old one. */
 #pragma once
 
 #include "raft/configuration.h"
@@ -17,7 +17,7 @@ struct users_newcomer {
         const struct raft_member *member;   /* the member that it will become */
         const struct raft_member *replaced; /* the member that it replaces, or NULL */
         const char *place;                  /* the name that its invite gives it, or "" */
-        uint32_t machine;                   /* its machine id, as the newcomer itself reports it */
+        uint32_t machine;                   /* a hash of its machine id, which the newcomer reports */
         const char *address;                /* its address as the leader sees it, or NULL */
 };
 
@@ -30,5 +30,5 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner);
 /* Returns a member that runs on the principal's host, or NULL if none is known. Witnesses are skipped. */
 const struct raft_member *users_find_member(const struct raft_configuration *configuration, const char *principal);
-/* True if the principal is a user of a guest, and that guest's host no longer has a member. */
+/* True if the principal is a user of a guest, that guest is no longer a member, and no member has inherited its id. */
 bool users_is_left_behind(const struct raft_configuration *configuration, const char *principal);
