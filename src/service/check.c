@@ -1,4 +1,4 @@
-/* check.c - forks a child that gives up all rights, runs the command, and writes the result into a pipe.
+/* check.c - forks a child that gives up its privileges, runs the command, and writes the result into a pipe.
  *
  * The command runs as the same user as that child, so it could stop or kill the child. The calling process, the parent,
  * therefore enforces its own time limit, and treats the text from the pipe as untrusted. */

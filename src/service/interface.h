@@ -15,10 +15,11 @@
 int interface_add(const struct floating *floating, uint32_t seconds);
 /* Deletes the address. Returns 0, even if the address was not there, or -errno. */
 int interface_delete(const struct floating *floating);
-/* Tells the neighbours that this host has the address now. Returns 0 or -errno. */
+/* Tells the neighbours that this host has the address now. Only an Ethernet interface sends anything. Returns 0 or
+ * -errno. */
 int interface_announce(const struct floating *floating);
-/* Asks the neighbours whether the address is in use, which takes up to a second. Returns 1 if another machine has it, 0
- * if none has answered, or -errno. */
+/* Asks the neighbours whether the address is in use, which takes up to a second. Returns 1 if another machine has it,
+ * or -errno after a failure. Returns 0 if none has answered, or if the interface is not Ethernet. */
 int interface_probe(const struct floating *floating);
 
 /* Returns a socket on which the kernel reports changes of addresses, for interface_lost_address. Returns -errno after a
