@@ -74,5 +74,7 @@ uint64_t absence_ms(const struct daemon *daemon, uint64_t node)
 {
         if (raft_configuration_votes(replica_members(daemon->replica), node))
                 return reach_absent_ms(daemon->replica, node);
+        /* If the last check did not find the member absent, the difference is 0. But a result of 0 means that the
+         * member is present, so an absent member gets at least 1. */
         return is_present(daemon, node) ? 0 : MAX(daemon->now - find_since(daemon, node), UINT64_C(1));
 }

@@ -43,6 +43,7 @@ static int load_settings(struct config *config)
         if (r < 0)
                 diag_error("%s", error);
         config->is_dev = true;
+        /* The node has one socket for clients. make_directories fills in its address. */
         config->clients.count = 1;
         return r;
 }

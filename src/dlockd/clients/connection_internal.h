@@ -182,9 +182,9 @@ void share_leave(const struct connection *connection);
 /* Returns the user whose unsent answers take the most memory. */
 struct user *share_most_unread(struct connection_table *table);
 /* A local user other than root may use at most half of the node's connections, half of its watches, and half of its
- * awaits. This function checks one of these limits. The parameter "count" is the user's number of watches, for example,
- * and the parameter "most" is the node's limit for watches. Returns true if count is more than half of that limit.
- * Always returns false for root and for remote clients. */
+ * awaits. This function checks one of these limits. For watches, the parameter "count" is the user's number of
+ * watches including the new one, and the parameter "most" is the node's limit for watches. Returns true if count is
+ * more than half of that limit. Always returns false for root and for remote clients. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most);
 /* Finds the local user other than root that has the most connections. Returns their number as a percentage of what one
  * user may have. *ret_user gets the name of the struct user with the most connections, or "". That may also be root or

@@ -153,6 +153,7 @@ const struct watch_owner dispatch_watch_owner = {
 
 void dispatch_remember_waiter(struct connection *connection, uint64_t id)
 {
+        /* The array has a limit. If it is full, the node learns this id only from the client's await. */
         if (connection->waiter_count >= LIMIT_CONNECTION_AWAITS)
                 return;
         ARRAY_RESERVE(connection->waiters, connection->waiter_capacity, connection->waiter_count + 1);

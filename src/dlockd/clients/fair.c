@@ -4,6 +4,7 @@ void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item
 {
         if (item->lane)
                 return;
+        /* An empty lane is in no queue. It may also be merely zeroed, so its list is initialized here. */
         if (TAILQ_EMPTY(&lane->items)) {
                 TAILQ_INIT(&lane->items);
                 TAILQ_INSERT_TAIL(queue, lane, link);

@@ -65,7 +65,13 @@ static bool next_needs_share(const struct connection *connection)
 }
 
 /* Decides whether the node takes the next request of this connection now. Even if the user's share is used up, each
- * connection may have one waiting request, so that every client can renew its lease. */
+ * connection may have one waiting request, so that every client can renew its lease.
+ *
+ * Whatever the share, the node takes nothing in these cases:
+ * - The connection was refused, or its hello waits for a client id.
+ * - connection_hold has paused all reading.
+ * - The connection's waiting LIST and HISTORY requests together already ask for a full page of rows.
+ * - The client has too many unread answers. */
 static bool may_take(const struct connection *connection)
 {
         const struct connection_table *table = connection->table;
@@ -109,6 +115,8 @@ static int receive(struct connection *connection)
         int r;
 
         (void)stream_unread(&connection->stream, &size);
+        /* The caller reads only if the buffer has no whole request. So if READ_BYTES are buffered already, they are
+         * the beginning of one long request, and the buffer may grow to the longest size of a request. */
         limit = size < READ_BYTES ? READ_BYTES : LIMIT_CLIENT_REQUEST_BYTES;
         r = stream_receive(&connection->stream, limit);
         if (r <= 0 && r != -EAGAIN)
@@ -217,11 +225,14 @@ static void send_some(struct connection *connection)
                 connection_close(connection);
                 return;
         }
+        /* has_stalled measures from sent_ms. That time starts again if some bytes were sent now, or if the previous
+         * call left nothing unsent. */
         if (after < before || connection->unread_bytes == 0)
                 connection->sent_ms = table->now;
         if (after < before && connection->unread_bytes > 0)
                 connection->read_ms = table->now; /* the socket was full, so the client must have read */
         stream_shrink(&connection->stream);
+        /* The limits are about memory, so the whole buffer counts, and not just the unsent bytes in it. */
         count_unread(connection, after > 0 ? connection->stream.out.capacity : 0);
         dispatch_offer_page(connection);
         resume_connection(connection);

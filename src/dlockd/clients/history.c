@@ -53,6 +53,8 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
          * could still replace it. */
         while (event && shown < event->entry_count && event->entries[shown]->index <= page.index)
                 shown++;
+        /* If entries were left out, the client gets no more for now. A later request must continue after the applied
+         * index, and not where the store stopped, or it would miss those entries. */
         if (event && shown < event->entry_count) {
                 page.more = false;
                 page.next_after = page.index;

@@ -218,6 +218,9 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 reason = type == WIRE_EXTEND ? "this lock has no fixed lease, so it cannot be extended" : NULL;
                 break;
         case LOCK_NO_SESSION:
+                /* The meaning depends on the request. A PREEMPT has named a session that it cannot use. An AWAIT has
+                 * found that its waiter is gone. The four types in the last branch get this outcome if an operator
+                 * broke the lease. Other requests keep the result from the table. */
                 if (type == WIRE_PREEMPT) {
                         result->outcome = WIRE_REJECTED;
                 } else if (type == WIRE_AWAIT) {
