@@ -126,6 +126,8 @@ void check_start(struct check *check, const char *command, uint64_t limit_ms, co
 
 bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES])
 {
+        /* The pipe does not block. So size is negative while the child runs and has written nothing. It is 0 if the
+         * child has ended without a result, or if no child was forked. */
         ssize_t size = check->pid > 0 ? read(check->result, result, CHECK_RESULT_BYTES - 1) : 0;
 
         if (check->pid == 0 || (size < 0 && clock_monotonic_ms() < check->end_ms))
@@ -139,6 +141,8 @@ bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES])
         sanitize_text(result);
         if (strcmp(result, PASSED) == 0)
                 *result = 0;
+        /* After a timeout the child is still there, and may even be stopped. Kill it in any case, so that waitpid does
+         * not block. */
         if (check->pid > 0 && kill(check->pid, SIGKILL) == 0)
                 (void)waitpid(check->pid, NULL, 0);
         cleanup_close(&check->result);

@@ -1,8 +1,11 @@
 /* check.h - runs the check of a service in the background.
  *
  * The check is the administrator's shell command that tests whether the service works. The supervisor, dlock-check,
- * starts it. The supervisor runs as root. The check runs as the User= of the supervisor's unit, or as root if that is
- * not set. In both cases it inherits neither the supervisor's capabilities nor its file descriptors (V7). */
+ * starts it.
+ *
+ * The supervisor's unit sets User=, but the supervisor runs as root, because its ExecStart= begins with "!". The
+ * supervisor applies User= to the check instead. Without User=, the check runs as root. In both cases the check
+ * inherits neither the supervisor's capabilities nor its file descriptors (V7). */
 #pragma once
 
 #include <stdbool.h>

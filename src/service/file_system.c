@@ -184,6 +184,8 @@ bool file_system_find(const char *device, struct file_system *ret_system)
         if (stat(device, &status) < 0)
                 return false;
         *system = (struct file_system){ .device = device, .number = status.st_rdev, .mounts = "" };
+        /* Find the first process that sees a mount of the file system. For a btrfs, list_mounts also corrects
+         * system->number on the way. */
         do {
                 system->mounter = next_process(processes, device);
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
@@ -200,8 +202,12 @@ bool file_system_confirm_user(const struct file_system *system, pid_t pid)
         struct file_system fresh = { .number = 0 };
         char *seen = "";
 
+        /* The major number is 0 only if list_mounts has found a btrfs. Otherwise system->number is the number of the
+         * block device, which stays valid. */
         if (major(system->number) != 0)
                 return file_system_is_used_by(system, pid);
+        /* list_mounts also sets fresh.number. The mounter may have ended since, so the mounts of the process pid are
+         * tried next. If neither process sees the btrfs, nothing confirms that pid uses it. */
         fresh.mounts = list_mounts(&fresh, system->mounter, device, &seen);
         if (!*fresh.mounts && !*list_mounts(&fresh, pid, device, &seen))
                 return false;

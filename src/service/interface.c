@@ -71,6 +71,8 @@ int interface_add(const struct floating *floating, uint32_t seconds)
 {
         struct request request = request_about(floating, RTM_NEWADDR);
         struct ifa_cacheinfo times = { .ifa_prefered = seconds, .ifa_valid = seconds };
+        /* Only IPv6 uses these flags. Without IFA_F_NODAD, programs could not bind to the address until the kernel had
+         * finished its duplicate address detection. */
         uint32_t flags = IFA_F_NODAD | IFA_F_NOPREFIXROUTE;
 
         request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
@@ -164,6 +166,8 @@ static int send_discovery(int fd, const struct floating *floating, const void *m
         if (is_probe)
                 memcpy(to.sin6_addr.s6_addr + 11,
                        (uint8_t[]){ 1, 0xff, floating->bytes[13], floating->bytes[14], floating->bytes[15] }, 5);
+        /* An announcement is sent from the floating address itself. A probe leaves the source to the kernel, because
+         * this host need not have the address. */
         if (setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof(hops)) < 0 ||
             (!is_probe && bind(fd, (struct sockaddr *)&source, sizeof(source)) < 0))
                 return -errno;

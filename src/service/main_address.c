@@ -131,6 +131,8 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
                  * addresses if the deadline has passed. */
                 if (deadline_ms <= clock_boottime_ms())
                         deadline_ms = 0;
+                /* The addresses are set again in three cases: an address of this host was deleted, the deadline has
+                 * changed, or the last lifetime is due. */
                 if (!interface_lost_address(watch) && deadline_ms == followed_ms && !is_last_lifetime_due(deadline_ms))
                         continue;
                 /* Fail if the first lifetime would be 0. Otherwise this unit would report that it is ready, and the
@@ -174,5 +176,6 @@ int main(int argc, char **argv)
         }
         if (!only_deletes)
                 done = keep_addresses(&addresses, argv[1]);
+        /* The deadline 0 deletes the addresses. That is done even if keep_addresses has failed. */
         return follow_all(&addresses, 0) && done ? EXIT_SUCCESS : EXIT_FAILURE;
 }
