@@ -107,6 +107,7 @@ int checksum_look(int fd)
 {
         int r = read_header(fd, (uint8_t[HEADER_BYTES]){ 0 }, &(off_t){ 0 });
 
+        /* read_header returns 1 or 0 for a backup with or without a checksum. Both are a success here. */
         return MIN(r, 0);
 }
 

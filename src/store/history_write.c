@@ -137,6 +137,8 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
         if (rc != SQLITE_OK)
                 return rc;
         writer->displaced_count += (uint64_t)sqlite3_changes(database->handle);
+        /* When the log loses n entries, the surplus can grow by 2 * n: the table displaced gains up to n rows, and the
+         * log is n rows shorter. */
         return trim_displaced(writer, 2 * rows_max);
 }
 
@@ -217,6 +219,8 @@ static int find_end(struct writer *writer)
                 return rc;
         writer->audited = span.last;
         writer->last_by_operator = writer->last_of_key = bounds.last;
+        /* The table audit can be continued if the entry after span.last has not been trimmed from the log. Entries are
+         * copied only up to the base snapshot, so a span that ends beyond the base snapshot is not trusted. */
         if (span.exists && span.last + 1 >= bounds.first && span.last <= bounds.base)
                 return SQLITE_OK;
         return history_begin_after(writer, bounds.first - 1);

@@ -158,8 +158,11 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
         if (rc != SQLITE_OK && rc != SQLITE_DONE && !is_damage(rc))
                 return rc;
         salvage->log_last = MAX(last.index, base);
+        /* No row was copied. That is fine only if the log really is empty. */
         if (first.index == 0)
                 return rc == SQLITE_DONE && has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
+        /* The copied rows must join the base snapshot: no entry may be missing after it, and the log must not end
+         * before it. */
         if (first.index > base + 1 || last.index < base)
                 return SQLITE_CORRUPT;
         /* If the newest row has a checksum, its next_term of 0 has proved that the log ends there. A row from an older
