@@ -81,7 +81,8 @@ void trouble_look_at_reports(struct bytes *list)
 /* --- units --- */
 
 /* Writes the command that a person can run to start the unit. systemd starts a socket unit only while the socket's
- * service is stopped. So if the socket or its service is active, the command stops both first. */
+ * service is stopped. So if the socket or its service is active, the command stops both first. The socket can be active
+ * here if its file is gone (judge_socket). */
 static void advise_start(struct systemd *systemd, const char *unit, char command[TROUBLE_COMMAND_BYTES])
 {
         _cleanup_free_ char *service = unit_is_kind(unit, ".socket") ? systemd_get(systemd, unit, "Triggers") : NULL;
@@ -157,6 +158,8 @@ static void judge_job(struct systemd *systemd, const char *unit, struct bytes *l
                  text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status), list);
 }
 
+/* Judges a unit that is failed or inactive. An inactive service is not reported just for being stopped. But if the
+ * service is the unit of a job, its last exit status is examined. */
 static void judge_off(struct systemd *systemd, const struct unit *unit, struct bytes *list)
 {
         const char *name = unit->name;
