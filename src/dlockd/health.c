@@ -49,6 +49,7 @@ static void check_connections(const struct daemon *daemon)
                 (void)text_add(text, sizeof(text), "%s clients away, because it has too many connections%s%.*s",
                                percent >= 100 ? "turns" : "will soon turn", *user ? ", most of them from " : "",
                                (int)principal_user_size(user), user);
+        /* From 80% to just below 90%, report() is not called. So the trouble neither begins nor ends there. */
         if (*text || percent < LIMIT_WELL_PERCENT)
                 report(daemon, "connections", FULL_MS, "ss -xtp", text);
 }

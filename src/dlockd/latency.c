@@ -9,6 +9,8 @@ static struct latency_iteration *iteration_at(struct latency *latency, size_t nu
 
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns)
 {
+        /* If the ring is full, extend the newest batch. The new entries get its time, so their durations come out too
+         * long. */
         if (latency->count == LATENCY_ITERATIONS)
                 iteration_at(latency, LATENCY_ITERATIONS - 1)->last = last;
         else
@@ -23,6 +25,7 @@ void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns)
                 uint64_t end = MIN(iteration->last, last);
 
                 histogram_add(&latency->histogram, now_ns - iteration->ns, end - iteration->first + 1);
+                /* If only a part of the batch has been answered, the rest stays in the ring. */
                 iteration->first = end + 1;
                 if (iteration->first <= iteration->last)
                         return;

@@ -15,7 +15,8 @@
 #include "replica/damage.h"
 #include "replica/reach.h"
 
-/* A disk or a log counts as stalled after this time. It is the default timeout of a client. */
+/* A disk or a log counts as stalled after this time at the earliest (see stall_limit_ms). It is the default timeout of
+ * a client. */
 #define STALL_MS 10000
 /* A voter that has written nothing for this long writes a page to test its disk. */
 #define PROBE_MS 20000
@@ -23,7 +24,8 @@
  * nothing about the disk. */
 #define STEP_MS 1000
 
-/* An operator who sets a longer election timeout expects slower disks. */
+/* Returns the time after which a disk or a log counts as stalled: STALL_MS, or the election timeout if that is longer.
+ * An operator who sets such a long timeout expects slower disks. */
 static uint64_t stall_limit_ms(const struct daemon *daemon)
 {
         return MAX((uint64_t)STALL_MS, daemon->config.timeout_ms);

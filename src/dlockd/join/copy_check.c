@@ -184,6 +184,7 @@ void copy_check_iterate(struct daemon *daemon)
         daemon->is_set_back = witness != 0;
         if (!daemon->is_copy)
                 return;
+        /* Remember the result, because another voter stops calling itself a copy once it has caught up or leads. */
         daemon->saw_all_copies = daemon->saw_all_copies || are_all_voters_copies(daemon);
         /* Raft doubts the copied log until this node has caught up with a leader, or has become the leader. */
         if (raft_doubts_log(raft))
@@ -213,6 +214,7 @@ void copy_check_tick(struct daemon *daemon)
                        daemon->config.name, path);
 }
 
+/* raft_set_back keeps naming the lost entry after this node has got it again. So compare it with the commit index. */
 bool copy_check_lacks_entries(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);

@@ -74,6 +74,7 @@ static int prepare_directories(struct work *work, int *ret_fd)
                 return fail("cannot open %s: %s", state, strerror(errno));
         if (flock(*ret_fd, LOCK_EX | LOCK_NB) < 0)
                 return fail("another join of this host is under way; wait for its end");
+        /* Only root must be able to write the settings. Another user may keep them elsewhere (write_settings). */
         if (mkdir(config, 0755) < 0 && errno != EEXIST && geteuid() == 0)
                 return fail("cannot create %s: %s", config, strerror(errno));
         if (access(config, W_OK) < 0 && geteuid() == 0)
@@ -149,6 +150,8 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
         if (outcome != WITH_CODE_DONE)
                 return EXIT_FAILURE;
         answer.neighbour = entered->neighbour;
+        /* JOIN_COPY means that a member has this key, but another database id. That is no fault here. with_code_join
+         * derives the id from the key, which gives the real id only if the neighbour joined with a code. */
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
                 return print_neighbour(&answer, &answer.reply);
         if (answer.reply.join == JOIN_REVOKED)
@@ -241,7 +244,8 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                         return EXIT_FAILURE;
                 options.key = key;
                 /* An earlier join may have left the key of the replaced node in the directory "joining". That key must
-                 * not be used again, because a node with an empty disk must join as a new member (P7). */
+                 * not be used again, because a node with an empty disk must join as a new member (P7). The cluster is
+                 * then not asked. "outcome" stays WITH_CODE_NEW_KEY, so the key is deleted below. */
                 if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
                         outcome = with_code_join(&options, entered);
                 if (outcome == WITH_CODE_DONE && has_vote(entered))

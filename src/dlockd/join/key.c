@@ -44,6 +44,7 @@ int daemon_take_key(struct daemon *daemon)
         bool given = find_credential(path);
         int r;
 
+        /* The key may be loaded already, because several steps of the start call this function. */
         if (daemon->key)
                 return 0;
         if (!given)

@@ -127,7 +127,8 @@ static bool is_named_by_code(const struct node *node)
         return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
 }
 
-/* Returns true if this host has the given IP address. It finds that out by trying to bind a socket. */
+/* Returns true if this host has the given IP address. It finds that out by trying to bind a socket. Only EADDRNOTAVAIL
+ * means no. Another error, such as a port that is in use, counts as yes. */
 static bool is_of_this_host(const struct address *address)
 {
         struct listen_sockets sockets = { 0 };
@@ -176,7 +177,10 @@ static bool is_copy(const struct node *node)
 }
 
 /* Returns true if a join was interrupted before it wrote the settings. The node would then listen only on loopback,
- * although the cluster is on another host. */
+ * although the cluster is on another host.
+ *
+ * "here" is this host's end of the connection to the cluster. The cluster counts as being on another host if "here" is
+ * neither a loopback address nor the address that was dialled. */
 static bool lacks_settings(const struct node *node)
 {
         struct address here = { .kind = ADDRESS_TCP };
@@ -224,6 +228,8 @@ static const char *judge_standing(struct node *node)
                 return node->has_database ? "keyless" : "none";
         if (node->answer.reply.join == JOIN_REVOKED)
                 return "removed";
+        /* Both replies mean that the key belongs to a member. JOIN_COPY says that the question had another database id
+         * than that member has. This does not prove a copy: the real id is unknown while the node runs, for example. */
         if (node->answer.reply.join == JOIN_WELCOME || node->answer.reply.join == JOIN_COPY)
                 return judge_member(node);
         return "unknown";

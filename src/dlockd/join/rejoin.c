@@ -29,6 +29,7 @@ void rejoin_load(struct rejoin *rejoin, const char *directory)
 
         text_add(rejoin->directory, sizeof(rejoin->directory), "%s", directory);
         file = fopen(path_of(directory, REJOIN_FILE, path), "re");
+        /* The last byte is not read. It stays 0, so the address is terminated even if the file is damaged. */
         if (file)
                 (void)!fread(&rejoin->voter, 1, sizeof(rejoin->voter) - 1, file);
 }

@@ -109,12 +109,16 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
         struct config_addresses list = { .count = 0 };
         char text[SAVED_PEERS_TEXT_BYTES];
 
-        /* Members on other hosts come first, because the list has a limited size, and only they keep an empty node from
-         * creating a cluster. */
+        /* Members on other hosts come first, because the list has a limited size, and they protect better. Their
+         * addresses keep an empty node from creating a cluster even if nobody answers there. A member on this host does
+         * so only if it answers. */
         add_members(replica, false, &list);
+        /* At this point the list has only members on other hosts. Addresses in [cluster] join protect as well as the
+         * file does, unless "bootstrap = now" is set (daemon_may_bootstrap). */
         saved->is_needed = list.count > 0 && (config->bootstrap_now || config->join.count == 0);
         add_members(replica, true, &list);
-        /* A new member knows no addresses until it has received the log. Keep the old file until then. */
+        /* A new member knows no addresses until it has received the log. Keep the old file until then. But if this node
+         * is the only member, the empty list is right, and the file is deleted. */
         if (list.count == 0 && replica_members(replica)->count != 1)
                 return;
         format_file(&list, config->bootstrap_now, text);
@@ -129,7 +133,8 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
 
 void saved_peers_tick(struct saved_peers *saved, const struct config *config, struct replica *replica, uint64_t now)
 {
-        /* Look only every LOOK_MS, but write the file at once when the cluster gets its second member. */
+        /* Wait until saved->next, with one exception. If the cluster has a second member and there is no file yet (the
+         * text is empty), write the file at once. */
         if (now < saved->next && (saved->text[0] || replica_members(replica)->count < 2))
                 return;
         saved->next = now + LOOK_MS;

@@ -20,8 +20,8 @@ struct saved_peers {
          * "members".
          *
          * The setting "bootstrap = now" normally makes an empty node create a cluster at once. had_bootstrap_now is
-         * true if the setting was already there in the old cluster. Somebody then forgot to remove it, and the node
-         * ignores it. */
+         * true if the setting was already there in the old cluster. Somebody then forgot to remove it, so the node
+         * still looks for its old cluster first. */
         struct config_addresses members;
         bool is_elsewhere; /* a member was on another host */
         bool had_bootstrap_now;

@@ -101,6 +101,7 @@ bool state_dir_can_be_renamed(const struct place *place)
 
         if (!place->is_usual)
                 return false;
+        /* If statx fails, the directory normally does not exist yet, and a rename can create it. */
         return statx(AT_FDCWD, place->config.directory, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) < 0 ||
                (S_ISDIR(status.stx_mode) && !(status.stx_attributes & STATX_ATTR_MOUNT_ROOT));
 }
@@ -113,6 +114,7 @@ int state_dir_rename(const struct place *place, const char *unfinished)
         retire_state_name(path, ".", KEPT, kept);
         if (rename(unfinished, path) == 0)
                 return EXIT_SUCCESS;
+        /* ENOTEMPTY and EEXIST both mean that the state directory has files. Move it aside, and try again. */
         if ((errno != ENOTEMPTY && errno != EEXIST) || rename(path, kept) < 0)
                 return fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno));
         warnx("kept the earlier state directory as %s", kept);

@@ -96,6 +96,8 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
                                at.host, at.port);
         else
                 (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
+        /* The size of the pin tells which node was dialled. The code has only the first bytes of a hash, while a
+         * redirect to the leader has a whole one. */
         if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
                 fail(attempt,
                      "%s is not the node that made this code; "
@@ -207,7 +209,8 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
  *
  * First, the member must have sent the hash of the leader's public key, because only a node with that key may learn the
  * secret. Otherwise the join starts over. Second, the leader must be reachable. If it listens only on the loopback
- * address of another host, the join fails. */
+ * address of another host, the join fails. A non-empty answer->address shows that the member is on another host
+ * (choose_address). */
 static void check_leader(struct attempt *attempt, const struct address *member)
 {
         struct address leader = dialled_address(attempt);
@@ -263,6 +266,7 @@ static void on_join_message(void *context, const void *data, size_t size)
         struct node_message reply;
 
         if (!joining_read(&attempt->joining, data, size, &reply)) {
+                /* joining_read sets is_chosen if the reply is a redirect to the leader. */
                 if (attempt->joining.is_chosen)
                         check_leader(attempt, &member);
         } else if (reply.join == JOIN_WELCOME || attempt->options->only_asks) {
@@ -277,6 +281,8 @@ static void on_join_message(void *context, const void *data, size_t size)
                 attempt->request.name[0] = 0;
                 joining_ask(attempt->hub, &attempt->request);
         } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
+                /* The offer has been accepted already, and the host was checked with this name. So do not ask for
+                 * another one. */
                 fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
                 end_attempt(attempt, WITH_CODE_NEW_KEY);
