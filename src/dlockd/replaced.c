@@ -41,7 +41,8 @@ static bool systemctl(const char *verb, const char *first, const char *second, c
                waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-/* Moves the state directory of a disabled node to another name, and prints the result. */
+/* Moves the state directory of a disabled node to another name, and prints the result. The directory of the rescued
+ * node is passed too, so that it is not moved if both paths lead to the same directory. */
 static void move_away(const struct replaced *replaced, const struct config *config, const char *unit)
 {
         char kept[RETIRE_STATE_PATH_BYTES];
@@ -157,6 +158,8 @@ void replaced_end(struct replaced *replaced, struct id128 cluster)
         for (uint8_t number = 0; replaced->child != 0 && number <= CONFIG_INSTANCE_MAX; number++) {
                 if (!find_cluster(replaced, number, &config, &found))
                         continue;
+                /* Number 0 is dlock-leader, which could create a cluster if it is in none. A follower that is in no
+                 * cluster creates none, and is left alone. */
                 if (id128_equal(found, cluster) || (number == 0 && id128_is_null(found)))
                         (void)send(replaced->fd, &number, 1, MSG_NOSIGNAL);
                 else if (!id128_is_null(found))

@@ -64,6 +64,7 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
                 (void)store_restore_close(TAKE_POINTER(daemon->store), false, ignored);
                 return r;
         }
+        /* copy_check_start must not take the new file for a copy that a person has put back (join/copy_check.h). */
         copy_check_pass_on_trust(config->directory);
         return store_restore_close(TAKE_POINTER(daemon->store), true, error);
 }
@@ -83,6 +84,8 @@ int salvage_database(struct daemon *daemon, char error[512])
         has_tried = true;
         retire_state_name(config->directory, "/", "dlock.db.damaged", kept);
         r = replace_database(daemon, &content, kept, why);
+        /* Whatever has made the repair fail, the caller gets -EBADMSG, and "error" keeps the store's
+         * message about the damage. A failure with another reason, such as a full disk, is logged here. */
         if (r < 0 && r != -EBADMSG)
                 diag_warning("%s", why);
         if (r < 0)

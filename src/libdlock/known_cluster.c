@@ -45,7 +45,8 @@ static void simplify_path(char *path)
         *to = 0;
 }
 
-/* Writes the address as text. All usual sockets in /run/dlock get the same text, "local". */
+/* Writes the address as text. All usual sockets in /run/dlock get the same text, "local". So does an address with an
+ * empty path, which is how the server "local" is stored. */
 static const char *format_address(const struct address *address, char text[KEY_BYTES])
 {
         struct address simple = *address;
@@ -211,6 +212,8 @@ bool identity_reread_cluster(struct dlock *dlock)
         if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
                 return false;
         r = recall_cluster(&dlock->servers, generation, &id, problem);
+        /* Without cluster_kept, this line is reached only if the generation has changed. A user who may not read the
+         * files must then get the new cluster too. So -EACCES counts as "no cluster is known", and "id" stays null. */
         if (r == -EACCES && !dlock->cluster_kept)
                 r = -ENOENT;
         if ((r < 0 && r != -ENOENT) || id128_equal(id, dlock->cluster))
@@ -218,6 +221,7 @@ bool identity_reread_cluster(struct dlock *dlock)
         dlock->cluster = id;
         dlock->generation = generation;
         dlock->cluster_kept = r == 0;
+        /* min_index is the highest log index that the handle has seen. It means nothing in another cluster's log. */
         dlock->min_index = 0;
         return true;
 }

@@ -43,6 +43,7 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
 
         if (asked->operation == DLOCK_OP_RELEASE)
                 request->run = end_of(asked);
+        /* A begin must have a period, and a preempt may have one. No other operation has a period. */
         if (!begins && (asked->operation != DLOCK_OP_PREEMPT || asked->period_ms == 0))
                 return 0;
         if (!limit_period_is_valid(period_ms))
@@ -74,6 +75,8 @@ int request_set_due(struct dlock *dlock, const struct dlock_request *asked, stru
         if (r < 0)
                 return r;
         request->token = asked->token;
+        /* Some fields of struct dlock_due belong only to certain kinds (dlock.h), and are read only for those. The
+         * struct of a program from before 1.3.0 even ends before "id", the time zone and has_timer. */
         request->due = (struct lock_due){
                 .start = { .before_wall_ms = due->kind == DLOCK_DUE_RUN ? due->before_wall_ms : 0,
                            .due_wall_ms = due->due_wall_ms,

@@ -46,6 +46,8 @@ static int set_rule(struct dlock *dlock, const struct dlock_request *asked, stru
         if (!rule_who_is_valid(who))
                 return set_error(dlock, -EINVAL, "invalid rule: expected up to %d bytes of USER, USER@HOSTS and @HOSTS",
                                  LIMIT_RULE_BYTES);
+        /* A rule has no holder, so the buffer for the holder keeps the copy of the users. The final NUL is copied too,
+         * but is not sent. */
         bytes_put(&request->holder_bytes, who, strlen(who) + 1);
         request->who = request->holder_bytes.data;
         request->who_size = strlen(who);
@@ -125,12 +127,14 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_error(dlock, -EINVAL, "conflicting session and time to live: expected only one of them");
         if ((asked->operation == DLOCK_OP_OPEN || ttl_ms != 0) && (ttl_ms < DLOCK_TTL_MIN || ttl_ms > DLOCK_TTL_MAX))
                 return set_error(dlock, -EINVAL, "invalid time to live: expected %d ms to 24 hours", DLOCK_TTL_MIN);
+        /* The lock-delay is set when a session or lease begins. A renewal has a time to live, but no lock-delay. */
         request->delay_ms = lives && asked->operation != DLOCK_OP_RENEW ? asked->lock_delay_ms : 0;
         if (request->delay_ms > DLOCK_LOCK_DELAY_MAX)
                 return set_error(dlock, -EINVAL, "invalid lock-delay: expected up to %d min",
                                  DLOCK_LOCK_DELAY_MAX / 60000);
         if (request->delay_ms != 0 && ttl_ms == 0)
                 return set_error(dlock, -EINVAL, "lock-delay without a lease: expected a time to live for it");
+        /* A lock with one slot is an exclusive lock, which the protocol writes as 0 slots. */
         request->slots = asked->operation == DLOCK_OP_PREEMPT && asked->slots != 1 ? (uint16_t)asked->slots : 0;
         if (asked->operation == DLOCK_OP_PREEMPT && asked->slots > DLOCK_SLOTS_MAX && asked->slots != DLOCK_SHARED)
                 return set_error(dlock, -EINVAL, "invalid slots: expected 1 to %d, or DLOCK_SHARED", DLOCK_SLOTS_MAX);
@@ -163,6 +167,8 @@ static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, str
                 return set_error(dlock, -EINVAL, "invalid time of a fixed lease: expected 1 ms to 40 days, or never");
         request->fixed = true;
         request->only_longer = asked->operation == DLOCK_OP_EXTEND && asked->only_longer;
+        /* set_session may have added a temporary lease. The fixed lease takes its place, so no KEEP follows the grant.
+         * The protocol sends the time of a fixed lease in ttl_ms. */
         request->keeps = false;
         request->ttl_ms = asked->fixed_ms == DLOCK_FIXED_NEVER ? FIXED_NEVER : (uint32_t)asked->fixed_ms;
         if (asked->ttl_ms != 0 || !lock_fields_agree(&request->fields))

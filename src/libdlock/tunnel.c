@@ -116,7 +116,8 @@ _Noreturn static void become_ssh(const char *const *words, pid_t parent)
 }
 
 /* Returns when ssh or the program has ended, or the program has shut the socket down. The socket is the standard input
- * here, and poll(2) reports its shutdown even though no events are requested. */
+ * here, and poll(2) reports its shutdown even though no events are requested. WNOWAIT leaves the exit status of ssh for
+ * the caller to collect. */
 static void wait_for_end(pid_t ssh, pid_t program)
 {
         struct pollfd ready[] = { { .fd = STDIN_FILENO }, { .events = POLLIN } };
@@ -142,10 +143,12 @@ static void wait_for_end(pid_t ssh, pid_t program)
 _Noreturn static void become_tunnel(const char *const *words, int socket, int errors, pid_t program)
 {
         pid_t self = getpid(), ssh;
+        /* As a status of waitpid(2), this value means "killed by SIGKILL". It stays if ssh cannot be forked. */
         int status = SIGKILL;
 
         (void)setsid();
         (void)prctl(PR_SET_NAME, "dlock-tunnel", 0, 0, 0);
+        /* The processes that ssh leaves behind become children of dlock-tunnel, which waits for them below. */
         (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
         (void)signal(SIGCHLD, SIG_DFL);
         /* If the program had closed its standard files, these two descriptors may be 0, 1 or 2. Move them away first,
@@ -160,6 +163,7 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
         if (ssh == 0)
                 become_ssh(words, self);
         if (ssh > 0) {
+                /* become_ssh does this too, but may not have run yet when the process group is killed. */
                 (void)setpgid(ssh, ssh);
                 wait_for_end(ssh, program);
                 /* Kill the whole process group, which includes the processes of a ProxyCommand. */
@@ -196,6 +200,8 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
                 return -errno;
         ours = ends[0];
         theirs = ends[1];
+        /* dlock-tunnel starts with all signals blocked, and keeps them so. The program's signal handlers therefore
+         * never run in it. become_ssh unblocks the signals for ssh. */
         (void)sigfillset(&all);
         (void)pthread_sigmask(SIG_SETMASK, &all, &before);
         /* As fork(2), but without an exit signal, and without the handlers of pthread_atfork(3). */
@@ -279,7 +285,8 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
          * command. */
         is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
-        /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host. */
+        /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host.
+         * dlock-tunnel exits with 128 + SIGKILL if ssh was killed. */
         if (WIFEXITED(status) && WEXITSTATUS(status) != 0 && WEXITSTATUS(status) != 128 + SIGKILL)
                 failure = read_problem(tunnel->errors, problem);
         (void)close(tunnel->errors);

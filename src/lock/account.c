@@ -1,4 +1,4 @@
-/* account.c - the accounts of the users, in a tree that is sorted by principal. account.h explains them. */
+/* account.c - the accounts of the users, in a tree whose key is the principal. account.h explains them. */
 #include "lock/account.h"
 
 #include <assert.h>

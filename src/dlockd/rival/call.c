@@ -70,6 +70,7 @@ bool call_tick(struct call *call, uint64_t now)
         peer_hub_flush(call->hub);
         if (!call->has_result && now < call->started_at + CALL_MS)
                 return false;
+        /* Without an address, this closes the connection. The hub is kept for the next call_start. */
         peer_hub_join(call->hub, NULL, NULL);
         call->is_open = false;
         return true;

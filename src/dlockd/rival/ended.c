@@ -52,6 +52,8 @@ struct look {
         uint64_t end_ms;
 };
 
+/* Ends the loop when the connection has brought an answer, or has failed after end_ms. After an earlier failure it
+ * dials again, at most once in CALL_AGAIN_MS. */
 static void on_timer(void *context, _unused_ uint32_t events)
 {
         struct look *look = context;

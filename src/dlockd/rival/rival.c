@@ -128,6 +128,8 @@ static void call_former_voter(struct daemon *daemon, struct call *call, const ch
 
         if (call_tick(call, daemon->now) && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
+                /* With these ids in its hello, the connection below is the second one. It is refused and leaves
+                 * call->cluster null, so the connection after it only asks again. */
                 caller.cluster = daemon->identity.cluster;
                 caller.node = daemon->identity.node;
         } else if (call->is_open || daemon->now < call->started_at + CALL_AGAIN_MS ||
@@ -177,6 +179,7 @@ void rival_on_refused(void *context, uint64_t node)
 void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof)
 {
         struct daemon *daemon = context;
+        /* A node that has dialled without TLS has proved no key, and so is not recognized as a member. */
         const struct raft_member *member =
                 digest_is_null(&proof->key)
                         ? NULL
