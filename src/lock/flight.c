@@ -232,7 +232,8 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 add_lock(flight, &change->name, change);
         while (names_view_take(&further, &name))
                 add_lock(flight, &name, change);
-        /* RUN_UNUSED means that the holder never started its command. Such a release resets the period too. */
+        /* RUN_UNUSED means that the holder never started its command. Such a release resets the period too. An EVICT
+         * may be for a hold or for a period, so its token gets both marks. */
         if (only_resets || change->kind == LOCK_CHANGE_EVICT ||
             (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_UNUSED))
                 (void)add_mark(flight, PERIOD, change->token, NULL, 0);

@@ -118,6 +118,8 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
                 return may_amend_as_other(&job, asked, user);
         if (asked->due.kind == 0 || !lock_job_has_schedule_of(&job, asked))
                 return false;
+        /* The request has the job's schedule. But "dlockctl job add" also sets the grace, so that must be the same
+         * too. */
         return asked->due.kind != LOCK_DUE_ADD || asked->due.grace_ms == job.state.schedule.grace_ms;
 }
 

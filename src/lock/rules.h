@@ -44,7 +44,8 @@ void lock_rules_done(struct lock_rules *rules);
 /* --- deciding --- */
 
 /* A quick check, so that a cluster without rules can skip the search. If it returns false, no rule covers any lock of
- * this request. */
+ * this request. The built-in rules apply even if is_active is false, so the first lock's name is compared with their
+ * prefix. For a request with further locks, the result is simply true. */
 static inline bool lock_rules_may_cover(const struct lock_rules *rules, const struct lock_request *request)
 {
         return rules->is_active || request->further.count > 0 ||

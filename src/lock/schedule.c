@@ -29,6 +29,8 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
  * host that declares the job again every few minutes would postpone the alarm for ever. */
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms)
 {
+        /* The new time is MAX(alarm time + new grace - old grace, now). The old grace is subtracted last, so that the
+         * unsigned numbers cannot wrap around. */
         if (schedule->alarm_age_ms != 0 && is_well(schedule, now_ms))
                 schedule->alarm_age_ms =
                         MAX(schedule->alarm_age_ms + grace_ms, now_ms + schedule->grace_ms) - schedule->grace_ms;
