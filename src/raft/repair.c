@@ -26,6 +26,7 @@ static bool may_repair(const struct raft *raft, const struct progress *progress)
                 return false;
         if (!raft_configuration_find(raft_configuration(raft), progress->node)->guest)
                 return true;
+        /* raft_wants_log_from returns UINT64_MAX if no log has to be kept for a member that gets a snapshot. */
         return raft->now >= progress->next_repair_ms && raft_wants_log_from(raft) == UINT64_MAX;
 }
 

@@ -39,7 +39,9 @@ void raft_remember(struct raft *raft, const struct progress *progress)
 
         if (!memory || index <= memory->promise.index)
                 return;
-        (void)raft_log_term(&raft->log, index, &term); /* leaves term at 0 if the entry is no longer in memory */
+        /* If the entry is no longer in memory, term stays 0. The MAX then keeps the term of the previous acked entry.
+         * Terms never fall along a log, so that term may be too low, but is never too high. */
+        (void)raft_log_term(&raft->log, index, &term);
         memory->promise = (struct raft_acked){ .log_term = MAX(term, memory->promise.log_term), .index = index };
 }
 
@@ -69,7 +71,9 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
 
 /* --- this node hears what it has acknowledged (P10) --- */
 
-/* True if a log reaches the acked index. The parameters "log_term" and "index" describe the last entry of that log. */
+/* True if a log reaches the acked index. The parameters "log_term" and "index" describe the last entry of that log.
+ * Unlike in is_behind, a later term does not make up for a shorter log, because a log that ends before acked->index
+ * cannot have the acked entry. A log that is long enough but ends in an earlier term cannot have that entry either. */
 static bool covers_acked(const struct raft_acked *acked, uint64_t log_term, uint64_t index)
 {
         return log_term >= acked->log_term && index >= acked->index;
@@ -77,6 +81,7 @@ static bool covers_acked(const struct raft_acked *acked, uint64_t log_term, uint
 
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked)
 {
+        /* Ignore the report if this node's log reaches its index, or if an earlier report had a higher index. */
         if (covers_acked(acked, raft_log_last_term(&raft->log), raft->log.last) || acked->index < raft->promised.index)
                 return;
         raft->promised = *acked;
