@@ -152,6 +152,8 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
                 return REPLICA_LINK; /* this node has not joined yet, so it knows no members */
         if (level < members->level)
                 return REPLICA_OUTDATED;
+        /* A node without an id has no key in the configuration yet. So from LEVEL_KEYS on, any key will do, but a node
+         * on another host must show one. Whether it may join is decided later, in join.c. */
         if (node == 0) /* the other node is not a member, and may ask to join */
                 return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN
                                                                                                        : REPLICA_LINK;

@@ -102,6 +102,8 @@ void replica_count_suspend(struct replica *replica, uint64_t suspended_ms)
 
 uint64_t replica_age_ms(const struct replica *replica)
 {
+        /* This node's own count can be too low, as after a restart with a wall clock that is behind. The age that
+         * follows from the table and the cluster time is a lower bound. */
         return MAX(corrected_age_ms(replica), lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
 }
 

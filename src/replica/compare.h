@@ -54,7 +54,8 @@ void compare_reset(struct replica *replica);
 /* Call this regularly. It computes the sum if no entry has come for a while, and sends this node's report if it is
  * due. */
 void compare_tick(struct replica *replica);
-/* Call this when the link to a member comes up, ends, or has lost messages. */
+/* Call this when the link to a member comes up, ends, or has lost messages. If the link is up, the member is sent this
+ * node's report. Otherwise the member's report is forgotten, and the remaining sums are compared again. */
 void compare_link(struct replica *replica, uint64_t node);
 /* Handles the report that a member has sent. If that member is damaged and this node leads, a repair may begin. */
 void compare_message(struct replica *replica, uint64_t node, const struct node_sum *told);

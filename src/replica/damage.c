@@ -109,6 +109,8 @@ bool replica_verify_loaded(struct replica *replica)
          * can restore those, so this node must not start. */
         if (replica->stored.sum.index > replica->base.index)
                 return false;
+        /* A row is malformed, or the sum is wrong. The node starts with an empty table and waits for a repair, unless
+         * no leader could make one. */
         if (!is_well_formed && !replica_skip_bad_row(replica))
                 return false;
         damage_begin(replica, DAMAGE_ROWS);

@@ -23,8 +23,9 @@
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
-/* Starts an eviction. It ends only records that were created up to the log index eviction->until. Its first stage
- * begins when the entry at eviction->from is applied. */
+/* Starts an eviction. It ends only records that were created up to the log index eviction->until. That is the present
+ * end of the log, but begin_stage raises it for the periods. Its first stage begins when the entry at eviction->from is
+ * applied. */
 void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction)
 {
         *eviction = (struct eviction){ 0 };
@@ -60,8 +61,9 @@ static void propose_eviction(struct replica *replica, struct eviction *eviction,
         eviction->proposed++;
 }
 
-/* True if a record belongs to the evicted user, and is older than the eviction. id is the index of the entry that
- * created the record. */
+/* True if a record belongs to the evicted user, and is not newer than eviction->until. id is the index of the entry
+ * that created the record. eviction->until is where the log ended when the eviction began. For periods, it is where the
+ * log ended when their stage began. */
 static bool is_evicted(const struct eviction *eviction, const char *principal, uint64_t id)
 {
         return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
@@ -93,7 +95,8 @@ static bool look_at_session(struct replica *replica, struct eviction *eviction)
         return true;
 }
 
-/* The user's sessions have ended by now, with their waiters. This finds the waiters in sessions of other users. */
+/* The previous stage has ended the sessions that the user opened before the eviction began, and their waiters go with
+ * them. This stage finds the user's waiters in sessions of other users. */
 static bool look_at_waiter(struct replica *replica, struct eviction *eviction)
 {
         struct lock_waiter_view waiter;

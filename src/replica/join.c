@@ -150,6 +150,8 @@ static bool is_on_host_of(const struct replica *replica, const struct candidate 
                 return true;
         if (address_is_local(&address))
                 return candidate->proof->is_local;
+        /* The member had a network address. Compare its host with the address that the candidate gives for itself. A
+         * local candidate runs on this node's host, so this node's address counts for it too. */
         return have_same_host(candidate->message->address, &address) ||
                (candidate->proof->is_local && have_same_host(replica->settings.address, &address));
 }
@@ -331,6 +333,8 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
         const struct raft_member *predecessor = find_predecessor(replica, candidate);
         enum join_outcome outcome = check_key(configuration, &candidate->member.key);
 
+        /* A member that has lost its database comes back with its own key, so check_key takes it for a copy. It may go
+         * on, and replace its old self. */
         if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
         if (!candidate->message->invited)
@@ -445,6 +449,8 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         uint64_t id = 0, index = configuration->index;
         struct join *join;
 
+        /* The new member gets the key that its link has proved. A candidate on this host may link without proving a
+         * key, and is then believed when it names its key in the message. */
         if (configuration->level >= LEVEL_KEYS)
                 candidate.member.key = proof->is_local && digest_is_null(&proof->key) ? message->key : proof->key;
         if (raft_role(replica->raft) != RAFT_LEADER) {
@@ -460,6 +466,8 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                         reply = describe_member(&candidate.member, JOIN_OFFER);
                         reply.name_is_free = may_choose_name(&candidate);
                 }
+                /* A member's id is the index of the entry that admits it, and the answer waits for the commit of that
+                 * entry. */
                 id = index = reply.join == JOIN_WELCOME ? admit_candidate(replica, &candidate, proof) : 0;
                 if (reply.join == JOIN_WELCOME && id == 0)
                         reply.join = JOIN_LATER;

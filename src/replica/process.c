@@ -72,7 +72,9 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
 }
 
 /* True if the process that waits to be accepted is known to be a copy. That is so if it first asked (stray_ms) long
- * before the member's link ended (seen_ms), because both processes then ran at the same time. */
+ * before the member's link ended (seen_ms), because both processes then ran at the same time. A shorter overlap proves
+ * nothing: after a crash, the old link can seem to be up for DEAD_LINK_MS while the restarted member already asks. The
+ * factor 2 is a margin. */
 static bool has_copy(const struct member_process *process)
 {
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
@@ -121,6 +123,9 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
         }
         if (raft_is_linked(replica->raft, node))
                 return at_home && waited < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
+        /* No process is linked now. A process at home is accepted at once. A stray must be the one that is remembered
+         * as waiting, and must have waited for STRAY_MS. The member's last link must also have ended STRAY_MS ago, or
+         * COPY_MS ago if the stray is a known copy. */
         if (!at_home &&
             (!next || waited < STRAY_MS || replica->now - process->seen_ms < (has_copy(process) ? COPY_MS : STRAY_MS)))
                 return REPLICA_WAIT;

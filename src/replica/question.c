@@ -218,6 +218,8 @@ static bool has_capacity(struct replica *replica, const struct question *questio
         uint64_t share = replica->now < replica->company_until ? LIMIT_USER_AHEAD_IN_COMPANY : LIMIT_USER_AHEAD;
 
         replica->committed_lap = MAX(replica->committed_lap, replica->entry_laps[commit % LIMIT_REQUESTS_AHEAD]);
+        /* If all entries are committed, the lap is not checked. The first question can be many laps ahead, as when its
+         * user's earlier questions were dropped. It would then wait for a commit that never comes. */
         return replica_may_decide(replica) && ahead < LIMIT_REQUESTS_AHEAD &&
                (ahead == 0 || question->number <= replica->committed_lap + share);
 }
