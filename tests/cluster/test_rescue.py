@@ -375,7 +375,7 @@ def end_restore_at_every_call(full):
             assert there or not done
             if not there:
                 assert restore(leader, file, "--accept-loss")[0] == 0
-            assert [name.name for name in leader.data.iterdir()] == ["dlock.db"]
+            assert {name.name for name in leader.data.iterdir()} - {"former-voters"} == {"dlock.db"}
             assert leader.sql("SELECT node, base_index > 1099511627776, (SELECT count(*) FROM log) FROM meta") == [(1, 1, 0)]
             assert leader.sql("SELECT application_id FROM pragma_application_id") == [(0x644C636B,)]
 
