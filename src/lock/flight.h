@@ -52,9 +52,9 @@ bool lock_flight_ends_some(const struct lock_flight *flight);
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
 /* True if an entry in flight may expire or evict a session that has a lock-delay. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
-/* True if an entry in flight may assign this client id to a user. An id is assigned by the first entry that uses it.
- * The table forgets ids that own nothing. So if the id is not in the table now, the result is true for any entry in
- * flight that uses the id. */
+/* True if an entry in flight may assign this client id to a user. An entry does that if the table lacks the id, or if
+ * a local user takes over an id that was used only over TCP. The table forgets ids that own nothing, and that can
+ * happen after the entry was appended. So while the table lacks the id, every entry in flight that uses it counts. */
 bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
                        const struct client_id *client);
 /* True if an entry in flight was made for a request with this handle. A request id consists of a handle, which the

@@ -188,11 +188,11 @@ static const struct raft_member *find_former(const struct replica *replica, cons
 /* Returns the newest former member that ran on the candidate's host, or NULL if none is known. Former members are in
  * the list revoked[].
  *
- * A host that joined with a code is recognized by entrance.host, a hash of its secret and its address. If no such hash
- * matches, the machine id is compared instead. That finds the first host of a cluster, which never joined. The machine
- * id is weak evidence, so it is ignored in three cases. The first is a candidate that is a guest, because a guest could
- * claim any id. The second is a candidate that asks for a name of its own. The third is an id that former members with
- * different names share, as cloned hosts do. */
+ * A host that joined with a code is recognized by entrance.host, a hash of its machine id and its IP address. If no
+ * such hash matches, the machine id alone is compared. That finds the first host of a cluster, which never joined. The
+ * machine id is weak evidence, so it is ignored in three cases. The first is a candidate that is a guest, because a
+ * guest could claim any id. The second is a candidate that asks for a name of its own. The third is an id that former
+ * members with different names share, as cloned hosts do. */
 static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
                                                       const struct candidate *candidate)
 {
@@ -226,7 +226,8 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
 
 /* Finds the name of an invited candidate. The first of these that applies gives the name:
  * - The invite names a member.
- * - The candidate's key is signed by a member that is not connected. The candidate takes that member's name.
+ * - The candidate has signed its new key with the key of a member that is not connected, such as an earlier node of
+ *   its host. The candidate takes that member's name.
  * - The candidate's host had a name before a restore or a recovery.
  * - The candidate asks for a name, and the invite has no stem. A guest may not ask, because its name is shown as the
  *   host of its users.
@@ -505,6 +506,7 @@ static void answer_welcome(struct replica *replica, struct question *question)
                 raft_configuration_put(&replica->join_configuration, configuration);
                 reply = describe_member(member, JOIN_WELCOME);
                 add_member_address(replica, member, &reply);
+                /* dlockd/admission.c signs this key, to vouch for the new member. A guest gets no such signature. */
                 reply.key = member->guest ? (struct digest){ { 0 } } : member->key;
                 reply.configuration_index = configuration->index;
                 reply.configuration = replica->join_configuration.data;

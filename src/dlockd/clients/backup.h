@@ -16,7 +16,7 @@ bool backup_begin(struct daemon *daemon, uint64_t connection);
 void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);
 /* Tells the store to read the piece at request->offset. The store's answer goes to connection_backup. Returns false if
  * request->backup is not the id of this connection's backup, if the offset is beyond its end, or if the store is still
- * reading the previous piece. */
+ * making the copy or reading the previous piece. */
 bool backup_read(struct daemon *daemon, uint64_t connection, const struct wire_request *request, uint64_t tag);
 
 /* Turns the store's answer (the parameter "event") into the piece for the client. The parameter "read" describes what

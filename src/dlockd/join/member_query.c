@@ -164,9 +164,10 @@ static bool has_original(const struct node *node, const struct address *address)
 /* Returns true if this host is a clone of another host, and the original node still runs there.
  *
  * The function looks for the original at the address that the cluster has for the member. The local settings are less
- * reliable, because somebody may have changed them to the clone's address. There is one exception: if this node is
- * running and has the setting "advertise", the cluster's address could lead back to this very node. The function then
- * uses the address from the settings. It also does so if the cluster has sent no address. */
+ * reliable, because somebody may have changed them to the clone's address. In two cases it uses this node's listen
+ * address (config.peers) all the same. One is that the cluster has sent no address. The other is that this node is
+ * running and has the setting "advertise". An advertised address may lead to this host without being one of the host's
+ * own, so this node would answer the call, and pass for the original. */
 static bool is_copy(const struct node *node)
 {
         struct address address;

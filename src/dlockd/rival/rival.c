@@ -128,8 +128,8 @@ static void call_former_voter(struct daemon *daemon, struct call *call, const ch
 
         if (call_tick(call, daemon->now) && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
-                /* With these ids in its hello, the connection below is the second one. It is refused and leaves
-                 * call->cluster null, so the connection after it only asks again. */
+                /* Call the rival again, now with our ids in the hello, so that it learns of this cluster. It refuses
+                 * such a call, which leaves call->cluster null. So the next call is a plain question again. */
                 caller.cluster = daemon->identity.cluster;
                 caller.node = daemon->identity.node;
         } else if (call->is_open || daemon->now < call->started_at + CALL_AGAIN_MS ||
@@ -207,9 +207,9 @@ static void judge_answer(struct daemon *daemon)
                 rival->proved_at = daemon->now;
 }
 
-/* A member has proved that its new cluster replaces this one. This function then stops this node, with two exceptions.
- * One is that the member has linked to this node again. The other is that the member had been removed from this
- * cluster.
+/* A member has proved that its new cluster replaces this one. This function then stops this node. But it discards
+ * the proof if the member has linked to this node again, because then it is still in this cluster. It also discards the
+ * proof if the member had been removed from this cluster.
  *
  * A removed member still has its key, and this node may not have heard of the removal yet. So this node first waits for
  * HEAR_MEMBERS_MS, in which the other members can tell it. A leader stops at once: it has the newest list of members,
