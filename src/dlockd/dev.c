@@ -27,8 +27,8 @@
 #define SCRATCH "/dlock-dev-XXXXXX"
 #define RULE_TIMEOUT_MS 60000
 
-/* The settings of the node. With "peers = 0.0.0.0", it records no address for other nodes. It does not listen on that
- * address either. */
+/* The settings of the node. No other node ever joins it. With "peers = 0.0.0.0", the node records no address at which
+ * other nodes could reach it. It opens no port for them either, because serve() passes it no socket for peers. */
 #define SETTINGS                       \
         "[node]\nname = dev\n"         \
         "[listen]\npeers = 0.0.0.0\n"  \
@@ -176,7 +176,8 @@ void dev_iterate(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
 
-        /* Wait until this node leads and has applied its whole log. After allow_redis, that includes the new rule. */
+        /* Wait until this node leads and has applied its whole log. If allow_redis is called below, it appends an entry
+         * for the rule. A later call then waits here until that entry is applied too. */
         if (daemon->dev_is_ready || daemon->stopping || raft_role(raft) != RAFT_LEADER ||
             replica_applied(daemon->replica) < raft_last(raft))
                 return;

@@ -71,10 +71,10 @@ bool progress_is_working(const struct daemon *daemon, uint64_t node)
         return writes(daemon, node) && !is_damaged(daemon, node);
 }
 
-/* Returns true if some disk hangs, and the voters that can still write are no majority.
+/* Returns true if some voter's disk hangs, and the voters that can still write are no majority.
  *
- * If no disk hangs, the result is false even if many voters are reported absent. The caller has already checked that
- * the leader hears from a majority, and that is more recent than any report of an absence. */
+ * If no disk hangs, only absent voters could make the majority fail. But the caller has just checked that the leader
+ * hears from a majority, and reports of absence can be older than that. So the result is then false. */
 static bool do_hung_disks_take_majority(const struct daemon *daemon)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
@@ -142,8 +142,9 @@ static void time_disk(struct daemon *daemon, uint64_t step_ms)
         uint64_t token = store_durable_token(daemon->store);
         bool is_writing = store_is_writing(daemon->store);
 
-        /* Postpone the test if there are real writes, if this node is stopping, or if it has no vote. probe_at is 0
-         * only at the first tick. */
+        /* Postpone the test if real writes are testing the disk anyway: one is running, or one has finished since the
+         * last tick. Also postpone it if this node is stopping or has no vote. At the first tick, probe_at is still 0,
+         * and gets its first value here. */
         if (is_writing || token != progress->disk.seen || daemon->stopping ||
             !raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || progress->probe_at == 0)
                 progress->probe_at = daemon->now + PROBE_MS;

@@ -29,7 +29,8 @@ struct node_progress {
 
 /* Updates the measurements, and logs when a disk or the log stalls or recovers. */
 void progress_tick(struct daemon *daemon);
-/* Returns true if the disk of this node, or of a linked member, is known to hang. */
+/* Returns true if the disk of the member with the id "node" is known to hang. That member may be this node itself. The
+ * disk of another member is known only while that member is linked. */
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);
 /* Returns true if this voter answers, its disk finishes writes, and its table of locks is not damaged. */
 bool progress_is_working(const struct daemon *daemon, uint64_t node);

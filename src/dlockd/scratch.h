@@ -6,9 +6,9 @@
 
 #define SCRATCH_BYTES 64
 
-/* Creates the directory, which only one user can read. The parameter "owner" is a path. If the process runs as root,
- * the user who owns that path gets the directory. If the path does not exist, the user "dlock" gets it. Returns 0 or
- * -errno. */
+/* Creates the directory, which only its owner can read. If the process runs as root, it gives the directory to the user
+ * who owns the file or directory at the path "owner". If nothing exists at that path, it gives the directory to the
+ * user "dlock". Returns 0 or -errno. */
 int scratch_make(const char *owner, char ret_path[SCRATCH_BYTES]);
 /* Deletes the directory and its files. Does nothing for "". */
 void scratch_remove(const char *scratch);

@@ -9,7 +9,8 @@
 /* Starts the thread that looks at the host. Block the signals first, so that the thread does not get them. Returns 0 or
  * -errno. */
 int troubles_start(void);
-/* Once a second, checks the node's health and sends the linked members the lists of troubles if they have changed. */
+/* Once a second, checks the node's health, and sends the linked members this host's list of troubles if it has changed.
+ * The leader also passes on the lists of all other members. */
 void troubles_tick(struct daemon *daemon);
 /* Tells the members at once, for a report that must not wait for the next tick. */
 void troubles_tell_now(struct daemon *daemon);

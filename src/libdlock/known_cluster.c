@@ -83,10 +83,12 @@ static struct id128 read_generation(const struct servers *servers)
 /* Up to version 1.2.0, each user had a single file, with one cluster id and no address. The cluster in that old file is
  * called "unplaced". This function reads its id.
  *
- * A handle expects the unplaced cluster if none of the handle's addresses has a file yet, and read_generation returns
- * the null id. Once that cluster has answered somewhere, its address is known, and the old file must be ignored. But
- * the old file cannot be deleted, because older programs still read it. So remember_cluster writes a marker file, whose
- * key is the cluster's id. If the marker exists, this function returns -ENOENT. */
+ * A handle expects the unplaced cluster if none of the handle's addresses has a file yet. The exception is a handle
+ * with an address on this host, if the host has a generation (see recall_cluster).
+ *
+ * Once the unplaced cluster has answered somewhere, its address is known, and the old file must be ignored. But the old
+ * file cannot be deleted, because older programs still read it. So remember_cluster writes a marker file, whose key is
+ * the cluster's id. If the marker exists, this function returns -ENOENT. */
 static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
@@ -136,9 +138,9 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
         return 0;
 }
 
-/* Records that the cluster "id" has answered at the address to which the handle is connected. Returns "id", even if no
- * file was written. But it returns the recorded cluster instead if another process of this user has recorded another
- * cluster first. */
+/* Records that the cluster "id" has answered at the address to which the handle is connected. Returns the cluster that
+ * the handle must expect. Normally that is "id", even if no file could be written. But another process of this user may
+ * have recorded a different cluster for the address first. That cluster is then returned. */
 static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
@@ -212,8 +214,10 @@ bool identity_reread_cluster(struct dlock *dlock)
         if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
                 return false;
         r = recall_cluster(&dlock->servers, generation, &id, problem);
-        /* Without cluster_kept, this line is reached only if the generation has changed. A user who may not read the
-         * files must then get the new cluster too. So -EACCES counts as "no cluster is known", and "id" stays null. */
+        /* Some users may not read the files, so their handles never have cluster_kept. Such a handle gets here only if
+         * the generation has changed, which means that root has moved the host to another cluster. The handle must
+         * follow. So -EACCES counts as "no cluster is known": "id" stays null, and the handle accepts the next cluster
+         * that answers. */
         if (r == -EACCES && !dlock->cluster_kept)
                 r = -ENOENT;
         if ((r < 0 && r != -ENOENT) || id128_equal(id, dlock->cluster))
@@ -226,9 +230,12 @@ bool identity_reread_cluster(struct dlock *dlock)
         return true;
 }
 
-/* Accepts the cluster "id" in the place of the unplaced cluster, if "id" is a temporary cluster of "dlockd --dev". This
- * is allowed only if the handle has a single address, and no node has accepted the handle yet. Returns true if the
- * handle now expects "id". */
+/* Called when a node of the cluster "id" has refused the handle. The handle may expect another cluster only because of
+ * the old file, which names no address (see recall_unplaced). That file should not keep a user from trying "dlockd
+ * --dev".
+ *
+ * So if "id" is such a temporary cluster, the handle expects it in the place of the unplaced one, and the result is
+ * true. This is allowed only if the handle has a single address, and no node has accepted the handle yet. */
 bool identity_accept_dev(struct dlock *dlock, struct id128 id)
 {
         char problem[STATE_ERROR_BYTES];

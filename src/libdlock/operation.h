@@ -35,7 +35,8 @@ enum operation_flag {
         OPERATION_NAMES_HOLDER = 1 << 4,
         /* The request can carry a "state", which is a text about the progress of the holder. */
         OPERATION_HAS_STATE = 1 << 5,
-        /* The field "token" of the result has the id of a session. */
+        /* The request is about a session. So the field "token" in the node's answer is the session's id, and not a
+         * fencing token. */
         OPERATION_OF_SESSION = 1 << 6,
         /* All rows of the answer belong to one lock. An answer without rows counts as a no. */
         OPERATION_ROWS_OF_LOCK = 1 << 7,

@@ -75,15 +75,17 @@ enum lock_outcome {
         /* The cluster has accepted the same request before, in the entry at .index. So this copy of the request gets
          * the same answer.
          *
-         * A CANCEL can get this outcome too. Then .token is 0 if the original request was already cancelled, and is not
-         * 0 if the original request has taken effect. */
+         * A CANCEL asks that an earlier request shall never take effect, and can get this outcome too. Then .token is 0
+         * if that earlier request was already cancelled, and is not 0 if it has taken effect. */
         LOCK_REPEATED = 65,
         LOCK_RENEWED = 66, /* RENEW: the session is alive, and may be renewed */
 };
 
-/* A node gives up on a request that is too old (A1), and it measures that in cluster time. But a node's cluster time
- * jumps forward when the node catches up with the log, so a new request can look old. Therefore, if such a request has
- * had no effect, the replica answers LOCK_NO_LEADER with LOCK_SEND_AGAIN in .token. The client never sees that answer:
+/* A node gives up on a request that is too old (A1), and it measures the age in cluster time. But a node's cluster time
+ * jumps forward when the node catches up with the log, so a new request can look old. If the node gives up on such a
+ * request, and the request has had no effect, the client should send it again.
+ *
+ * To say so, the replica answers LOCK_NO_LEADER with LOCK_SEND_AGAIN in .token. The client never sees that answer:
  * finish_change in dlockd/clients/dispatch.c closes the connection instead. The client then connects again, and repeats
  * the request if its deadline has not passed. */
 #define LOCK_SEND_AGAIN 1

@@ -13,7 +13,7 @@
 
 /* Tells Raft that this node's table is damaged. Installing a snapshot ends that state. */
 void raft_mark_damaged(struct raft *raft);
-/* Call this when a member reports that it is damaged. The parameter "applied" is the index of the last entry that the
- * member has applied, so the member needs a snapshot with a higher index. The member repeats its report at least once
- * in each election timeout. This function does nothing unless this node leads. */
+/* Call this each time a member reports that it is damaged, which it does at least once in each election timeout. The
+ * parameter "applied" is the index of the last entry that the member has applied. If this node leads, it arranges to
+ * send the member a snapshot with a higher index. Otherwise this function does nothing. */
 void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied);

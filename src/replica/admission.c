@@ -17,8 +17,9 @@
 
 /* --- who is a member --- */
 
-/* True if this node's log has the entry of the heard configuration. The index alone does not prove that, because the
- * log may end in uncommitted entries that another leader has replaced since. */
+/* True if this node's log has the entry of the heard configuration. It is not enough that the log has some entry at
+ * that index. That entry may be an uncommitted one of an old leader, and the cluster may have committed another in its
+ * place. So the bodies are compared. */
 static bool has_heard_entry(const struct replica *replica)
 {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->heard_members->index);
@@ -113,9 +114,12 @@ static bool is_vouched_for(const struct replica *replica, const struct link_proo
         return member && !member->guest;
 }
 
-/* Judges a node that claims an id that is not in the configuration. An id is the index of the entry that admitted the
- * node. If this node knows the committed configuration up to that index, the other node must have been removed since.
- * Otherwise the other node may have joined while this node was off. */
+/* Judges another node that claims an id that is not in the configuration. A node's id is the index of the entry that
+ * admitted it. The variable "known" is the index up to which this node knows all committed changes of the members.
+ *
+ * If the id is at most "known", the other node has joined and was removed since. If the id is higher, the other node
+ * may have joined while this node was off. It may then link if the cluster uses no keys yet, if it runs on this host,
+ * or if a member has signed its key. */
 static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
@@ -152,8 +156,9 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
                 return REPLICA_LINK; /* this node has not joined yet, so it knows no members */
         if (level < members->level)
                 return REPLICA_OUTDATED;
-        /* A node without an id has no key in the configuration yet. So from LEVEL_KEYS on, any key will do, but a node
-         * on another host must show one. Whether it may join is decided later, in join.c. */
+        /* A node that wants to join has the id 0, and no key in the configuration. From LEVEL_KEYS on, such a node must
+         * use an encrypted link if it is on another host, but any key will do. join.c decides later whether it may
+         * join. */
         if (node == 0) /* the other node is not a member, and may ask to join */
                 return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN
                                                                                                        : REPLICA_LINK;

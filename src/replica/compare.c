@@ -63,9 +63,12 @@ static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
         return true;
 }
 
-/* If there is only one voter, its sum alone does not prove that a learner is wrong. In a cluster of two, one member
- * gives up its vote while it restarts (M5), and its table is as trustworthy as the other's. So a single voter can
- * outvote this node only if this node is a guest. replica_believes is false for a guest. */
+/* Returns true if a majority of the voters with another sum proves that this node's table is wrong. That is so if there
+ * are several voters.
+ *
+ * A single voter is a majority by itself, but its table may be the wrong one. For example, in a cluster of two, one
+ * member gives up its vote while it restarts (M5), and its table is as trustworthy as the other's. So a single voter
+ * outvotes this node only if this node is a guest. replica_believes is false for a guest. */
 static bool can_be_outvoted(const struct replica *replica)
 {
         return replica->comparison.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));
@@ -130,6 +133,9 @@ void compare_after_entry(struct replica *replica, const struct raft_entry *entry
         bool begins_span = entry->cluster_ms / SPAN_MS != previous_ms / SPAN_MS;
 
         replica->comparison.applied_ms = replica->now;
+        /* All nodes must pick the same entries. Besides the first entry of a span, they pick each entry that raises the
+         * feature level, and each no-op entry. A leader appends a no-op when its term begins, and sometimes for a
+         * repair. */
         if (begins_span || entry->kind == RAFT_ENTRY_NOOP || raises_level(replica, entry))
                 note_sum(replica);
 }

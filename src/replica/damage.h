@@ -4,9 +4,10 @@
  * nothing from its table. It reports the damage to the other members (compare.c), and the leader repairs it by sending
  * a snapshot (raft/repair.h). Answers that depend on its table wait until then.
  *
- * The damage must also survive a restart. The rows on disk are stored with a checksum, the row "sum" (raft/base_sum.h).
- * If the node has noticed the damage in another way than by that checksum, it stores a wrong checksum on purpose. So
- * the next start finds the damage again. */
+ * A restart must not make the node forget that it is damaged. The rows on disk have a checksum, the row "sum"
+ * (raft/base_sum.h), which the node checks at each start. But a wrong table can have a matching checksum, for example
+ * if the node was outvoted. The node then stores a wrong checksum on purpose, so that the next start finds the damage
+ * again. */
 #pragma once
 
 #include "raft/base_sum.h"

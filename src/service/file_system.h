@@ -34,7 +34,7 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
  * root on the file system. It is not enough that the process sees a mount of the file system, for example in its
  * sandbox. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
-/* Checks again, just before a signal is sent, that a process uses the file system. For a btrfs, it first reads the
- * device number and the mount ids anew, because the kernel reuses them for the next mount as soon as the disk is
- * unmounted. */
+/* Checks again, just before a signal is sent, that a process uses the file system. If a btrfs has been unmounted in the
+ * meantime, the kernel may have given its device number and its mount ids to an unrelated mount. So for a btrfs, this
+ * function first reads those numbers anew. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid);

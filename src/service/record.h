@@ -28,16 +28,16 @@ bool record_lacks_space(const char *path);
 struct record_watch {
         const char *path, *hold; /* the path of the record, and the name of the hold unit */
         uint64_t deadline_ms;    /* the deadline at the last call; 0: no record could be read */
-        /* A deadline that was read while the file system was full. The hold unit may have renewed its lease since,
-         * without being able to write the new deadline. */
+        /* The last deadline that was read while the file system was full. The hold unit may have renewed its lease
+         * since, without being able to write the new deadline. */
         uint64_t doubted_ms;
 };
 
 /* Returns the open record if its deadline has passed, so that the daemons of the service must be killed now (V13).
  * Otherwise it returns NULL.
  *
- * A deadline that equals doubted_ms may be out of date. In that case the function asks systemd, and returns the record
- * only if the hold unit's process has ended. */
+ * If the deadline was read while the file system was full (doubted_ms), it may be out of date, and the lease may still
+ * be valid. The function then asks systemd, and returns the record only if the hold unit's process has ended. */
 FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd);
 /* Reads the cgroup of the next unit whose processes must be dead at the deadline. Returns false if none is left. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX]);

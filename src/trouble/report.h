@@ -29,8 +29,8 @@ struct trouble_report {
 /* Returns $DLOCK_TROUBLE_DIRECTORY, or by default "/run/dlock-trouble". */
 const char *trouble_directory(void);
 /* After this call, the process writes its reports as files into this subdirectory of trouble_directory(). Without the
- * call, reports stay in memory. The node does not call trouble_open, because it reads its own reports with
- * trouble_list_own. Commands that a person runs in a shell do not call it either. */
+ * call, reports stay in memory. The node needs no files, because it gets its own reports from trouble_list_own. So it
+ * does not call trouble_open. Commands that a person runs in a shell do not call it either. */
 void trouble_open(const char *subdirectory);
 
 /* Begins or updates a report. People see the text after the words "On HOST, ". A call that changes nothing writes

@@ -4,6 +4,8 @@
  * struct user, which counts what all connections of that user consume. A request that cannot be answered at once is a
  * struct waiting in the list of its connection.
  *
+ * The "hello" is the first message of a client. The client may send requests once the node has answered it.
+ *
  * A "page" is one long answer, such as a part of a list. An "await" is a request of the type AWAIT. The node answers it
  * when a given waiter gets its lock, or when a given session ends. A watch is "parked" while it waits for a change.
  *
@@ -43,7 +45,7 @@ struct waiting {
         /* PREEMPT that may wait: a copy of the request, to cancel it if the client's process ends. It is NULL if the
          * node does not know the client's pid. */
         struct lock_request *wants;
-        struct watcher watcher;
+        struct watcher watcher;      /* WATCH: its place in table->watch while it is parked */
         uint64_t deadline;           /* set only for reads and watches */
         struct rule_wait *rule_wait; /* set while it is in the list that rules.c retries; else NULL */
         struct invite_code *code;    /* INVITE */
@@ -72,10 +74,11 @@ struct connection {
         /* greeted: the node has answered the hello. assigning: the hello waits until a new client id is committed.
          * dirty: the connection is in table->dirty. closing: it closes when its output has been sent. */
         bool greeted, assigning, dirty, closing;
-        bool backlog; /* it may have sent requests that were not taken yet */
+        bool backlog; /* the client may have sent requests that the node has not begun to serve */
         bool backup;  /* the client has asked for a backup */
-        /* The node was nearly full when it accepted this connection, and the client is not root. So the hello is
-         * refused, unless the client has a hold, a waiter or a session. */
+        /* A node keeps its last few connections as a reserve, so that holders can still renew and release when it is
+         * nearly full. uses_reserve means that this connection took one of them, and that the client is not root. The
+         * node then refuses the hello, unless the client has a hold, a waiter or a session. */
         bool uses_reserve;
         bool is_relayed;   /* the client is behind "dlockctl relay", on another machine */
         bool lacks_name;   /* behind a relay: the hello waits for the name of the user */
@@ -186,9 +189,11 @@ struct user *share_most_unread(struct connection_table *table);
  * watches including the new one, and the parameter "most" is the node's limit for watches. Returns true if count is
  * more than half of that limit. Always returns false for root and for remote clients. */
 bool share_passes_half(const struct connection *connection, size_t count, size_t most);
-/* Finds the local user other than root that has the most connections. Returns their number as a percentage of what one
- * user may have. *ret_user gets the name of the struct user with the most connections, or "". That may also be root or
- * a remote host. */
+/* Returns how near the local users are to their limit of connections, as the highest percentage among them. Root has no
+ * such limit, and is left out.
+ *
+ * *ret_user gets the name of the struct user with the most connections, or "" if there is none. This search includes
+ * root and remote hosts, so the name may belong to another user than the percentage. */
 size_t share_percent_used(struct connection_table *table, const char **ret_user);
 
 /* --- flow.c --- */

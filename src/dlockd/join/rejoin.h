@@ -1,9 +1,11 @@
 /* rejoin.h - prepares the "dlockctl join" command that replaces this node if its database gets damaged.
  *
- * A member may invite its "successor", which is the node that replaces it. The member proves that right by signing with
- * its private key (K6). The join command for this needs another voter's address and the hash of its public key, which a
- * damaged database can no longer supply. So a healthy node keeps both in the file "rejoin". The code in the command is
- * no secret, because it works only together with this node's private key. */
+ * A member may invite its "successor", which is the node that replaces it. The successor proves its right to join by
+ * signing with the old member's private key (K6). So the invite code in the join command is no secret: it works only
+ * together with that key.
+ *
+ * The command also needs the address of another voter, and the hash of that voter's public key. A damaged database can
+ * no longer supply them. So a healthy node keeps both in the file "rejoin". */
 #pragma once
 
 #include <pthread.h>
@@ -24,7 +26,8 @@ struct rejoin_voter {
 struct rejoin {
         struct rejoin_voter voter;
         char directory[CONFIG_PATH_BYTES]; /* a copy for the thread, because a reload rewrites the settings */
-        /* The last time at which the file needed no change. A rewrite waits for SETTLE_MS from then. */
+        /* The last time at which the file needed no change. The file is rewritten only when it has been out of date for
+         * SETTLE_MS, so that this write does not delay an election (see rejoin.c). */
         uint64_t unchanged_at;
         pthread_t writer;
         bool is_writing;
