@@ -1,5 +1,5 @@
-/* replaced.c - disables this host's other nodes of the old cluster. The main process finds these nodes, and a child
- * process that is still root disables them. See replaced.h. */
+/* replaced.c - after a restore or a recovery, disables this host's other nodes of the old cluster. The main process
+ * finds these nodes, and a child process that is still root disables them. See replaced.h. */
 #include "dlockd/replaced.h"
 
 #include <err.h>
@@ -41,8 +41,9 @@ static bool systemctl(const char *verb, const char *first, const char *second, c
                waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-/* Moves the state directory of a disabled node to another name, and prints the result. The directory of the rescued
- * node is passed too, so that it is not moved if both paths lead to the same directory. */
+/* Moves the state directory of a disabled node to another name, and prints the result. The path could lead to the
+ * directory of the rescued node, for example through a symbolic link. That directory must stay, so
+ * retire_state_directory gets its path too, and compares the two. */
 static void move_away(const struct replaced *replaced, const struct config *config, const char *unit)
 {
         char kept[RETIRE_STATE_PATH_BYTES];
@@ -137,7 +138,8 @@ void replaced_tell(const struct replaced *replaced, struct id128 cluster)
                                      daemon_unit(&config, "", unit));
 }
 
-/* The node belongs to a cluster that the rescue has not replaced. Only a person knows whether it is still needed. */
+/* Warns of a node of this host that belongs to another cluster than the one that the rescue has replaced. Only a person
+ * knows whether that cluster is still needed, so the node is not disabled. */
 static void warn_of_other_cluster(const struct config *config)
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];

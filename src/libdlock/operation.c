@@ -13,6 +13,7 @@ enum {
 };
 
 /* clang-format off */
+/* The last argument has the flags. Further fields, such as .lack, may follow it. */
 #define ROW(type, what, ...) { .request = type, .operand = OPERAND_##what, .flags = __VA_ARGS__ }
 
 static const struct operation operations[] = {
@@ -63,8 +64,8 @@ static const struct operation operations[] = {
                                                                            OPERATION_NEEDS_TOKEN),
 
         /* An invite creates a code with which a new node can join. That changes the cluster, but the library treats the
-         * request as a read, and may repeat it. If an answer is lost, nobody has its code, so the extra invite does no
-         * harm. */
+         * request as a read, and may repeat it. A repetition creates a second invite. That does no harm: the first code
+         * was in the lost answer, so nobody can use it. */
         [DLOCK_OP_INVITE]        = ROW(WIRE_INVITE,        NODE_OR_NONE,   READ),
         [DLOCK_OP_INVITES]       = ROW(WIRE_INVITES,       NONE,           READ),
         [DLOCK_OP_CANCEL_INVITE] = ROW(WIRE_CANCEL_INVITE, NODE,           ADMIN | OPERATION_REPEAT_IS_REJECTED),

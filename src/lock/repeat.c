@@ -1,11 +1,14 @@
-/* repeat.c - compares a request with the stored result of its handle. repeat.h explains why. */
+/* repeat.c - finds out whether a request is a copy of an earlier one, by comparing it with the stored result of that
+ * one. repeat.h explains why, and what a "handle" is. */
 #include "lock/repeat.h"
 
 #include <string.h>
 
 /* True if a request of this kind can have produced the result. The kinds need not be equal: the leader turns a PREEMPT
- * that must wait into a WAIT, and the RELEASE of a waiter into a LEAVE. A CANCEL finds the result of the request that
- * it cancels, so it matches every kind except CLIENT, which only asks for a new client id. */
+ * that must wait into a WAIT, and the RELEASE of a waiter into a LEAVE.
+ *
+ * A CANCEL has the id of the request that it cancels, so the stored result is that of the other request, and may have
+ * any kind. The exception is CLIENT. That request only asks for a new client id, and cannot be cancelled. */
 static bool has_same_kind(const struct lock_result_view *result, const struct lock_request *request)
 {
         if (request->kind == LOCK_CHANGE_CANCEL)
@@ -70,7 +73,8 @@ bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight
          * has forgotten. */
         if (is_known ? request->seq > result.seq : request->seq == 1)
                 return false;
-        /* The token of a WAIT's result is 0 until the waiter gets its lock, and its index is the id of the waiter. */
+        /* The second branch is for the CANCEL of a request that was queued and has not got its lock. In the result of
+         * such a request, result.token is still 0, and result.index is the id of the waiter. */
         if (!is_known || !is_result_of(&result, request))
                 decision->outcome = LOCK_UNKNOWN;
         else if (request->kind == LOCK_CHANGE_CANCEL && result.kind == LOCK_CHANGE_WAIT && result.token == 0)

@@ -44,8 +44,11 @@ void lock_rules_done(struct lock_rules *rules);
 /* --- deciding --- */
 
 /* A quick check, so that a cluster without rules can skip the search. If it returns false, no rule covers any lock of
- * this request. The built-in rules apply even if is_active is false, so the first lock's name is compared with their
- * prefix. For a request with further locks, the result is simply true. */
+ * this request.
+ *
+ * Even a cluster without rules has the built-in ones, which cover names that begin with RULE_RESERVED. Only the first
+ * lock of the request is compared with that prefix. If the request has further locks, they could be reserved, so the
+ * result is true. */
 static inline bool lock_rules_may_cover(const struct lock_rules *rules, const struct lock_request *request)
 {
         return rules->is_active || request->further.count > 0 ||
@@ -55,9 +58,9 @@ static inline bool lock_rules_may_cover(const struct lock_rules *rules, const st
 /* Returns the rule that decides about this lock, or NULL if no rule covers it. Among several rules, the one with the
  * longest name decides (G1). The parameter "except" is the name of a rule to ignore, or NULL. */
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except);
-/* True if a rule gives rights to this particular member name. For the name "web-3", the word "@web-3" does that, but
- * "@web*" does not. The leader never chooses such a name for a new member, because that member would get the rights by
- * accident (G6). */
+/* True if a rule allows the member name "host", but not all names that differ from it only in the final number. If
+ * "host" is "web-3", a rule with "@web-3" counts. A rule with "@web*" does not, because it allows all such names. The
+ * leader never chooses such a name for a new member, because that member would get the rights by accident (G6). */
 bool lock_rules_single_out(const struct lock_rules *rules, const char *host);
 /* Returns the rule with exactly this name, or NULL. */
 const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name);
@@ -65,9 +68,11 @@ const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const s
  * looked up first. rule may be NULL, which allows everybody. */
 enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct principal *principal,
                                   const struct lock_asker *asker);
-/* Checks the user against the rule of each lock in the request, as lock_rule_judge does. If an entry in flight changes
- * a rule that covers one of these locks, the outcome is LOCK_LATER. Otherwise the request would come after that entry
- * in the log, but would have been decided by the old rule (G3). */
+/* Checks the user against the rule of each lock in the request, as lock_rule_judge does.
+ *
+ * An entry in flight may be about to change a rule that covers one of these locks. The request would come after that
+ * entry in the log, so the new rule must decide it, but the table still has the old one. The outcome is then
+ * LOCK_LATER, which makes the request wait (G3). */
 struct lock_answer lock_rules_judge(const struct lock_rules *rules, const struct lock_request *request);
 /* Writes the message that explains a LOCK_FORBIDDEN to the user. host is the name of the member that the client
  * asked. */

@@ -5,11 +5,11 @@
  * entry, and a lock could get two holders. Three checks guard against that:
  *
  * - A leader remembers each voter's acked index: the newest committed entry that the voter has acknowledged. It sends
- *   that index to the voter whenever their link comes up again. If the voter lacks the entry, it then votes only for
- *   candidates whose log reaches that entry (P10).
+ *   that index to the voter whenever their link comes up again. A voter that lacks the entry knows that it was rolled
+ *   back. From then on, it votes only for candidates whose log reaches that entry (P10).
  * - A node that finds that its database file is a copy doubts its log. It votes for nobody until it has caught up with
  *   a leader, or knows where the logs of all other voters end (P11).
- * - If a wrong leader was elected all the same, it lacks a committed entry. A node that notices this stops. */
+ * - A leader that lacks a committed entry may be elected all the same. A node that notices the missing entry stops. */
 #pragma once
 
 #include <stdbool.h>
@@ -37,8 +37,9 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
 /* Call this when another node reports what this node once acknowledged to it. The parameter "node" is the id of the
  * reporting node. If this node's log does not reach *acked, this node was rolled back, and restricts its vote. */
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
-/* Returns a node whose report proved that this node was rolled back, or 0 if none did. Among several such reports, the
- * one with the highest acked index counts. *ret_acked gets that index. */
+/* Tells whether raft_recall has found that this node was rolled back. If so, it returns the id of the reporting node,
+ * and *ret_acked gets the reported entry that this node lacked. Among several such reports, the one with the highest
+ * index counts. Otherwise it returns 0. */
 uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked);
 
 /* Call this if the database file is a copy, and so may be out of date. Call it before Raft handles its first message or

@@ -32,8 +32,9 @@ void damage_begin(struct replica *replica, enum damage damage)
         if (replica->damage != DAMAGE_NONE)
                 return;
         replica->damage = damage;
-        /* With DAMAGE_ROWS, the rows on disk are wrong already, so a restart finds the damage. In the other cases,
-         * damage_write_sum must store a wrong sum. */
+        /* The node must still be damaged after a restart. With DAMAGE_ROWS, the rows on disk are wrong, so the next
+         * start finds the damage by itself. In the other cases, the rows may match their sum. So damage_write_sum must
+         * "spoil" the sum: it stores a wrong one on purpose. */
         replica->must_spoil_sum = damage != DAMAGE_ROWS;
         raft_mark_damaged(replica->raft);
         compare_reset(replica);
@@ -86,8 +87,8 @@ bool replica_skip_bad_row(struct replica *replica)
         return true;
 }
 
-/* Drops what was loaded, because any row may be the wrong one. The addresses of the members stay, because the node
- * needs them to find the leader. */
+/* Drops what was loaded, because the sum cannot tell which row is wrong. The addresses of the members stay, because the
+ * node needs them to find the leader. */
 static void forget_rows(struct replica *replica)
 {
         lock_table_free(replica->table);
@@ -121,7 +122,8 @@ bool replica_verify_loaded(struct replica *replica)
 /* --- writing --- */
 
 /* Makes the row "sum". Its number is the total of four values: the sum of the lock table, born_hash, acked_hash, and
- * the parameter "more". Returns false if the base snapshot needs no such row. */
+ * the parameter "more", which has whatever else the caller must add. damage.h explains the two hashes at struct
+ * stored_rows. Returns false if the base snapshot needs no such row. */
 static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t more, struct raft_record *ret_row)
 {
         struct bytes *body = &replica->sum_body;

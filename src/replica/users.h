@@ -1,13 +1,13 @@
 /* users.h - lets users keep their client ids and locks when their host gets another node (K5).
  *
  * A client id belongs to a principal, which names a user and its host. The host is identified in one of three ways: by
- * its machine id, by the id of its node if that node is a guest, or by its address if the client uses TCP. So the same
- * user gets a new principal when its host becomes a guest or stops being one, and could then no longer release its own
- * locks.
+ * its machine id, by the id of its node if that node is a guest, or by its address if the client uses TCP. So a user
+ * gets a new principal when the host becomes a guest, or stops being one. The client ids would still belong to the old
+ * principal, and the user could no longer release their own locks.
  *
- * To prevent that, the configuration records for each member how its host has been identified (struct raft_users). A
- * new member can inherit the machine id and the guest's id from the earlier members on its host. The leader then
- * accepts the new principal in the place of the old one. */
+ * To prevent that, the configuration records for each member how its host has been identified (struct raft_users). If
+ * the host had a member before, the new member can inherit how that one identified the host: by the machine id, or by a
+ * guest's node id. The leader then accepts the new principal in the place of the old one. */
 #pragma once
 
 #include "raft/configuration.h"
@@ -30,5 +30,6 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner);
 /* Returns a member that runs on the principal's host, or NULL if none is known. Witnesses are skipped. */
 const struct raft_member *users_find_member(const struct raft_configuration *configuration, const char *principal);
-/* True if the principal is a user of a guest, that guest is no longer a member, and no member has inherited its id. */
+/* True if the principal belongs to a guest that has left the cluster, and no member has inherited that guest's node
+ * id. */
 bool users_is_left_behind(const struct raft_configuration *configuration, const char *principal);

@@ -5,9 +5,9 @@
  *
  *     dlock backup CHANGE-COUNTER sha256 DIGEST-OF-ALL-PAGES
  *
- * SQLite raises the change counter in the file's header whenever it changes the file. Suppose that the digest is
- * wrong. If the header's counter is higher than the line's, somebody has edited the backup with SQLite. Otherwise the
- * backup is damaged. */
+ * A wrong digest can mean damage, or a deliberate edit with SQLite. CHANGE-COUNTER tells these apart. It is a copy of a
+ * counter in the file's header, which SQLite raises whenever it changes the file. If the header now has a higher value
+ * than the line, the backup was edited. Otherwise it is damaged. */
 #pragma once
 
 #include "store/backup.h"

@@ -8,11 +8,14 @@
 #include "dlockd/clients/page.h"
 #include "replica/entry.h"
 
-/* Appends the extra part that a client gets if it sets request->exact. The part begins with a time: the history
- * contains every action of an operator since then. If the store reports 0, that time is now.
+/* Appends the extra part that a client gets if it sets request->exact. A node keeps the actions of operators for longer
+ * than other entries, but not forever. So the part begins with the time from which the record of those actions is
+ * complete. The store reports 0 if that record has only just begun and is still empty. The current time is sent in that
+ * case.
  *
- * Then the part lists the grants to waiters that the entries of this page caused. The store has put them into
- * event->data, in the order of the log. */
+ * A list of grants follows. When an entry frees a lock, the next waiter gets that lock without an entry of its own. The
+ * store has put these grants into event->data, in the order of the log. Each has the index of the entry that caused it,
+ * and gets its time from that entry. */
 static void write_exact_history(struct bytes *out, const struct store_event *event)
 {
         struct bytes_reader grants = bytes_reader_of(event->data, event->size);

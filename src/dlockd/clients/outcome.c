@@ -119,7 +119,8 @@ void outcome_tell_quiet(const struct daemon *daemon, char reason[LIMIT_REASON_BY
 }
 
 /* Sets free_in_ms to the rest of the lock-delay, and writes the reason with that time rounded up to tenths of a second.
- * The lock-delay may have ended since the leader refused the request. In that case, free_in_ms is 1. */
+ * The lock-delay may have ended since the leader refused the request. In that case, free_in_ms is 1, because 0 would
+ * tell the client that no lock-delay caused the refusal. */
 static void explain_delay(const struct daemon *daemon, const struct replica_answer *answer, struct wire_result *result)
 {
         uint64_t until = answer->until_cluster_ms, now = replica_cluster_ms(daemon->replica);
@@ -205,6 +206,7 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                  * for a client over TCP. The client must not take them for a hold, so they are cleared. */
                 result->token = 0;
                 result->owner = (struct client_id){ .size = 0 };
+                /* In a rejection, "holders" is not a count, but a flag that says that a rule has refused the user. */
                 result->holders = WIRE_HOLDERS_FORBIDDEN;
                 if (answer->owner.size == 0)
                         result->cause = DLOCK_CAUSE_RULE_TCP;
@@ -219,8 +221,8 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 break;
         case LOCK_NO_SESSION:
                 /* The meaning depends on the request. A PREEMPT has named a session that it cannot use. An AWAIT has
-                 * found that its waiter is gone. The four types in the last branch get this outcome if an operator
-                 * broke the lease. Other requests keep the result from the table. */
+                 * found that its waiter is gone. A KEEP, BEGIN, DUE or EXTEND has found that an operator broke the
+                 * lock. Other requests keep the result from the table. */
                 if (type == WIRE_PREEMPT) {
                         result->outcome = WIRE_REJECTED;
                 } else if (type == WIRE_AWAIT) {

@@ -1,9 +1,9 @@
-/* preview.h - finds the users whom a changed rule would refuse, among those who have recently used the locks that the
- * rule covers.
+/* preview.h - shows an operator whom a change of a rule would lock out, before the change is made.
  *
- * The node collects these users from the end of its log, and from the holds, waiters and periods in its table of locks.
- * A period records who last acquired a lock that is granted only once in a certain time. All these records have only
- * uids, but rules name users. Only the node on a user's own host knows the name for a uid.
+ * The preview examines the users who have recently used the locks that the rule covers. The node finds them in the
+ * newest entries of its log, and in the holds, waiters and periods of its table of locks. A period records who last
+ * acquired a lock that is granted only once in a certain time. All these records have only uids, but rules name users.
+ * Only the node on a user's own host knows the name for a uid.
  *
  * So the caller works in three steps. It passes pages of the log to preview_take_log. It then gets the name of each
  * user that preview_next_nameless lists, from this node or another. Finally it calls preview_write. */

@@ -32,8 +32,8 @@ int joined_write_members(const char *directory, const struct node_message *reply
 
 const char *joined_address(const struct with_code_answer *answer, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
 {
-        /* If the answer has no address, the node listens only on loopback. Each unit has its own default address
-         * there. */
+        /* If the answer has no address, the node listens only on loopback. Several nodes can run on one host, so each
+         * has its own default address: 127.0.0.1 for dlock-leader, and 127.77.0.N for follower N. */
         if (answer->address[0])
                 memcpy(text, answer->address, sizeof(answer->address));
         else if (number == 0)
@@ -111,8 +111,8 @@ bool joined_beside(const char *directory, char ret_found[512])
                 const char *path = found.gl_pathv[i];
 
                 (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(path) - strlen("/joined")), path);
-                /* Skip nodes that have ended. "dlockctl leave" and other commands keep their directories under a name
-                 * with ".before-". */
+                /* When "dlockctl leave" or a similar command retires a node, it renames the node's state directory. The
+                 * new name contains ".before-", as in ".before-leave". Skip these directories. */
                 is_there = !strstr(path + (end - directory), ".before-");
         }
         globfree(&found);
