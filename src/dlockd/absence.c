@@ -18,12 +18,14 @@ bool absence_is_silent(const struct daemon *daemon, uint64_t node)
                raft_silent_ms(replica_raft(daemon->replica), node) >= SILENT_TIMEOUTS * daemon->config.timeout_ms;
 }
 
-/* A learner can serve its clients only if it has a link to the leader (O14). The leader lists its links in its gossip
- * (gossip.h), and a member counts as present if it is in that list. All nodes get the same list, so they agree on who
- * is absent.
+/* A learner can serve its clients only if it has a link to the leader (O14). The leader's gossip (gossip.h) lists the
+ * members that are linked to the leader and not silent. A member counts as present if it is in that list. All nodes get
+ * the same list, so they agree on who is absent.
  *
- * The list is not used if this node has no gossip from a leader, or if the member is the leader or this node itself.
- * Then the member must be connected (daemon_is_connected) and not silent. */
+ * In three cases, this node judges by daemon_is_connected and absence_is_silent instead:
+ * - It has no gossip from a leader, for example because it is the leader.
+ * - The member is the leader, which does not list itself.
+ * - The member is this node, which is always present. */
 static bool is_present(const struct daemon *daemon, uint64_t node)
 {
         const struct raft *raft = replica_raft(daemon->replica);
@@ -49,16 +51,17 @@ static void look_at_members(struct daemon *daemon)
         const struct raft_configuration *members = replica_members(daemon->replica);
         struct absences found = { .next_look_ms = daemon->now + LOOK_MS };
 
-        /* A node that has had no leader for a long time may itself be cut off. So it records no absences. */
+        /* If this node has had no leader for a long time, it may be the one that is cut off, while the others are fine.
+         * The loop is then skipped, so that no member is recorded as absent. */
         for (size_t i = 0; i < members->count && daemon->now - daemon->led_at < CUT_OFF_MS; i++) {
                 if (is_present(daemon, members->members[i].id))
                         continue;
                 found.all[found.count].node = members->members[i].id;
                 found.all[found.count++].since_ms = find_since(daemon, members->members[i].id);
         }
-        /* When a learner falls silent, the leader must send new gossip without that learner. But the link stays open,
-         * so no event triggers this. members.c keeps checking the members and sending gossip until the time calm_at, so
-         * move that time into the future. */
+        /* When a learner falls silent, the leader must send new gossip without that learner. members.c sends the
+         * gossip, but pauses from the time calm_at on, until it sees a change. It would see none here, because the link
+         * to the learner stays open. So move calm_at into the future. */
         if (found.count != daemon->absences.count)
                 daemon->calm_at = MAX(daemon->calm_at, daemon->now + LOOK_MS);
         daemon->absences = found;
@@ -74,7 +77,7 @@ uint64_t absence_ms(const struct daemon *daemon, uint64_t node)
 {
         if (raft_configuration_votes(replica_members(daemon->replica), node))
                 return reach_absent_ms(daemon->replica, node);
-        /* If the last check did not find the member absent, the difference is 0. But a result of 0 means that the
-         * member is present, so an absent member gets at least 1. */
+        /* The member may have gone since the last check. find_since then returns the current time, and the difference
+         * is 0. But 0 would tell the caller that the member is present, so return at least 1. */
         return is_present(daemon, node) ? 0 : MAX(daemon->now - find_since(daemon, node), UINT64_C(1));
 }

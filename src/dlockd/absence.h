@@ -26,6 +26,7 @@ struct absences {
         uint64_t next_look_ms;
 };
 
+/* Call it regularly. It updates daemon->absences if the next check is due. */
 void absence_tick(struct daemon *daemon);
 /* Returns for how long this member has been absent, or 0 if it is present. */
 uint64_t absence_ms(const struct daemon *daemon, uint64_t node);

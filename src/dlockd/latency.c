@@ -9,8 +9,8 @@ static struct latency_iteration *iteration_at(struct latency *latency, size_t nu
 
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns)
 {
-        /* If the ring is full, extend the newest batch. The new entries get its time, so their durations come out too
-         * long. */
+        /* If the ring is full, add the new entries to the newest batch. They then count as appended at the earlier time
+         * of that batch, so their durations come out too long. */
         if (latency->count == LATENCY_ITERATIONS)
                 iteration_at(latency, LATENCY_ITERATIONS - 1)->last = last;
         else

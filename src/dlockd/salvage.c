@@ -46,8 +46,8 @@ void salvage_tick(struct daemon *daemon)
         trouble_end(make_key(daemon, key));
 }
 
-/* Copies the sound rows to a new file, and tries to load it. Only if that works does the copy replace the damaged file,
- * which is then kept under the name in "kept". */
+/* Copies the sound rows to a new file, and tries to load that file. Only if it loads does it replace the damaged file.
+ * The parameter "kept" is the path under which the damaged file is then kept. */
 static int replace_database(struct daemon *daemon, struct store_content *ret_content, const char *kept, char error[512])
 {
         const struct config *config = &daemon->config;
@@ -78,14 +78,16 @@ int salvage_database(struct daemon *daemon, char error[512])
         int r;
 
         daemon->store = store_close(daemon->store);
-        /* A node that waits for a repair calls this again and again. Only the first call makes a copy. */
+        /* If the salvage fails, the node waits for a person to repair the database. Meanwhile it tries to open the
+         * database again and again, and calls this function after each failure. Only the first call makes a copy. */
         if (has_tried)
                 return -EBADMSG;
         has_tried = true;
         retire_state_name(config->directory, "/", "dlock.db.damaged", kept);
         r = replace_database(daemon, &content, kept, why);
-        /* Whatever has made the repair fail, the caller gets -EBADMSG, and "error" keeps the store's
-         * message about the damage. A failure with another reason, such as a full disk, is logged here. */
+        /* If the salvage has failed, the caller should report the original damage. So it always gets -EBADMSG, and the
+         * buffer "error" still has the message that the caller passed in. Any other reason for the failure, such as a
+         * full disk, would be lost that way, and is therefore logged here. */
         if (r < 0 && r != -EBADMSG)
                 diag_warning("%s", why);
         if (r < 0)

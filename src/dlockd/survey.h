@@ -8,6 +8,9 @@
 #include "replica/replica.h"
 
 /* Asks the members in the replica's configuration, and prints their answers as lines of "dlockd --facts". It takes up
- * to about three seconds, and returns 0 or -errno. "own" is the id of the member that is rescued, which is not asked.
- * Pass 0 if there is none. "end" is the end of the replica's log. "scratch" is a directory for a temporary key. */
+ * to about three seconds, and returns 0 or -errno. The parameters are:
+ * - replica: the old cluster, as loaded from the database or the backup.
+ * - own: the id of the member whose database is recovered. That member is not asked. Pass 0 for a backup.
+ * - end: the term and index at which the replica's log ends. The logs of the members are compared with it.
+ * - scratch: a directory for a temporary key. */
 int survey_print(struct replica *replica, uint64_t own, struct raft_acked end, const char *scratch);

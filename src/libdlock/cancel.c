@@ -49,8 +49,8 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         request->timeout_ms = dlock->timeout_ms;
         /* If the node answers that the preempt waits in the queue, this flag makes the library remove the waiter. */
         request->given_up = true;
-        /* Send a CANCEL instead of the preempt itself. "kept" and "kept_answer" are what the caller is told if the
-         * cancel succeeds. */
+        /* Send a CANCEL instead of the preempt itself. If the node confirms that the preempt was not granted and never
+         * will be, the caller gets the outcome in the field "kept", with the details in "kept_answer". */
         request->cancelling = true;
         request->kept = WIRE_NO;
         request->kept_answer.cause = DLOCK_CAUSE_GIVEN_UP;

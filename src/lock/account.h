@@ -19,7 +19,8 @@
 
 #include "lock/change.h"
 
-/* The element of counts[] that has the number of client ids that belong to a user. No limit applies to this count. */
+/* The values of enum lock_limit begin at 1, so counts[0] is free. It counts the client ids of the user. No limit
+ * applies to this count. */
 #define LOCK_ACCOUNT_CLIENTS ((enum lock_limit)0)
 
 /* The counts of one user, or the shared counts of several users. */

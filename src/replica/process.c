@@ -4,7 +4,9 @@
  * Together they could vote twice in one term. So each start of dlockd picks a random number, called its "run id" (the
  * variable run). This node accepts only one run id for each member at a time.
  *
- * When a process with another run id appears, it is either the member after a restart, or a copy. This node tells them
+ * A process "asks" to be accepted by opening a link. If it is told to wait, it asks again later.
+ *
+ * When a process with another run id asks, it is either the member after a restart, or a copy. This node tells them
  * apart by the address. A process is "at home" if it is at the address that the log has for the member.
  * - A new process at home is accepted as soon as the link to the previous process has ended. If the previous process is
  *   still linked but is not at home, this node disconnects the previous process.
@@ -25,9 +27,11 @@
  * time to restart. */
 #define COPY_MS 60000
 
-/* Returns the record of this member. If the member has none, it gets an unused record. If no record is unused, it gets
- * the record of the member that has been unlinked longest. That is the last resort, because such a record may belong to
- * a process that was just accepted and is about to link. Returns NULL if all records belong to linked members. */
+/* Returns the record of this member. If the member has none, it gets an unused record.
+ *
+ * If all records are in use, it takes over the record of the member that has been unlinked longest. That is the last
+ * resort, because the other member may just have been accepted, and be about to link. Returns NULL if all records
+ * belong to linked members. */
 static struct member_process *find_process(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;
@@ -68,6 +72,8 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
                 return true;
         if (says[0])
                 return strcmp(known, says) == 0;
+        /* The parameter "host" can be compared only with a numeric address, because this module cannot resolve
+         * names. */
         return !address_parse(known, 0, &address) || !address_is_numeric(&address) || strcmp(address.host, host) == 0;
 }
 
@@ -80,13 +86,14 @@ static bool has_copy(const struct member_process *process)
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several processes may claim to be the member, but only one of them is remembered as waiting. Its run id is in
- * process->stray, even if that process is at home. Returns true if the process with this run id is, or now becomes,
- * that waiting process.
+/* Several new processes may ask to be the same member, but only one of them is remembered as the waiting process. The
+ * field process->stray has the run id of the waiting process, even if that process is at home. Returns true if the
+ * process that asks now, with the id "run", is or becomes the waiting process.
  *
- * The first process to ask keeps the place as long as it keeps asking. There are two exceptions. A process at home
- * always takes the place. And if the waiting process is a known copy, any later process takes the place, because the
- * later one may be the real member at a new address. */
+ * The new process replaces the waiting one in three cases:
+ * - The new process is at home.
+ * - The waiting process has not asked for STRAY_MS, or no process waits.
+ * - The waiting process is a known copy. The new process may then be the real member at a new address. */
 static bool is_next(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
 {
         bool is_silent = replica->now - process->asked_ms >= STRAY_MS || id128_is_null(process->stray);

@@ -45,6 +45,7 @@ bool record_lacks_space(const char *path)
 {
         struct statvfs disk;
 
+        /* A total of 0 means that the file system has no limit on blocks, or on inodes. */
         return statvfs(path, &disk) == 0 && ((disk.f_blocks > 0 && disk.f_bavail < FREE_BLOCKS_MIN) ||
                                              (disk.f_files > 0 && disk.f_favail < FREE_BLOCKS_MIN));
 }
@@ -68,9 +69,10 @@ FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
         return TAKE_POINTER(record);
 }
 
-/* Besides units that have no cgroup of their own, two kinds of unit are skipped. A unit with the flag no_daemon has no
- * process except its stop command, and a stop command must not be killed (V9). dlock-address need not be killed,
- * because the kernel deletes its addresses in time. */
+/* Three kinds of unit are skipped:
+ * - A unit with the flag no_daemon. Its only process is its stop command, which must not be killed (V9).
+ * - dlock-address@. It need not be killed, because the kernel deletes its addresses in time.
+ * - A unit that has no cgroup of its own. Its path may be "/", which would cover all processes of the host. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])
 {
         struct hold_record_unit unit;

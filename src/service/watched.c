@@ -31,9 +31,11 @@ void watched_read_group(const struct supervisor *supervisor, struct units *ret_g
         systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
 }
 
-/* Finds the members of the group that this unit pulls in, and adds them to the list "watched". The hold unit and
- * oneshot tasks are left out. Mounts are left out too: if a mount fails, the unit that needs it cannot start, and the
- * supervisor notices that. */
+/* Finds the members of the group that this unit pulls in, and adds them to the list "watched". Three kinds of member
+ * are left out:
+ * - The hold unit, which is the first element of group->all.
+ * - Mounts. If a mount fails, the unit that needs it cannot start, and the supervisor notices that instead.
+ * - Oneshot tasks, because it is normal for them to be inactive. */
 static void add_dependencies(struct systemd *systemd, const struct units *group, const char *unit,
                              struct units *watched)
 {
@@ -55,9 +57,11 @@ void watched_read(const struct supervisor *supervisor, const struct units *group
         add_unit(ret_watched, service);
         if (supervisor->has_address)
                 add_unit(ret_watched, supervisor->address);
+        /* ConsistsOf lists the units that have PartOf= on the service. */
         FOREACH_LINE(part, unit_get(systemd, service, "ConsistsOf"))
                 if (unit_has(systemd, service, "Wants", part) || unit_has(systemd, service, "Requires", part))
                         add_unit(ret_watched, part);
+        /* The "+ 1" skips the hold unit. */
         for (const struct unit *member = group->all + 1; member < group->all + group->count; member++)
                 if (!has_unit(ret_watched, member->name) &&
                     unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
@@ -87,6 +91,7 @@ bool watched_run_in_part(const struct supervisor *supervisor, const struct units
 {
         struct systemd *systemd = supervisor->systemd;
 
+        /* watched_read puts the service into all[0], and its address unit into all[1]. */
         if (!is_steady(systemd, &watched->all[0], now_ms) ||
             (supervisor->has_address && !is_steady(systemd, &watched->all[1], now_ms)))
                 return false;

@@ -71,12 +71,15 @@ int checksum_append(int fd)
         return pwrite(fd, line, LINE_BYTES, size) == (ssize_t)LINE_BYTES ? 0 : -errno;
 }
 
-/* Returns true if the checksum is wrong because somebody changed the backup with SQLite. The parameter found is the
- * line that the file has. The parameter wanted is the line that was computed from the file's pages.
- *
- * SQLite keeps its change counter in two places of the header, and raises both when it writes. Random damage would not
- * raise both to the same value. The counter has a fixed width in the line, so the first memcmp shows whether it has
- * risen. The second checks that the digests differ. */
+/* Returns true if the checksum is wrong because somebody changed the backup with SQLite. The parameter "found" is the
+ * line that the file has. The parameter "wanted" is the line that was computed from the file as it is now. Four
+ * conditions must hold, in the order of the code:
+ * - The two copies of the change counter in the header agree. SQLite raises both when it writes, while random damage
+ *   would not change both to the same value.
+ * - The found line begins like a checksum line.
+ * - The counter has risen since the found line was written. Both lines have it as eight hex digits, so memcmp orders
+ *   them like numbers.
+ * - The digests differ. If they were equal, only the line itself would be damaged. */
 static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
 {
         return number_at(header, HEADER_CHANGE_COUNTER, 4) == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) &&

@@ -41,8 +41,9 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
         return buffer;
 }
 
-/* An invite can name a member whose place the new node takes. Returns true if this name is that of the preferred
- * leader, the node that runs as dlock-leader. If no member has the name, only "leader" counts. */
+/* An invite can name a member that the new node will replace. Returns true if that member is the preferred leader, the
+ * node that runs as dlock-leader. If no member has this name, the function returns true only for "leader", which is the
+ * default name of that node. */
 static bool is_for_leader(const struct daemon *daemon, const char *name)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
@@ -66,14 +67,19 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
                 *ret_cause = DLOCK_CAUSE_NOT_READY;
                 return "this node is not a member of a cluster yet";
         }
-        /* request->node is normally the name of the member to replace, or "". If is_stem is set, it is instead the
-         * prefix for the names of the new nodes: "web" gives web-1, web-2 and so on. */
+        /* Only a follower can be configured as a witness, so a witness cannot replace dlock-leader.
+         *
+         * request->node is normally the name of the member to replace, or "". But if is_stem is set, no member is
+         * replaced. request->node is then the prefix for the names of the new nodes: "web" gives web-1, web-2 and so
+         * on. */
         if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))
                 return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
                        "and invite the witness without a name";
-        /* Other hosts can join only if this node has an address that they can connect to. A local address or a wildcard
-         * such as 0.0.0.0 is of no use to them. In that case, the message below says what to change. */
+        /* Other hosts can join only if this node has an address that they can connect to. A loopback address, or a
+         * wildcard such as 0.0.0.0, is of no use to them. For such an address, the message at the end of this function
+         * says what to change. */
         if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address)) {
+                /* invite_make puts the hash of this node's key into the code, and takes it from the configuration. */
                 if (!digest_is_null(&self->key))
                         return NULL;
                 *ret_cause = DLOCK_CAUSE_NOT_READY;

@@ -149,7 +149,8 @@ void copy_check_start(struct daemon *daemon)
          * More members: this node restricts its vote until it has caught up (P11). It does so even if the copy says
          * that this node is a learner, because the node may have become a voter after the copy was made.
          *
-         * A database of unknown origin is always accepted. */
+         * With ORIGIN_UNKNOWN, there is nothing to compare, so the database is always accepted. That is the case at the
+         * first start, and after an operator has removed the file "origin" to declare the database up to date. */
         daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
         if (!daemon->is_copy) {
                 if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)
@@ -184,7 +185,8 @@ void copy_check_iterate(struct daemon *daemon)
         daemon->is_set_back = witness != 0;
         if (!daemon->is_copy)
                 return;
-        /* Remember the result, because another voter stops calling itself a copy once it has caught up or leads. */
+        /* Once all voters were seen to be copies, remember that. A later call would miss it, because a voter stops
+         * reporting a copy as soon as it has caught up or leads. */
         daemon->saw_all_copies = daemon->saw_all_copies || are_all_voters_copies(daemon);
         /* Raft doubts the copied log until this node has caught up with a leader, or has become the leader. */
         if (raft_doubts_log(raft))
@@ -214,7 +216,8 @@ void copy_check_tick(struct daemon *daemon)
                        daemon->config.name, path);
 }
 
-/* raft_set_back keeps naming the lost entry after this node has got it again. So compare it with the commit index. */
+/* raft_set_back keeps reporting the lost entry even after this node has received that entry again. So the entry counts
+ * as missing only while the commit index is below the entry's index. */
 bool copy_check_lacks_entries(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);

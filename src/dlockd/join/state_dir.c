@@ -36,8 +36,11 @@ int state_dir_find(const struct join *join, unsigned number, struct place *ret_p
 
 /* --- before the code is used --- */
 
-/* Checks a state directory other than the default one. If it exists, the calling user must be able to use it. If it
- * does not exist, root will create it later, so its file system only has to be writable. */
+/* Checks a state directory that the settings name in place of the default one. If it exists, the join will not change
+ * its owner, so the calling user must already have access. If it does not exist, root will create it later, so only its
+ * file system has to be writable.
+ *
+ * The default directory needs no such check, because the join replaces it, or gives it to the user of the nodes. */
 static int check_directory(const char *directory)
 {
         char path[CONFIG_PATH_BYTES], *found = path;
@@ -51,6 +54,7 @@ static int check_directory(const char *directory)
                         "command again",
                         directory, strerror(errno));
         (void)snprintf(path, sizeof(path), "%s", directory);
+        /* Find the nearest parent directory that exists. */
         while (access(found, F_OK) < 0 && strlen(found) > 1)
                 found = dirname(found);
         if (statvfs(found, &status) == 0 && !(status.f_flag & ST_RDONLY))
@@ -58,8 +62,9 @@ static int check_directory(const char *directory)
         return fail("cannot create %s ([node] directory), because %s is read-only", directory, found);
 }
 
-/* The directory may have the files of the node that the new one replaces. That is no obstacle, even if they are
- * damaged, because they are moved aside later. */
+/* The directory may still have the files of an earlier node, which the new node replaces. That is no obstacle, even if
+ * the files are damaged, because the join moves them aside later. But the earlier node must not be running. If it
+ * belongs to another cluster, neighbour_gives_way decides whether it may be replaced. */
 int state_dir_check(const struct place *place, struct id128 cluster, const char *name)
 {
         const char *path = place->config.directory;

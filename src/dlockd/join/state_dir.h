@@ -25,14 +25,15 @@ int state_dir_find(const struct join *join, unsigned number, struct place *ret_p
  * which is normally "dlock". */
 int state_dir_check(const struct place *place, struct id128 cluster, const char *name);
 
-/* Returns false if a rename must not replace the state directory. Examples are a mount point, and a directory other
- * than the default one. The caller then uses state_dir_make and state_dir_fill. */
+/* Returns true if state_dir_rename may be used. Otherwise the caller uses state_dir_make and state_dir_fill. A rename
+ * must not replace a mount point or a symbolic link. Nor is it used for a directory other than the default one, which
+ * may be on another file system. */
 bool state_dir_can_be_renamed(const struct place *place);
 /* Renames the unfinished directory to the state directory. If a state directory with files exists already, it is kept
  * under another name. */
 int state_dir_rename(const struct place *place, const char *unfinished);
-/* Creates the state directory if it is missing, and gives it to "user". If "user" is NULL, no owner is changed. An
- * existing directory also keeps its owner, unless it is the default one. */
+/* Creates the state directory if it is missing. The parameter "user" becomes the owner if the directory is new, or is
+ * the default one. Any other directory keeps its owner. If "user" is NULL, no owner is changed. */
 int state_dir_make(const struct place *place, const struct passwd *user);
 /* Copies the files of the unfinished directory into the state directory. Earlier files are moved to a subdirectory.
  * Call it as the Unix user that runs the nodes. */

@@ -52,8 +52,9 @@ struct look {
         uint64_t end_ms;
 };
 
-/* Ends the loop when the connection has brought an answer, or has failed after end_ms. After an earlier failure it
- * dials again, at most once in CALL_AGAIN_MS. */
+/* Runs every TICK_MS, and drives look->call, the connection to the recovered node. If the node has answered with its
+ * cluster id, the loop ends. If the connection has failed, this function dials again, at most once in CALL_AGAIN_MS. A
+ * failure after end_ms ends the loop too. */
 static void on_timer(void *context, _unused_ uint32_t events)
 {
         struct look *look = context;
@@ -97,6 +98,7 @@ int ended_wait_for_undo(struct daemon *daemon)
         if (!file_read(text_add(path, sizeof(path), "%s/" FILE_NAME, directory), &successor, sizeof(successor)) ||
             (store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster)))
                 return 0;
+        /* The file may be damaged, so make sure that both strings are terminated. */
         successor.address[LIMIT_ADDRESS_BYTES] = successor.host[LIMIT_HOST_BYTES] = 0;
         r = daemon_take_key(daemon);
         while (r >= 0 && access(path, F_OK) == 0 && !is_undone(daemon, &successor)) {
