@@ -8,6 +8,7 @@ struct daemon;
 /* Runs the node until a signal stops it, and returns the exit status. Without a directory, the state is temporary. */
 int dev_run(const char *directory);
 
-/* Call it in each iteration. It sets the rule that dlock-redis needs. When that is done, it prints the line
- * DLOCK_SERVER=PATH once. */
+/* Call it in each iteration. dlock-redis needs a rule for its locks, whose names begin with "redis-key/". If no rule
+ * covers them, this function sets one that allows everybody. When the node is ready and has the rule, the function
+ * prints the line DLOCK_SERVER=PATH once. PATH is the socket file. */
 void dev_iterate(struct daemon *daemon);

@@ -1,8 +1,8 @@
 /* hosts.c - saves the IP addresses of the other members when this node stops, and loads them at the next start.
  *
- * The other members normally do not dial a node that was stopped on purpose. So that node must dial one of them when it
- * starts again. The saved addresses let it do so even if no name server answers. Each line of the file has a member's
- * id and its IP address. */
+ * After this node was stopped on purpose, the other members normally do not dial it. When it starts again, it must
+ * therefore dial one of them. With the saved addresses, it can dial even if no name server answers. Each line of the
+ * file has a member's id and its IP address. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -45,8 +45,9 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
         payer = principal_account(principal);
         account = alloc_zeroed(1, sizeof(*account));
         account->principal = *principal;
-        /* The payer is the account to which the limits apply. It differs from the user only for the users of a guest
-         * and for remote clients, who share an account. */
+        /* "payer" names the account to which the limits apply. Normally that is the user's own. But the users of a
+         * guest share an account, and so do remote clients. In both cases, the field "guest" points to the shared
+         * account. */
         if (!principal_equal(&payer, principal))
                 account->guest = lock_account_of(accounts, &payer);
         TAILQ_INIT(&account->idle);

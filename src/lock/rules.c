@@ -23,10 +23,10 @@
                 .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
         }
 
-/* Rule 0 reserves the names below "dlock/" for root and for the user who runs the node (G4). Its word "root" does not
- * match root of a guest.
+/* Rule 0 reserves the names below "dlock/" for root and for the user who runs the node (G4). The word "root" in that
+ * rule does not match the user root on a guest.
  *
- * Rules 1 and 2 say "root@*", which also matches root of a guest. Rule 1 covers "dlock/alarm/", the locks of the
+ * Rules 1 and 2 say "root@*", which also matches root on a guest. Rule 1 covers "dlock/alarm/", the locks of the
  * program that reports problems. In a cluster below LEVEL_ALARMS, guests run that program too. Rule 2 covers
  * "dlock/drained", because an operator can drain a guest like any other host.
  *
@@ -91,7 +91,9 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
 {
         size_t whole = strlen(lock), place;
 
-        /* Built-in rules come first. From LEVEL_ALARMS on, the rule that lets guests run the alarm is skipped. */
+        /* Built-in rules come first. They cover only names below "dlock/", so the loop does not run for other names.
+         * From LEVEL_ALARMS on, the rule GUEST_ALARMS is skipped. Rule 0 then covers "dlock/alarm/", and keeps guests
+         * out. */
         for (size_t i = rule_is_reserved(lock) ? ARRAY_SIZE(built_in) : 0; i-- > 0;)
                 if (rule_covers(built_in[i].name.text, lock) && !(i == GUEST_ALARMS && rules->guards_alarms)) /* G5 */
                         return &built_in[i];
@@ -121,8 +123,9 @@ bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
 
 /* --- deciding --- */
 
-/* No word of a rule matches a client that connects over TCP. That holds even for a client on this host, because such a
- * client could be a proxy that asks on behalf of anybody. Root of a trusted host is allowed before this check. */
+/* If a lock has a rule, a client that connects over TCP is refused, whatever the rule says. That holds even for a
+ * client on this host, because such a client could be a proxy that asks on behalf of anybody. The exception is root of
+ * a trusted host, whom lock_rule_judge allows before it calls this function. */
 static bool is_over_tcp(const struct principal *principal, const struct lock_asker *asker)
 {
         return asker->over_tcp || !principal_is_local(principal->text);
@@ -298,6 +301,7 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
                 mark_dirty(rules, old->slot);
                 free(old);
         }
+        /* An entry with an empty "who" only removes the old rule. Otherwise the new rule gets the first free slot. */
         if (*rule->who && rules->count < LIMIT_RULES) {
                 fresh.index = moment->index;
                 fresh.wall_ms = moment->wall_ms;

@@ -27,12 +27,14 @@ struct lock_schedule {
 /* Advances the schedule: start->due_wall_ms counts as done, and start->next_wall_ms becomes the next due time. */
 void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms);
-/* Call this when a job gets a new schedule without a run, or comes back after its removal. It sets the alarm for the
- * next due time, unless the job is in trouble or its last run has failed. */
+/* Call this when a job gets a new schedule without a run, or comes back after its removal. It sets the alarm time to
+ * the next due time plus the grace. If the job is in trouble or its last run has failed, the alarm time stays, because
+ * neither event shows that the job works again. */
 void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms);
 /* Call this when a pause ends. The due times that passed during the pause count as done, and any trouble is over. */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms);
 void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms);
-/* Call this when a run has failed, was stopped, or is lost. */
+/* Call this when a run has failed, was stopped, or is lost. The parameter until_success says that the job has the
+ * option --until-success, so another run follows soon. */
 void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms);

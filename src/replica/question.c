@@ -208,10 +208,10 @@ void questions_done(struct replica *replica)
 /* True if the leader may decide this question now. Each new entry has to wait for the commit of the entries before it.
  * So the number of uncommitted entries is limited, both in total and for each user (F7).
  *
- * The variable "share" is the limit of one user. It is lower if several users have asked recently. The entries of a
- * user need not be counted, because a user has at most one entry in each lap. It is enough to check that the question's
- * lap is at most "share" laps after the lap of the last committed entry. entry_laps[] has the lap of each recent
- * entry. */
+ * The variable "share" is the limit of one user. It is lower if several users have asked recently. A user has at most
+ * one entry in each lap, so the function counts laps instead of the user's entries. For example, the last committed
+ * entry is from lap 100, and "share" is 64. Then the questions up to lap 164 may be decided. entry_laps[] has the lap
+ * of each recent entry. */
 static bool has_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
@@ -241,6 +241,7 @@ void questions_ask(struct replica *replica)
                         question->kind->decide(replica, question);
                 else if (replica->now >= question->retry_at)
                         question->kind->forward(replica, question);
+                /* If the question has added an entry, this records the lap of that entry for has_capacity. */
                 replica->entry_laps[raft_last(replica->raft) % LIMIT_REQUESTS_AHEAD] = replica->lap;
         }
 }
@@ -254,13 +255,16 @@ static void wake(struct replica *replica, enum waits_for waits, uint64_t reached
                 question->kind->wake(replica, question);
 }
 
-/* The order of the queues matters. FOR_INDEX comes first, because it has the answers to waiters that have just got
- * their locks. The sooner such a client gets its answer, the sooner it releases the lock for the next waiter. FOR_INDEX
- * also comes last, because a question that is woken in another queue may move there, and may be ready at once. */
+/* The order of the queues matters. FOR_INDEX comes first, because it has the answers for clients that have just got a
+ * lock after a wait. The sooner such a client gets its answer, the sooner it releases the lock for the next waiter.
+ * FOR_INDEX also comes last, because a question that is woken in another queue may move there, and may be ready at
+ * once. */
 void questions_wake(struct replica *replica)
 {
-        /* is_fresh ends the wait in FOR_START. It is true if this node has caught up with a leader since its start, and
-         * does not wait for the first heartbeat after an idle time. */
+        /* A read waits in FOR_START while this node's table may be outdated. That is so from the node's start until it
+         * has caught up with a leader, and from the end of an idle time until the next heartbeat. If neither applies,
+         * is_fresh is true, and all these reads are woken. Otherwise a read is woken only when its time limit has
+         * passed. */
         bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
 
         /* A damaged node answers nothing from its table (U5). It passes on only the leader's replies to renewals. Those
@@ -288,9 +292,9 @@ void questions_sweep(struct replica *replica)
         }
 }
 
-/* The questions that were asked on this node go to the next leader (F3). If this node was the leader, it drops the
- * questions that other nodes forwarded, because those nodes send them to the next leader. A question that has the
- * leader's answer already, and only waits FOR_INDEX, keeps that answer. */
+/* The questions that were asked on this node go to the next leader (F3). For that, they return to the queue FOR_LEADER.
+ * If this node was the leader, it drops the questions that other nodes forwarded, because those nodes send them again
+ * themselves. A question that has the leader's answer already, and only waits FOR_INDEX, keeps that answer. */
 void questions_leader_changed(struct replica *replica, bool was_leader)
 {
         struct question *question, *next;

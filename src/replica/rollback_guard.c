@@ -12,8 +12,8 @@
 #include "replica/internal.h"
 
 /* The key of the row with the acked indexes, in the database table "promise". The row's label is the id of the cluster.
- * A recovery copies the row into a new cluster, where the indexes mean nothing. A node of the new cluster sees the old
- * id in the label, and ignores the row. */
+ * "dlockctl recover" copies the row into a new cluster, where the indexes mean nothing. A node of the new cluster sees
+ * the old id in the label, and ignores the row. */
 #define KEY "acknowledged"
 /* The first byte of the row's body. For each voter, three numbers follow: its id, and the term and the index of its
  * acked entry. */
@@ -24,8 +24,9 @@ static bool has_acked_level(const struct replica *replica)
         return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_ACKED_INDEX;
 }
 
-/* Call this when the link to a node has come up or ended. If the link is up, the node is sent its acked index in a
- * NODE_PROMISED message. raft_level_of is 0 for a node without a link. */
+/* Call this when the link to a node has come up or ended. If the link is up, and the node is new enough to understand
+ * NODE_PROMISED, it gets its acked index in that message. The test of the level covers both conditions, because
+ * raft_level_of is 0 for a node without a link. */
 void replica_remind(struct replica *replica, uint64_t node)
 {
         const struct raft_acked *acked = raft_acked_of(replica->raft, node);
@@ -59,6 +60,7 @@ void replica_load_acked(struct replica *replica, const struct raft_record *recor
                 if (!reader.bad)
                         raft_restore_acked(replica->raft, i, node, &(struct raft_acked){ log_term, index });
         }
+        /* Keep a copy of the stored row, so that replica_write_acked can tell whether it has changed. */
         bytes_put(&replica->promises.body, record->body, record->body_size);
 }
 
@@ -80,6 +82,7 @@ bool replica_write_acked(struct replica *replica, struct raft_record *ret_record
                 bytes_put_u64(&body, all_acked[i].log_term);
                 bytes_put_u64(&body, all_acked[i].index);
         }
+        /* A body of one byte has only FORMAT, and no acked index. */
         if (body.size == 1 || !has_acked_level(replica) ||
             (body.size == written->size && memcmp(body.data, written->data, body.size) == 0)) {
                 bytes_done(&body);
@@ -94,6 +97,7 @@ bool replica_write_acked(struct replica *replica, struct raft_record *ret_record
                 .body = written->data,
                 .body_size = written->size,
         };
+        /* The hash of this row is a part of the sum that is stored with the base snapshot (damage.c). */
         replica->stored.acked_hash = base_hash_row(ret_record);
         return true;
 }

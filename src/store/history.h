@@ -28,9 +28,10 @@ void store_add_grant(struct store *store, const struct store_grant *grant);
 /* Like store_read_history, but it reads no entry whose index is above the parameter "applied". It also reads the extra
  * tables, so the result has these things too:
  * - The operators' entries that were trimmed from the log.
- * - The time audit_since_wall_ms. The node has every entry that an operator has caused since then.
- * - Older entries that the node saved when it trimmed its log. It saves them while dlock-redis is in use, because the
- *   many entries for Redis keys would otherwise push all others out of the history.
+ * - The field audit_since_wall_ms of the event. It says how far back the node has all entries of operators.
+ * - Older entries that the node saved when it trimmed its log. The node does that only while dlock-redis is in use. The
+ *   entries for Redis keys fill the log quickly, and would otherwise push the entries of all other locks out of the
+ *   history.
  * - The grants to waiters that each entry caused.
  * - If the parameter "lock" is set: entries that gave this lock to a waiter without naming it, such as the expiry of a
  *   session. */

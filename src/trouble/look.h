@@ -9,8 +9,12 @@
 /* What one look at the units keeps for the next. Zero it before the first look. */
 struct trouble_units {
         struct systemd systemd;
-        struct bytes found;    /* the troubles from the last answered look, or "systemd does not answer" */
-        uint64_t answered_ms;  /* when systemd last listed its units, or else first timed out; 0: neither */
+        /* The troubles from the last look that systemd answered completely. If systemd stays silent for too long, they
+         * are replaced by the single trouble "systemd does not answer". */
+        struct bytes found;
+        /* The time from which that silence is counted: when systemd last listed its units. If it never has, this is the
+         * time of the first timeout. It is 0 before either has happened, as on a host without a system bus. */
+        uint64_t answered_ms;
         struct restarts *seen; /* the restart count of each service at the last look */
         size_t seen_count;
 };

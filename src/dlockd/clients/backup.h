@@ -19,9 +19,10 @@ void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);
  * making the copy or reading the previous piece. */
 bool backup_read(struct daemon *daemon, uint64_t connection, const struct wire_request *request, uint64_t tag);
 
-/* Turns the store's answer (the parameter "event") into the piece for the client. The parameter "read" describes what
- * the store was asked. The caller sets the piece's tag. If the store failed, the parameter "event" is NULL, and "why"
- * has the reason. If the connection has closed meanwhile, this function deletes the backup and returns false. */
+/* Turns the store's answer (the parameter "event") into the piece for the client. The parameter "read" is the request
+ * that backup_make or backup_read gave to the store. The caller sets the piece's tag. If the store failed, the
+ * parameter "event" is NULL, and "why" has the reason. Returns false if the backup has ended meanwhile, as when the
+ * connection has closed. If the store has just made a copy for that backup, the copy is deleted. */
 bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event,
                   const char *why, struct wire_piece *ret_piece);
 

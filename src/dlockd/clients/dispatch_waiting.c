@@ -58,6 +58,7 @@ void dispatch_forget(struct connection *connection, struct waiting *waiting)
                 connection->user->watches--;
                 connection->watches--;
         }
+        /* An await is in the counts of awaits only if dispatch_count_await has accepted it, which sets counted_out. */
         if (waiting->type == WIRE_AWAIT && waiting->counted_out) {
                 connection->table->awaits--;
                 connection->user->awaits--;
@@ -153,7 +154,8 @@ const struct watch_owner dispatch_watch_owner = {
 
 void dispatch_remember_waiter(struct connection *connection, uint64_t id)
 {
-        /* The array has a limit. If it is full, the node learns this id only from the client's await. */
+        /* If the array is full, the id is not stored. The node then knows of this waiter only when the client sends an
+         * await for it. If the process dies before that, the waiter is not removed at once. */
         if (connection->waiter_count >= LIMIT_CONNECTION_AWAITS)
                 return;
         ARRAY_RESERVE(connection->waiters, connection->waiter_capacity, connection->waiter_count + 1);
@@ -177,15 +179,16 @@ void dispatch_gone(const struct connection *connection)
         const struct principal principal = connection_principal(connection);
         size_t count = connection->waiter_count, asked = 0, known = 0;
 
+        /* Without a pid, the node cannot find out whether the client's process has died. */
         if (connection->pid == 0)
                 return;
         TAILQ_FOREACH(waiting, &connection->waiting, link)
                 count += waiting->bound != 0 || waiting->wants;
         if (count == 0)
                 return;
-        /* Collect two arrays for departed.c. "ids" gets the waiters and sessions whose ids are known: from
-         * connection->waiters, and from the field "bound" of each await. "pending" gets the preempts that have no
-         * answer yet, and may still create a waiter (the field "wants"). */
+        /* Collect two arrays for departed.c. "ids" gets the waiters and sessions that exist already. Their ids are in
+         * connection->waiters, and in the field "bound" of each await. "pending" gets the preempts that have no answer
+         * yet, because each may still create a waiter. The field "wants" has a copy of such a preempt. */
         ids = alloc_zeroed(count, sizeof(ids[0]));
         pending = alloc_zeroed(count, sizeof(pending[0]));
         for (; known < connection->waiter_count; known++)

@@ -67,8 +67,9 @@ bool share_passes_half(const struct connection *connection, size_t count, size_t
 
 size_t share_percent_used(struct connection_table *table, const char **ret_user)
 {
-        /* Both are the highest number of connections that one user has. "most" looks at all users, and "limited" only
-         * at those to whom share_passes_half applies. */
+        /* "most" is the number of connections of the user who has the most. It only selects *ret_user. "limited" is the
+         * same maximum, but leaves out root and remote hosts, which have no limit of their own. The percentage compares
+         * "limited" with the limit of one user, which is half of the node's connections. */
         size_t most = 0, limited = 0;
         struct user *user;
 

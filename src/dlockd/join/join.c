@@ -1,6 +1,6 @@
 /* join.c - "dlockd --join", which makes this host a member with an invite code, before the new node runs.
  *
- * It creates a key in the directory "joining", shows the code to the cluster, and writes the node's first database
+ * It creates a key in the directory "joining", sends the code to the cluster, and writes the node's first database
  * there. Then it writes the node's settings, and moves the files to its state directory. Each step can be repeated, so
  * the operator can run the command again after an interruption.
  *
@@ -74,7 +74,8 @@ static int prepare_directories(struct work *work, int *ret_fd)
                 return fail("cannot open %s: %s", state, strerror(errno));
         if (flock(*ret_fd, LOCK_EX | LOCK_NB) < 0)
                 return fail("another join of this host is under way; wait for its end");
-        /* Only root must be able to write the settings. Another user may keep them elsewhere (write_settings). */
+        /* If the directory for the settings cannot be written, the join fails only if it runs as root. Any other user
+         * may keep the settings elsewhere, so write_settings then skips them. */
         if (mkdir(config, 0755) < 0 && errno != EEXIST && geteuid() == 0)
                 return fail("cannot create %s: %s", config, strerror(errno));
         if (access(config, W_OK) < 0 && geteuid() == 0)
@@ -139,6 +140,7 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
         (void)snprintf(path, sizeof(path), "%s/node.key", entered->neighbour.directory);
         if (!entered->neighbour.name[0] || tls_key_load(path, &key) < 0)
                 return fail("%s", entered->problem);
+        /* Ask with the neighbour's key. This is no join, so the secret of the code is not sent. */
         question.key = key;
         question.only_asks = true;
         question.former = NULL;
@@ -150,8 +152,9 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
         if (outcome != WITH_CODE_DONE)
                 return EXIT_FAILURE;
         answer.neighbour = entered->neighbour;
-        /* JOIN_COPY means that a member has this key, but another database id. That is no fault here. with_code_join
-         * derives the id from the key, which gives the real id only if the neighbour joined with a code. */
+        /* JOIN_COPY means that the key belongs to a member, but the database id in our question was not that member's.
+         * Here it counts as a yes, because we have only guessed the id: with_code_join derives it from the key. The
+         * guess is right only if the neighbour joined with a code. */
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
                 return print_neighbour(&answer, &answer.reply);
         if (answer.reply.join == JOIN_REVOKED)
@@ -161,7 +164,8 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
 }
 
 /* Chooses the number of the new node from the cluster's reply. A node that the cluster prefers as its leader gets 0,
- * unless it is a witness. A node named follower-N gets N. For any other node, neighbour_number_for chooses. */
+ * unless it is a witness. A node named follower-N gets N, if N is a valid number without a leading zero. For any other
+ * node, neighbour_number_for chooses. */
 static unsigned number_of(const struct join *join, const struct node_message *reply)
 {
         uint64_t number;
@@ -172,8 +176,8 @@ static unsigned number_of(const struct join *join, const struct node_message *re
             number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
                 return (unsigned)number;
         number = neighbour_number_for(join, reply->cluster, reply->name);
-        /* 0 means that all numbers are in use. Return a used one then, so that the check of its directory fails with a
-         * message. */
+        /* neighbour_number_for returns 0 if all numbers are in use. Return the highest number then. state_dir_check
+         * later finds that its directory is in use, and prints the error. */
         return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;
 }
 
@@ -216,8 +220,9 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
 }
 
 /* Returns true if the member that the cluster has just admitted is already a voter. A new member gets its vote only
- * after it has run. So this key has been used by an earlier node, whose log is lost. The caller must then make a new
- * key, because a node with an empty disk must join as a new member (P7). */
+ * after it has run, and the new node has not run yet. So a vote shows that an earlier node had the same key. The new
+ * node does not have that node's log. The caller must then make a new key, because a node with an empty disk must join
+ * as a new member (P7). */
 static bool has_vote(const struct with_code_answer *entered)
 {
         _cleanup_free_ struct raft_configuration *members = raft_configuration_get(
@@ -352,8 +357,9 @@ int join_become_user(uid_t user, gid_t group)
 }
 
 /* Runs a step as the user of the nodes, in a child process. The steps that talk to the network or open a database run
- * this way, so that hostile data cannot gain root's rights there. But root itself reads the file "joined", to write the
- * settings. If work->user is NULL, the step runs in this process. */
+ * this way, so that hostile data cannot gain root's rights through them. The changes that the child makes to *work are
+ * lost. So join_cluster leaves its results in the file "joined", and root reads that file to write the settings. If
+ * work->user is NULL, the step runs in this process. */
 static int as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
@@ -390,9 +396,9 @@ static bool find_joined(struct work *work)
         return false;
 }
 
-/* The settings of another, older node of this host may have the address that the new node listens on. If somebody
- * started the older node by hand, its socket would keep the new node from starting. So this function sets "peers" in
- * the older node's ini file back to the default address on loopback.
+/* The new node listens for other nodes at the address edit->peers. An older node of this host may have the same address
+ * in its settings. If somebody started the older node by hand, its socket would keep the new node from starting. So
+ * this function sets "peers" in the older node's ini file back to the default address on loopback.
  *
  * A follower-N.ini that dlock did not create keeps its "peers" line, because edit_write only adds keys to such a
  * file. */
@@ -406,6 +412,7 @@ static void take_address_from_others(const struct join *join, const struct edit 
         if (!address_parse(edit->peers, INI_PORT_PEERS, &address) || address_is_local(&address))
                 return;
         for (; other.number <= CONFIG_INSTANCE_MAX; other.number++) {
+                /* For an answer without an address, joined_address gives the default address on loopback. */
                 other.peers = joined_address(&(struct with_code_answer){ .address = "" }, other.number, loopback);
                 if (other.number != edit->number && neighbour_settings(join, other.number, &config, error) >= 0 &&
                     neighbour_listens_at(&config, &address) && edit_has_file(&other))
@@ -441,8 +448,8 @@ static int write_joined_settings(const struct work *work, const char *directory)
         return write_settings(work->join, &edit);
 }
 
-/* Moves the node's files from "joining" to its state directory. The settings are written first. So if this is
- * interrupted, a node whose files are in place can also run. */
+/* Moves the node's files from "joining" to its state directory. The settings are written before the files are moved. So
+ * an interruption never leaves a node that has its files, but lacks its settings. */
 static int finish_join(struct work *work)
 {
         unsigned number;

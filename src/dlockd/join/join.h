@@ -1,13 +1,14 @@
 /* join.h - how a node gets into a cluster. There are two ways, with an invite code and without one. Both use joining.c
  * to ask the cluster.
  *
- * With a code, the node joins before it runs. "dlockctl join" starts "dlockd --join" (join.c), and afterwards the
- * node's unit. First member_query.c and neighbour.c examine the nodes that the host already has. Then with_code.c shows
- * the code to the cluster, state_dir.c checks the new node's directory, and joined.c saves the reply. All files are
- * prepared in a directory named "joining", so an interrupted join can be run again.
+ * With a code, the node joins before it runs. "dlockctl join" runs "dlockd --join" (join.c), and starts the node's
+ * systemd unit only afterwards. In the join, member_query.c and neighbour.c first examine the nodes that the host
+ * already has. Then with_code.c sends the code to the cluster, state_dir.c checks the new node's directory, and
+ * joined.c saves the reply. All files are prepared in a directory named "joining", so an interrupted join can be run
+ * again.
  *
- * Without a code, the node joins while it runs. discovery.c asks the addresses in the settings, or creates a new
- * cluster. If dlock-leader has lost its disk, saved_peers.c prevents it from creating a second cluster.
+ * Without a code, the node joins while it runs. discovery.c asks the nodes that the setting "join" lists, or creates a
+ * new cluster. If dlock-leader has lost its disk, saved_peers.c prevents it from creating a second cluster.
  *
  * key.c loads the key by which other nodes know this one. copy_check.c notices a database that is a copy. rejoin.c
  * prepares the command that replaces this node if its database gets damaged. */

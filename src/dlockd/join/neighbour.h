@@ -39,14 +39,15 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
 /* "member" is a stopped node of this host, and "cluster" is the cluster that a new node is about to join. Returns true
  * if the stopped node "gives way", which means that the new node may take its number and directory. It gives way if it
- * belongs to the same cluster, or to an old cluster that a rescue has replaced by this one. */
+ * belongs to "cluster". It also gives way if a rescue created "cluster" to replace the stopped node's cluster. */
 bool neighbour_gives_way(const struct neighbour *member, struct id128 cluster);
 /* If a rescue created the given cluster, this host may still have a node of the old cluster. Finds the name of that
  * node. Returns false if the host has no such node, or if that node is running. */
 bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char ret_name[LIMIT_NODE_NAME_BYTES + 1]);
 /* Fills a bitmap with the follower numbers that a new node of this cluster may not take. The lowest bit of the first
- * byte stands for follower 1. The new node may take the number of a stopped member that gives way, so that bit stays 0.
- * If no number is available, all bits are 0. */
+ * byte stands for follower 1. The bit of a stopped member that gives way stays 0, because the new node may take its
+ * number. If every number is in use, the function clears all bits. The cluster would otherwise refuse the join without
+ * showing the cause. This way, state_dir_check reports the cause later. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
 /* Loads the key of the old node that the new node replaces. Returns NULL if there is none. The caller frees the key.
  * There are two kinds of invite code.

@@ -1,3 +1,8 @@
+/* call.c - a short connection that asks another node for its cluster and key (call.h).
+ *
+ * A "hub" (peer/hub.h) manages connections between nodes. Each struct call has a hub of its own. It dials in the same
+ * way as a node that wants to join, so the functions of the hub have "join" in their names. But a call ends after the
+ * two hellos, and sends no request to join. */
 #include "dlockd/rival/call.h"
 
 #include <stdio.h>

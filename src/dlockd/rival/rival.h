@@ -7,13 +7,13 @@
  * the same locks. The ids of the two clusters show that they are related (format/lineage.h). They meet in two ways:
  *
  * - An old node dials the rescued node, which it still takes for a member, and is refused.
- * - The rescued node calls the voters of the old cluster. This is needed because they do not dial a node that was
- *   stopped cleanly, and do not know a node on a new host.
+ * - The rescued node calls the voters of the old cluster. This is needed because the old voters may never dial it. They
+ *   do not dial a member that was stopped cleanly, and they do not know the address of a new host.
  *
  * Either way, both sides list a problem. But anybody can claim to be a rival, so a claim alone stops no node. The old
- * node first gets a proof. It looks up the member's address and the hash of its public key in its own log, and calls
- * that address. If the answering node owns that key, and is in a cluster that replaces the old one, the old node stops
- * for good (ended.h).
+ * node first gets a proof from the rescued node, which was one of its fellow members. The old node's log still has that
+ * member's address and the hash of its public key. The old node calls that address. If the answering node owns that
+ * key, and is in a cluster that replaces the old one, the old node stops for good (ended.h).
  *
  * This works after "dlockctl recover", because a recovered node keeps its key. A node that was restored from a backup
  * has a new key, so it can give no such proof. */
@@ -23,7 +23,7 @@
 #include "dlockd/rival/ended.h"
 #include "replica/replica.h"
 
-/* The list has room for the voters of two rescues in a row. */
+/* The replaced cluster may itself come from a rescue. So the list has room for the voters of two old clusters. */
 #define FORMER_VOTERS_MAX ((size_t)2 * LIMIT_VOTERS)
 
 /* The content of the file "former-voters": the voters of the cluster that a rescue has replaced. */
