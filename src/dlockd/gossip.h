@@ -16,13 +16,16 @@ struct gossip {
 };
 
 void gossip_collect(const struct daemon *daemon, struct gossip *ret_gossip);
-/* True if another member names the given node as its leader. A leader names itself. Members name their leader only
- * while they, or a member linked to them, search for one. */
+/* True if the news of any member says that the given node is the leader. That includes the news of the leader itself.
+ *
+ * A result of false proves nothing. To keep the news from changing often, a member names its leader only while somebody
+ * needs that hint: the member itself, or a member linked to it, is searching for the leader. */
 bool gossip_leads(const struct gossip *gossip, uint64_t node);
 /* True if another voter reports a link to the given node. Learners do not report their links. */
 bool gossip_is_linked(const struct gossip *gossip, uint64_t node);
-/* Returns an address at which another member has reached the given node. It skips the address in the parameter "known",
- * which may be NULL. Returns NULL if there is no other address. */
+/* Returns an address of the given node, as another member reports it. The parameter "known" is an address that the
+ * caller already has, or NULL. The function returns only an address that differs from "known", and NULL if there is
+ * none. */
 const char *gossip_address(const struct gossip *gossip, uint64_t node, const char *known);
 
 /* Sends this node's news to the linked members, if the news have changed. Returns true if they have. The parameter

@@ -9,6 +9,7 @@
 
 struct daemon;
 
+/* LOCK_ACCEPTED is the size of answers[] because all outcomes that a client can get have lower values. */
 struct metrics {
         struct histogram sync;           /* the durations of the store's transactions */
         struct latency commit;           /* on the leader: the time from appending an entry to its answer */

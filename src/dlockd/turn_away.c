@@ -41,13 +41,15 @@ static void write_reason(const char *cause, char reason[LIMIT_REASON_BYTES + 1])
 
 static void refuse_client(int fd, const char *cause)
 {
+        /* The node is not stopping, but WIRE_REFUSAL_STOPPING tells the client to try another node. */
         struct wire_refusal refusal = { .code = WIRE_REFUSAL_STOPPING };
         struct bytes out = { 0 };
         char hello[1024];
 
         write_reason(is_unix_socket(fd) ? cause : "the journal of its host says why", refusal.reason);
         /* Wait for the hello first. If the socket closed before the client had sent it, the client would see a failed
-         * write, and never read the refusal. */
+         * write, and never read the refusal. The content of the hello does not matter. The "!" silences gcc's warning
+         * about the unused result of recv. */
         (void)poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, HELLO_MS);
         (void)!recv(fd, hello, sizeof(hello), 0);
         wire_write_refusal(&out, &refusal);

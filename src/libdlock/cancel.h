@@ -26,13 +26,13 @@ struct dlock_doubt {
         uint32_t ttl_ms;
 };
 
-/* Works like dlock_submit_sized, but sends the request under the client id in the parameter "client". The library does
- * not limit the number of such requests, so the caller must. If "client" is NULL, the function uses the client id of
- * the struct dlock, and the usual limit applies. */
+/* Works like dlock_submit_sized, but sends the request under the client id in the parameter "client". Normally the
+ * library refuses a request while REQUESTS_MAX others are in flight. It does not refuse a request with such a client
+ * id, so the caller needs a limit of its own. If "client" is NULL, the function is the same as dlock_submit_sized. */
 int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dlock_request *request, size_t size);
 /* A preempt that wants to wait may time out before it gets a place in the lock's queue, or lose its place because its
- * lease expires. By default, the library then sends it again. After this function has been called, such a preempt ends
- * instead. */
+ * lease expires. By default, the library then sends the preempt again. This function turns that off for all requests of
+ * the struct dlock, so the caller gets the failure as its answer. */
 void dlock_ask_once(struct dlock *dlock);
 /* Gets the doubt for the answer that dlock_next has just returned. Returns false unless that answer belongs to a
  * preempt and is DLOCK_UNKNOWN. */

@@ -46,8 +46,8 @@ static int set_rule(struct dlock *dlock, const struct dlock_request *asked, stru
         if (!rule_who_is_valid(who))
                 return set_error(dlock, -EINVAL, "invalid rule: expected up to %d bytes of USER, USER@HOSTS and @HOSTS",
                                  LIMIT_RULE_BYTES);
-        /* A rule has no holder, so the buffer for the holder keeps the copy of the users. The final NUL is copied too,
-         * but is not sent. */
+        /* The request needs its own copy of the list of users. It borrows the buffer holder_bytes, which a rule does
+         * not otherwise use. The final NUL is copied too, but is not sent. */
         bytes_put(&request->holder_bytes, who, strlen(who) + 1);
         request->who = request->holder_bytes.data;
         request->who_size = strlen(who);
@@ -99,12 +99,13 @@ static int set_operand(struct dlock *dlock, const struct dlock_request *asked, s
         case OPERAND_NODE_OR_NONE:
                 return asked->node ? set_node(dlock, request->node, asked->node) : 0;
         case OPERAND_USER:
+                /* The caller's request has no field for a user, so the user comes in the field "node". */
                 return set_user(dlock, asked->node, request);
         }
         return 0;
 }
 
-/* A release and a check may have a token, but they need none. */
+/* True if the operation uses asked->token. For a release and a check, the token is optional. */
 static bool takes_token(enum dlock_operation operation)
 {
         return operation == DLOCK_OP_RELEASE || operation == DLOCK_OP_CHECK ||
@@ -182,8 +183,8 @@ static int compare_names(const void *a, const void *b)
         return lock_name_compare(a, b);
 }
 
-/* Copies the names of a preempt for several locks, in sorted order. So request->name may not be the lock that the
- * caller named first. request->asked_first has the name that the caller gave first. */
+/* Copies the names of a preempt for several locks, in sorted order. request->name gets the first name in that order,
+ * and request->further gets the others. request->asked_first has the name that the caller gave first. */
 static int set_extra_locks(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         struct lock_name names[DLOCK_LOCKS_MAX] = { request->name };
@@ -272,16 +273,16 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         /* DLOCK_OP_LAST_GRANT is sent as a show with a special value in after_token. */
         request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT : asked->after_token;
         /* A page of a list can end among the holders of one lock. So the next page begins in the lock asked->after,
-         * with the first holder whose token is above after_token. If the caller gives no token, the page begins with
-         * the next lock. */
+         * with the first holder whose token is above after_token. If the caller gives no token, the page must begin
+         * with the next lock. UINT64_MAX achieves that, because no token is above it. */
         if (asked->operation == DLOCK_OP_LIST && asked->after_token == 0)
                 request->after_token = UINT64_MAX;
         request->limit = (uint16_t)limit;
         /* For a release without a token, the library first finds the token with a consistent check. */
         request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
         request->consistent = asked->consistent || request->finding;
-        /* The field "exact" also carries the flag DLOCK_LIST_WAITED of a list, and with_schedules of a request for
-         * jobs. */
+        /* Two operations use request->exact for a flag of their own. In a list, it stands for DLOCK_LIST_WAITED. In
+         * DLOCK_OP_JOBS, it stands for asked->with_schedules, and is set further down. */
         request->exact = asked->operation == DLOCK_OP_LIST ? waited != 0 : asked->exact;
         request->token = takes_token(asked->operation) ? asked->token : 0;
         request->now = asked->now;

@@ -3,7 +3,10 @@
 
 #include "base/cleanup.h"
 
-/* True if the job has no alarm time yet, or if its last run has not failed and its alarm time has not come. */
+/* True if the job has no alarm time yet, or if its last run has not failed and its alarm time has not come.
+ *
+ * If this is false, the start of a run or a change of the schedule must not move the alarm time. Otherwise a job that
+ * starts often and always fails would never be reported (L8). */
 static bool is_well(const struct lock_schedule *schedule, uint64_t now_ms)
 {
         return schedule->alarm_age_ms == 0 || (!schedule->has_failed && now_ms < schedule->alarm_age_ms);
@@ -24,9 +27,11 @@ void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *
         schedule->tries = 0;
 }
 
-/* Moves the alarm time by the difference between the new grace and the old one, but not into the past. It does not move
- * if the job is in trouble or its last run has failed. The alarm time is not computed anew from now_ms. Otherwise a
- * host that declares the job again every few minutes would postpone the alarm for ever. */
+/* Moves the alarm time by the difference between the new grace and the old one, but not into the past. The alarm time
+ * stays as it is if the job is in trouble or its last run has failed.
+ *
+ * It would be simpler to compute the alarm time anew from now_ms. But a host that declares the job again every few
+ * minutes would then postpone the alarm for ever. */
 void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms)
 {
         /* The new time is MAX(alarm time + new grace - old grace, now). The old grace is subtracted last, so that the
@@ -43,8 +48,9 @@ void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms)
                 expect_next(schedule, now_ms);
 }
 
-/* The schedule advances only if its next due time has passed during the pause. Otherwise a client whose clock is behind
- * could move the schedule back, and the last due time would run again (L13). */
+/* The schedule advances only if its next due time has passed during the pause. This condition is needed because the due
+ * times in the parameter "start" come from the client's clock. A client whose clock is behind could otherwise move the
+ * schedule back, and the last due time would run again (L13). */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms)
 {
         if (now_ms >= schedule->next_age_ms)

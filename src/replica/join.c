@@ -4,8 +4,8 @@
  * address. The leader lets in three kinds of candidates:
  *
  * - A node with the code of an invite. The invite or the leader normally chooses its name.
- * - A node on the leader's own host, which needs no invite because the kernel vouches for its user. It chooses its own
- *   name. With allow_insecure, nodes on other hosts may join in this way too.
+ * - A node on the leader's own host, which needs no invite if it runs as root or as the leader's user. It chooses its
+ *   own name. With allow_insecure, nodes on other hosts may join in this way too.
  * - The successor of a member, which shows a signature made with that member's key, and takes over its name.
  *
  * If a member already has the name, the candidate may replace it, but never while that member is connected (K6).
@@ -55,6 +55,8 @@ static void answer_join(struct replica *replica, const struct replica_origin *or
         };
         answer->join.kind = kind;
         answer->join.cluster = replica->settings.cluster;
+        /* NODE_JOIN is the request of older versions, and NODE_ENTER is its replacement. The outcomes after
+         * JOIN_CLUSTER_FULL were added later. */
         if (kind == NODE_JOIN_REPLY && reply->join > JOIN_CLUSTER_FULL)
                 answer->join.join = JOIN_LATER; /* older versions do not know these refusals */
 }
@@ -189,10 +191,13 @@ static const struct raft_member *find_former(const struct replica *replica, cons
  * the list revoked[].
  *
  * A host that joined with a code is recognized by entrance.host, a hash of its machine id and its IP address. If no
- * such hash matches, the machine id alone is compared. That finds the first host of a cluster, which never joined. The
- * machine id is weak evidence, so it is ignored in three cases. The first is a candidate that is a guest, because a
- * guest could claim any id. The second is a candidate that asks for a name of its own. The third is an id that former
- * members with different names share, as cloned hosts do. */
+ * such hash matches, the machine id alone is compared. This is needed for the host that founded the cluster: it never
+ * joined, so it has no entrance.host.
+ *
+ * The machine id is weak evidence, so it is ignored in three cases:
+ * - The candidate is a guest, which could claim any id.
+ * - The candidate asks for a name of its own.
+ * - Former members with different names share the id, as cloned hosts do. */
 static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
                                                       const struct candidate *candidate)
 {
@@ -219,6 +224,8 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
 {
         const struct raft_revoked *former = find_earlier_member(configuration, candidate);
 
+        /* Only the members of the old cluster have a null key in revoked[]. A former member with a key was removed from
+         * this cluster, and its name is not kept for it. */
         if (!former || !digest_is_null(&former->key) || raft_configuration_find_name(configuration, former->name))
                 return NULL;
         return former->name;
@@ -290,9 +297,10 @@ static enum join_outcome make_uninvited(struct replica *replica, struct candidat
 }
 
 /* A member can invite its own successor (K6). The successor then shows two things: a code that names the member's key,
- * and a signature that was made with the member's key. Returns that member, or NULL if the candidate lacks either. A
- * guest may not do this: each successor adds a key to the list of revoked keys, so a guest could push all other keys
- * out of that list. */
+ * and a signature that was made with the member's key. Returns that member, or NULL if the candidate lacks either.
+ *
+ * A guest may not invite a successor. The key of each replaced member goes into the list of revoked keys, and that list
+ * has a limited size. By replacing itself again and again, a guest could push all other keys out of the list. */
 static const struct raft_member *find_predecessor(const struct replica *replica, const struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -334,8 +342,8 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
         const struct raft_member *predecessor = find_predecessor(replica, candidate);
         enum join_outcome outcome = check_key(configuration, &candidate->member.key);
 
-        /* A member that has lost its database comes back with its own key, so check_key takes it for a copy. It may go
-         * on, and replace its old self. */
+        /* A member that has lost its database comes back with its own key, so check_key returns JOIN_COPY. Ignore that
+         * refusal, so that the candidate can replace the member that it was. */
         if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
         if (!candidate->message->invited)
@@ -447,6 +455,9 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                                        .proof = proof,
                                        .member = { .incarnation = message->incarnation } };
         struct node_message reply = { .join = JOIN_LATER };
+        /* "id" becomes the candidate's member id, and stays 0 if the candidate is not admitted. The answer waits for
+         * the commit of the entry at "index". For a repeated request, that is the newest configuration, because the
+         * entry that admitted the candidate may still be uncommitted. */
         uint64_t id = 0, index = configuration->index;
         struct join *join;
 
@@ -522,6 +533,8 @@ static void answer_later(struct replica *replica, struct question *question)
         answer_question(replica, question, &(struct node_message){ .join = JOIN_LATER });
 }
 
+/* A join waits FOR_COMMIT from the start. It gets into FOR_LEADER only if this node stops leading. So "decide" and
+ * "forward" are called only after that, and both tell the candidate to ask again. */
 static const struct question_kind join_kind = {
         .decide = answer_later, .forward = answer_later, .wake = answer_welcome, .expire = answer_later
 };

@@ -17,7 +17,11 @@
 
 struct question;
 
-/* The queues. Each comment names the event that ends the wait, and says what the question's number means there. */
+/* The queues. Each comment names the event that ends the wait. Words such as "this index" or "this id" refer to the
+ * question's number in that queue.
+ *
+ * In FOR_LEADER, the number is a "lap": one pass of the leader over the queue, which takes at most one question of each
+ * user. In FOR_CHANGE, the number only keeps the questions in order. */
 enum waits_for {
         /* A change of the leader affects the questions in these queues. */
         FOR_LEADER, /* a leader can take the question; the number is its lap (question.c) */
@@ -27,8 +31,9 @@ enum waits_for {
         FOR_COMMIT, /* on the leader: the entry at this index is committed and applied */
         /* A change of the leader does not affect these. */
         FOR_INDEX, /* this node applies the entry at this index */
-        /* This node hears the leader, after the node has started or was idle. The number is a time: if the leader has
-         * not been heard by then, the wait ends anyway. */
+        /* This node hears from the leader for the first time since the node started, or since the cluster was idle. A
+         * local read waits for that, so that its answer is not stale. The number is a time at which the wait ends
+         * anyway. */
         FOR_START,
         FOR_NEWS, /* something happens to the waiter or session with this id */
         FOR_NAME, /* this node has looked up the name of the user on this connection */
@@ -78,9 +83,9 @@ RB_HEAD(number_tree, question);
  * a struct question. Returns that struct, with the kind's own fields set to zero. */
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
                    const struct replica_origin *origin, uint64_t deadline);
-/* Call this for a new question that may add an entry to the log. The leader allows only a limited number of such
- * entries in flight. The leader takes these questions from each user in turn, so that a busy user cannot make others
- * wait (F7). */
+/* Call this for a new question that may add an entry to the log. The leader allows only a limited number of entries in
+ * flight, so the users must share them. This function records which user has asked, and queues the question behind that
+ * user's earlier ones. The leader then serves the users in turn, so that a busy user cannot make others wait (F7). */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
 /* True if this user already has LIMIT_USER_QUESTIONS waiting questions that went through question_share_leader. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);

@@ -67,7 +67,8 @@ static int change_user(const struct check_user *user)
 }
 
 /* Changes the user, and drops all capabilities. A process that runs as root would normally regain its capabilities at
- * exec, but no_new_privs prevents that. */
+ * exec, but no_new_privs prevents that. PR_SET_DUMPABLE keeps the command from tracing this child, or reading its
+ * memory, which is a copy of the supervisor's. */
 static int drop_privileges(const struct check_user *user)
 {
         struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
@@ -93,6 +94,7 @@ static void run_command(const char *command, uint64_t limit_ms, const struct che
                 (void)dprintf(RESULT_FD, "the check cannot run as the user %s: %s", user->user, strerror(-r));
                 return;
         }
+        /* The socket for sd_notify(3) belongs to the supervisor, so do not pass it on to the command. */
         (void)unsetenv("NOTIFY_SOCKET");
         r = child_run((const char *const[]){ "/bin/sh", "-c", command, NULL }, (int)limit_ms, last);
         if (r == 0)
@@ -112,8 +114,8 @@ void check_start(struct check *check, const char *command, uint64_t limit_ms, co
         *check = (struct check){ .end_ms = clock_monotonic_ms() + limit_ms + SPARE_MS };
         check->pid = pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 ? -1 : fork();
         if (check->pid == 0) {
-                /* Close all other descriptors. Above all, the check must not inherit the connection to systemd, which
-                 * has root's rights. */
+                /* Move the pipe to RESULT_FD, and close all higher descriptors. Above all, the check must not inherit
+                 * the connection to systemd, which has root's rights. */
                 if (dup2(ends[1], RESULT_FD) < 0 || fcntl(RESULT_FD, F_SETFD, FD_CLOEXEC) < 0)
                         _exit(EXIT_FAILURE);
                 closefrom(RESULT_FD + 1);

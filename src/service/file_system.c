@@ -22,9 +22,10 @@
  *
  * If the parameter "seen" is NULL, that is all, and the parameter "device" is not used.
  *
- * Otherwise the function also corrects system->number for a btrfs, whose device number differs from that of its block
- * device. If the source of a btrfs mount is the disk "device", system->number becomes the device number of that mount.
- * *seen collects the device numbers whose source has been examined, so that each btrfs is examined only once. */
+ * Otherwise the function also corrects system->number if the disk "device" has a btrfs. Most file systems have the
+ * device number of their disk, but the kernel gives a btrfs a number of the form 0:N. So the function looks for a btrfs
+ * mount whose source is that disk, and stores the number of that mount in system->number. *seen collects the device
+ * numbers whose source has been examined, so that each btrfs is examined only once. */
 static char *list_mounts(struct file_system *system, pid_t pid, const char *device, char **seen)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
@@ -134,7 +135,7 @@ static bool has_mapping(const struct file_system *system, const char *thread)
 
 /* Each thread can have its own working directory and root, so these are checked for all threads. Open and mapped files
  * are shared, so one thread is enough for them. That thread must be alive, because a thread that has ended shows no
- * files. */
+ * files. A thread is alive if its link "exe" can be read. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid)
 {
         PHRASE_SCOPE;
@@ -143,9 +144,9 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         const char *mounts = "";
         char letter;
 
-        /* The major number is 0 only if list_mounts has found a btrfs. Files on a btrfs are also recognized by the ids
-         * of its mounts. Take the ids from two processes, system->mounter and pid. The process pid alone is not enough:
-         * after chroot(2), a process does not see the mount that contains its root. */
+        /* A major number of 0 means a btrfs (list_mounts). Its subvolumes have other device numbers, so their files are
+         * recognized by the ids of the mounts instead. Take the ids from two processes, system->mounter and pid. The
+         * process pid alone is not enough: after chroot(2), a process does not see the mount that contains its root. */
         if (major(system->number) == 0)
                 mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
         if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
@@ -191,8 +192,9 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
         } while (system->mounter != 0 && !*system->mounts);
         system->sockets = list_sockets(system->number);
-        /* Refuse the host's root file system. disk_of_mount normally excludes the root disk, but does not recognize
-         * that disk if systemd knows it only as /dev/root. */
+        /* Return false if process 1 runs from this file system, because the caller would then end the processes of the
+         * whole host. Normally the root disk never gets here, because disk_of_mount excludes it. But disk_of_mount does
+         * not recognize a root disk that systemd knows only as /dev/root. */
         return !has_link(system, system->mounts, "/proc/1/{root,exe}");
 }
 

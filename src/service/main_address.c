@@ -8,7 +8,7 @@
  *    0.0 s  the hold unit sends a renewal, which moves the deadline to 9.9 s
  *    0.2 s  this program reads the record, and sets a lifetime of 8 s
  *    7.8 s  without another renewal, it sets a last lifetime of 1 s
- *    8.8 s  the kernel deletes the address, up to a second late
+ *    8.8 s  that lifetime ends, and the kernel deletes the address by 9.8 s at the latest
  *   12.0 s  after the lock-delay, another host gets the lock */
 #include <signal.h>
 #include <string.h>
@@ -54,11 +54,11 @@ static uint32_t lifetime_until(uint64_t deadline_ms)
  * so lifetime_until rounds down, and loses up to a second. That is much for a short lease. Setting one more lifetime
  * shortly before the deadline wins most of that time back.
  *
- * A lifetime of 1000 ms is safe only while at least 1000 + KERNEL_MS remain until the deadline. The function is true in
- * a window just before that point, while between 2450 and 2050 ms remain.
+ * A lifetime of 1000 ms is safe only while at least 1000 + KERNEL_MS remain until the deadline. That is 2000 ms. The
+ * function returns true in a window just before that point, while between 2450 and 2050 ms remain.
  *
- * The window closes LOOK_MS / 4 early, which leaves follow_deadline time to act. If it acted too late, it would compute
- * a lifetime of 0, and delete the address.
+ * The window closes at 2050 ms, which is LOOK_MS / 4 early, to leave follow_deadline time to act. With less than 2000
+ * ms left, follow_deadline would compute a lifetime of 0, and delete the address.
  *
  * The window is 2 * LOOK_MS wide. The caller tests it every LOOK_MS, so a test falls into the window even if the caller
  * is somewhat late. */
@@ -77,7 +77,8 @@ static int follow_deadline(const struct floating *floating, uint64_t deadline_ms
         int r;
 
         /* If this process is paused between computing the lifetime and setting it, the lifetime ends too late. So
-         * compute it again afterwards, and repeat if it has shrunk. */
+         * compute the lifetime again afterwards. If the result is now shorter than the lifetime that was set, set it
+         * again. */
         do {
                 seconds = lifetime_until(deadline_ms);
                 r = seconds > 0 ? interface_add(floating, seconds) : interface_delete(floating);

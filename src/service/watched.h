@@ -15,13 +15,19 @@ struct units {
 
 /* Lists the group. The hold unit comes first. The units that systemd stops together with the hold unit follow. */
 void watched_read_group(const struct supervisor *supervisor, struct units *ret_group);
-/* Lists the watched units. The service comes first, and its address unit (dlock-address@) second, if it has one. Three
- * kinds of unit follow: parts of the service that it wants or requires, enabled members of the group, and members that
- * a watched unit pulls in. The last two kinds exclude oneshot tasks, and the last one also excludes mounts. The
- * parameter group is the result of watched_read_group. */
+/* Lists the watched units. The parameter group is the result of watched_read_group.
+ *
+ * The list has these units, in this order:
+ * - The service.
+ * - Its address unit (dlock-address@), if it has one.
+ * - Units that have PartOf= the service, if the service also wants or requires them.
+ * - Enabled members of the group, except oneshot tasks.
+ * - Members of the group that a watched unit pulls in, except oneshot tasks and mounts. */
 void watched_read(const struct supervisor *supervisor, const struct units *group, struct units *ret_watched);
-/* Returns true if the service runs at least in part. For that, the service and its address unit must have been active
- * for a few seconds. At least one watched unit that does real work must have been active that long too. It may be the
- * service itself, but not the address unit. A unit that only pulls in others, such as openvpn.service, does no real
- * work. */
+/* Returns true if the service runs at least in part. A unit counts as running here when it has been active for a few
+ * seconds.
+ *
+ * The service must run, and so must its address unit, if it has one. That is not enough, because a service such as
+ * openvpn.service only pulls in other units. So at least one watched unit that does real work must run too. That unit
+ * may be the service itself, but not the address unit. */
 bool watched_run_in_part(const struct supervisor *supervisor, const struct units *watched, uint64_t now_ms);

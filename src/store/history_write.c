@@ -120,9 +120,12 @@ static int trim_displaced(struct writer *writer, uint64_t rows_max)
         return database_run_with(&writer->database, STATEMENT_DISPLACED_TRIM, SQL_WITH(SQL_NUMBER(surplus)));
 }
 
-/* The log is about to lose the entries whose index is below the parameter to. This function copies them into the table
- * displaced, except the entries for Redis keys. But if the entry that the table last_key names has left the log, or
- * there is none, then no keys are pushing other entries out. In that case, it empties the table displaced instead. */
+/* Call it before the log is trimmed. The log will lose the entries whose index is below the parameter "to". rows_max
+ * limits the work: one call deletes at most twice that many surplus rows from the table displaced.
+ *
+ * If the log has an entry for a Redis key, the function copies the entries below "to" into the table displaced. The
+ * entries for Redis keys are not copied. If the log has no entry for a Redis key, no keys are pushing other entries
+ * out, so the function empties the table displaced instead. The table last_key tells which case applies. */
 int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max)
 {
         struct database *database = &writer->database;
@@ -145,8 +148,9 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
 /* Deletes the grants that are older than all entries in the tables log and displaced. A grant whose entry is in the
  * table audit stays.
  *
- * bounds.first is the oldest index in the log. If the table displaced has rows, its oldest index replaces that value.
- * Grants below writer->grants_trimmed were handled by an earlier call. */
+ * bounds.first is the oldest index in the log. If the table displaced has rows, STATEMENT_DISPLACED_AFTER overwrites
+ * that value with the oldest index in that table. Grants below writer->grants_trimmed were handled by an earlier
+ * call. */
 static int trim_grants(struct writer *writer)
 {
         struct row_bounds bounds;
@@ -218,6 +222,8 @@ static int find_end(struct writer *writer)
         if (rc != SQLITE_OK)
                 return rc;
         writer->audited = span.last;
+        /* After a start, it is not known where the log has entries of operators or for Redis keys. Assume that they go
+         * up to its end, so that history_follow_base searches for them. */
         writer->last_by_operator = writer->last_of_key = bounds.last;
         /* The table audit can be continued if the entry after span.last has not been trimmed from the log. Entries are
          * copied only up to the base snapshot, so a span that ends beyond the base snapshot is not trusted. */

@@ -100,7 +100,8 @@ static void advise_start(struct systemd *systemd, const char *unit, char command
  * advise_start writes the command.
  *
  * The field "kind" is set to "host-trouble", although an empty kind means the same. Version 1.4.0 leaves the field
- * empty, so a reader can tell from it that a report comes from a newer version. */
+ * empty. So the field tells a reader which version has made the report, which is_doubtful in report/problems_host.c
+ * needs to know. */
 static void put_unit(struct systemd *systemd, const char *unit, const char *verb, const char *words, struct bytes *list)
 {
         struct trouble trouble = { .kind = "host-trouble" };
@@ -193,8 +194,8 @@ static void judge_restarts(struct trouble_units *units, const struct unit *unit,
 }
 
 /* Returns true if the file of a Unix socket is missing. systemd still shows such a socket as active. Only paths below
- * /run are judged, except /run/user, because the sandbox of a node hides other places. If this user may not enter the
- * directory, the file is assumed to exist. */
+ * /run are judged, except /run/user, because the caller may be a node, whose sandbox hides other places. A hidden file
+ * would look as if it were gone. If this user may not enter the directory, the file is assumed to exist. */
 static bool is_socket_gone(const char *path)
 {
         struct stat status;
@@ -240,6 +241,8 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
          * systemd has never answered, SILENT_MS counts from the first timeout. */
         if (!systemd->error || (units->answered_ms == 0 && systemd->error == -ETIMEDOUT))
                 units->answered_ms = clock_monotonic_ms();
+        /* In the loop, "job" is a job of systemd, and not of dlock. If it is not 0, systemd is about to start or stop
+         * the unit, so the unit's present state says little. */
         seen = alloc_zeroed(count + 1, sizeof(*seen));
         for (size_t i = 0; i < count; i++)
                 if (unit_is_off(&all[i]) && all[i].job == 0)
@@ -251,6 +254,8 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
         /* While the host shuts down, it is normal that units are stopped, so nothing is reported. */
         if (list.size > 0 && unit_has(systemd, NULL, "Manager.SystemState", "stopping"))
                 bytes_clear(&list);
+        /* If a call to systemd has failed, the list may be incomplete. The result of the previous look then stays,
+         * until systemd has been silent for SILENT_MS. */
         if (!systemd->error) {
                 free(units->seen);
                 units->seen = TAKE_POINTER(seen);

@@ -1,11 +1,10 @@
 /* copy_check.h - notices that the database is not the one that this node wrote last.
  *
  * If somebody puts back an older copy of the database, the node has lost entries that it once acknowledged. Its vote
- * could then elect a leader that lacks committed entries, and tokens would repeat. There are three cases. In the first
- * one, "set back" means rolled back.
+ * could then elect a leader that lacks committed entries, and tokens would repeat. There are three cases:
  *
- *   set back     Another node remembers an acknowledged entry that this node lacks. This node then votes only for
- *                nodes that have the entry (P10).
+ *   set back     The node was rolled back: another node remembers an acknowledged entry that this node lacks. This
+ *                node then votes only for nodes that have the entry (P10).
  *   copy         The database file is a copy. The node votes only when it has caught up with a leader, or knows
  *                where the logs of all other voters end (P11).
  *   all copies   All voters have started from copies. Their leader lists a problem for a person to judge (P14).
@@ -18,14 +17,17 @@
 
 struct daemon;
 
-/* Returns true if the database in this directory is a copy, or if the directory has the file "all-copies" (P14). */
+/* Returns true if the database in this directory may be outdated, so that a cluster that runs on it could hand out a
+ * token a second time. That is the case if the database is a copy, or if the directory has the file "all-copies". That
+ * file records that all voters have started from copies (P14). */
 bool copy_check_may_repeat_tokens(const char *directory);
-/* Deletes the files "origin" and "all-copies". Call it after an operator has restored or recovered the cluster. The
- * next start then trusts the database, and lists no problem. */
+/* Deletes the files "all-copies" and "origin". The file "origin" has the creation time of the node's own database. Call
+ * it after an operator has restored or recovered the cluster. The next start then trusts the database, and lists no
+ * problem. */
 void copy_check_forget(const char *directory);
 /* Call it before a damaged database is replaced by a new file with the data that could be saved. The new file has
- * another creation time, so it would look like a copy. After this call, it counts as a copy only if the old file
- * did. */
+ * another creation time, so it would look like a copy. To prevent that, this function deletes the file "origin". But if
+ * the damaged database was itself a copy, "origin" stays, and the new file counts as a copy too. */
 void copy_check_pass_on_trust(const char *directory);
 /* Checks whether the database is a copy. If it is, and the cluster has other members, this restricts the node's vote.
  * Otherwise it records the database as this node's own, in the file "origin". Call it after the database is loaded. */

@@ -27,6 +27,7 @@ void joining_fail(struct joining *joining, const char *reason, bool is_permanent
 
 void joining_go_to(struct joining *joining, const char *address, const struct digest *key)
 {
+        /* The caller may pass joining->at itself, and snprintf must not copy a buffer onto itself. */
         if (address != joining->at)
                 (void)snprintf(joining->at, sizeof(joining->at), "%s", address);
         joining->pin.size = key && !digest_is_null(key) ? sizeof(key->bytes) : 0;
@@ -59,6 +60,7 @@ void joining_tick(struct joining *joining, struct peer_hub *hub, uint64_t now)
 
 bool joining_is_up(struct joining *joining, const struct peer_hello *welcome)
 {
+        /* A node gets its id when it becomes a member, so the id 0 means that the dialled node is in no cluster. */
         if (joining->dialling && welcome->node == 0)
                 joining_fail(joining, "it is not in a cluster itself yet", false);
         return joining->dialling;

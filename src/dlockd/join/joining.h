@@ -23,8 +23,9 @@ struct joining {
         void (*failed)(void *context, const char *reason, bool is_permanent);
 
         char at[JOINING_ADDRESS_BYTES]; /* the address of the node that is asked */
-        /* The first bytes of the hash of the public key that the node must have. They are checked after the TLS
-         * handshake, which a node on this host normally skips. If pin.size is 0, any key will do. */
+        /* Says which public key the dialled node must have: the first pin.size bytes of the key's hash. If pin.size is
+         * 0, any key will do. The key is checked after the TLS handshake. A connection within this host normally uses
+         * no TLS, and then no key is checked. */
         struct peer_pin pin;
         /* True while an attempt is running. */
         bool dialling;

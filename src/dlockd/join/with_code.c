@@ -26,7 +26,8 @@
 /* If attempts keep failing, the reason is printed only after this time. So a short delay prints nothing. */
 #define QUIET_MS 1000
 
-/* The state of one call of with_code_join. It lasts through all connections and retries of that call. */
+/* The state of one call of with_code_join, through all its connections and retries. So an "attempt" in this file is the
+ * whole join, while in joining.h it is a single connection. */
 struct attempt {
         const struct with_code *options;
         struct with_code_answer *answer;
@@ -96,8 +97,9 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
                                at.host, at.port);
         else
                 (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
-        /* The size of the pin tells which node was dialled. The code has only the first bytes of a hash, while a
-         * redirect to the leader has a whole one. */
+        /* A wrong key ends the join at once only if the first member has it, and not if the leader has it. The size of
+         * the pin tells which of the two was dialled. The pin of the first member comes from the code, and has only
+         * INVITE_KEY_BYTES. The pin of the leader is a whole hash. */
         if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
                 fail(attempt,
                      "%s is not the node that made this code; "
@@ -125,8 +127,9 @@ static void on_timer(void *context, _unused_ uint32_t events)
 /* --- what comes back --- */
 
 /* Chooses the address on which the new node will listen: the local address of the connection to the member. If the
- * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit. It
- * also stays empty with only_asks. Returns false, and ends the attempt, if the address is in use. */
+ * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit.
+ * With only_asks, the address stays empty too, because no node joins. Returns false, and ends the attempt, if the
+ * address is in use. */
 static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
@@ -205,12 +208,14 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         joining_ask(attempt->hub, request);
 }
 
-/* The member has redirected this node to the leader. This function checks two things before the leader is dialled.
+/* The member has redirected this node to the leader. joining_read has already chosen the leader's address for the next
+ * connection. This function checks two things before that address is dialled.
  *
  * First, the member must have sent the hash of the leader's public key, because only a node with that key may learn the
- * secret. Otherwise the join starts over. Second, the leader must be reachable. If it listens only on the loopback
- * address of another host, the join fails. A non-empty answer->address shows that the member is on another host
- * (choose_address). */
+ * code's secret. If the hash is missing, the redirect is dropped, and the first member is asked again.
+ *
+ * Second, the leader must be reachable. If it listens only on the loopback address of another host, the join fails. A
+ * non-empty answer->address shows that the member is on another host (choose_address). */
 static void check_leader(struct attempt *attempt, const struct address *member)
 {
         struct address leader = dialled_address(attempt);
@@ -281,8 +286,8 @@ static void on_join_message(void *context, const void *data, size_t size)
                 attempt->request.name[0] = 0;
                 joining_ask(attempt->hub, &attempt->request);
         } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
-                /* The offer has been accepted already, and the host was checked with this name. So do not ask for
-                 * another one. */
+                /* Another node has taken the name after this host accepted the offer. The callback accepts() has
+                 * checked this host only for that name, so do not ask for another one. */
                 fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
                 end_attempt(attempt, WITH_CODE_NEW_KEY);
@@ -317,9 +322,12 @@ static int start_attempt(struct attempt *attempt)
         const struct peer_handler handler = {
                 .context = attempt, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
         };
-        /* With only_asks and no given incarnation, the node that the question is about may be running, and may be the
-         * one that answers. A node refuses a hello that carries its own incarnation, so the hello then gets a random
-         * one. */
+        /* The hello is the first message of a connection, and carries the sender's incarnation. A node refuses a hello
+         * with its own incarnation.
+         *
+         * That matters with only_asks, where the question is about the key of an existing node. That node may be
+         * running, and may be the very node that is dialled. The incarnation that was derived from its key would then
+         * be refused. So the hello gets a random one, unless the caller has given an incarnation. */
         const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
         const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,
