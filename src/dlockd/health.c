@@ -36,9 +36,10 @@ static void report(const struct daemon *daemon, const char *topic, uint64_t afte
                 trouble_end(key);
 }
 
-/* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80% (O4). A full
- * node also refuses the connection of "dlockctl alarm" on its own host. But troubles are sent to all members, so the
- * alarms on other hosts can report it. */
+/* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80% (O4).
+ *
+ * A full node also refuses "dlockctl alarm" on its own host, so that alarm cannot see the report. But troubles are sent
+ * to all members, so the alarms on other hosts see it. */
 static void check_connections(const struct daemon *daemon)
 {
         char text[TEXT_BYTES] = "";
@@ -79,8 +80,10 @@ static void check_log(const struct daemon *daemon)
 }
 
 /* Reports a node that listens on an address that its host does not have. systemd binds the socket to such an address
- * without an error. No other node can then reach this one, so it has only the links that it dials itself. A node with
- * the setting "advertise" is not checked. */
+ * without an error. No other node can then reach this one, so this node has only the links that it dials itself.
+ *
+ * A node with the setting "advertise" is not checked. The other nodes dial its advertised address, and not the address
+ * in config.peers. */
 static void check_address(const struct daemon *daemon)
 {
         const struct address *peers = &daemon->config.peers;

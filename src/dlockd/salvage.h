@@ -13,8 +13,9 @@ struct daemon;
  * only one attempt. If the function returns 0, daemon->store is open on a sound database, but not loaded yet. If it
  * returns -errno, the store is closed, and "error" has the reason. */
 int salvage_database(struct daemon *daemon, char error[512]);
-/* Lists the damage as a problem, for one day. If needs_restart is true, the damage is still in the file, and the
- * problem stays until the node restarts. */
+/* Lists the damage as a problem. Pass false for needs_restart if the file has been replaced: the problem is then listed
+ * for one day. Pass true if the running node has found damage that is still in the file: the problem then stays until
+ * the node restarts. */
 void salvage_report(struct daemon *daemon, bool needs_restart);
-/* Ends that problem when its day is over. */
+/* Ends the problem from salvage_report when its day is over. */
 void salvage_tick(struct daemon *daemon);

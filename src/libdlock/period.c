@@ -33,6 +33,7 @@ static uint16_t end_of(const struct dlock_request *asked)
         /* The value is DLOCK_RUN_EXITED plus the exit status, so the exit status is in its lowest byte. */
         if (value >= DLOCK_RUN_EXITED && value < DLOCK_RUN_STOPPED)
                 return (uint16_t)(RUN_EXITED | details | (uint8_t)value);
+        /* With DLOCK_PERIOD_UNUSED, the holder says that it never began its work. */
         return value == DLOCK_PERIOD_UNUSED ? RUN_UNUSED : 0;
 }
 
@@ -75,8 +76,9 @@ int request_set_due(struct dlock *dlock, const struct dlock_request *asked, stru
         if (r < 0)
                 return r;
         request->token = asked->token;
-        /* Some fields of struct dlock_due belong only to certain kinds (dlock.h), and are read only for those. The
-         * struct of a program from before 1.3.0 even ends before "id", the time zone and has_timer. */
+        /* Some fields of struct dlock_due belong only to certain values of due->kind (dlock.h), and must be read only
+         * for those. A program built before 1.3.0 passes a shorter struct, without "id", the time zone and has_timer.
+         * Reading those fields for every kind would read past its end. */
         request->due = (struct lock_due){
                 .start = { .before_wall_ms = due->kind == DLOCK_DUE_RUN ? due->before_wall_ms : 0,
                            .due_wall_ms = due->due_wall_ms,

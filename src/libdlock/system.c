@@ -14,7 +14,8 @@
 #include "base/name.h"
 #include "base/os/unit.h"
 
-/* Sends small requests without delay, and lets TCP notice a dead peer after 30 seconds of silence. */
+/* Sends small requests without delay, and lets TCP notice a dead peer after 30 seconds of silence: 15 idle seconds, and
+ * then 3 probes of 5 seconds each. */
 static void tune(int fd)
 {
         static const int one = 1, idle_s = 15, interval_s = 5, count = 3;
@@ -94,6 +95,7 @@ ssize_t socket_send(int fd, const void *data, size_t size, bool introduces)
 {
         ssize_t n = introduces ? send_with_descriptor(fd, data, size) : -1;
 
+        /* Send only the bytes if no descriptor is wanted, or if sending it has failed. */
         if (n < 0)
                 n = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
         return n < 0 ? -errno : n;

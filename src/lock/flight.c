@@ -207,8 +207,9 @@ static bool names_client(const struct lock_table *table, const struct lock_chang
                (principal_is_remote(client.principal) && !principal_is_remote(change->principal.text));
 }
 
-/* True if this change may expire or evict a session that has a lock-delay. No lock-delay begins if a client closes its
- * own session (L1). */
+/* True if this change may expire or evict a session that has a lock-delay. If the table does not have the session, its
+ * lock-delay is unknown, so the result is true. A CLOSE does not count, because no lock-delay begins if a client closes
+ * its own session (L1). */
 static bool may_delay(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_session_view session;
@@ -232,8 +233,9 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 add_lock(flight, &change->name, change);
         while (names_view_take(&further, &name))
                 add_lock(flight, &name, change);
-        /* RUN_UNUSED means that the holder never started its command. Such a release resets the period too. An EVICT
-         * may be for a hold or for a period, so its token gets both marks. */
+        /* Two more changes can reset a period. One is a release with RUN_UNUSED, which means that the holder never
+         * started its command. The other is an EVICT, whose token may identify a hold or a period. Both get the mark
+         * PERIOD here, and the mark HOLD below. */
         if (only_resets || change->kind == LOCK_CHANGE_EVICT ||
             (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_UNUSED))
                 (void)add_mark(flight, PERIOD, change->token, NULL, 0);
@@ -350,6 +352,9 @@ bool lock_flight_names(const struct lock_flight *flight, const struct lock_table
 {
         struct lock_client_view view;
 
+        /* The key of a CLIENT mark includes the result of names_client from the time when the entry was appended. With
+         * "true", the entry assigns the id to a user. With "false", it only uses the id. But if the table has forgotten
+         * the id since then, that entry will assign it too. */
         return find_mark(flight, CLIENT, true, client->text, client->size) ||
                (find_mark(flight, CLIENT, false, client->text, client->size) &&
                 !lock_table_find_client(table, client, &view));

@@ -21,7 +21,7 @@ static size_t count_used(const struct lock_account *account, enum lock_limit lim
  * cluster.
  *
  * A client must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So
- * a cancel may exceed the limit by a small reserve. */
+ * a cancel may exceed the limit by a sixteenth (1 / LIMIT_CANCELS). */
 static bool is_over(const struct lock_change *change, enum lock_limit limit, bool of_user, size_t count)
 {
         size_t most = lock_limit_most(limit, of_user);
@@ -50,9 +50,10 @@ static bool is_watched(enum lock_change_kind kind, uint16_t run)
         return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
 }
 
-/* True if this limit does not apply to the change. Only the limit of periods has such exceptions, and it has two.
- * First, a request for a lock with the flag PERIOD_AT_BEGIN creates no period: the holder's later BEGIN request does.
- * Second, a watched job that gets a record is already counted against the limit of jobs (L11). */
+/* True if this limit does not apply to the change. Only the limit of periods has exceptions:
+ * - A request for a lock with the flag PERIOD_AT_BEGIN creates no period. The holder's later BEGIN request does.
+ * - A watched job is already counted against the limit of jobs (L11). But at that limit, the leader may accept a run
+ *   with the flag RUN_UNRECORDED. The job then gets no record, so the limit of periods applies after all. */
 static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
 {
         if (limit != LOCK_LIMIT_PERIODS)
@@ -65,6 +66,8 @@ static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
 uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock_flight *flight,
                                const struct lock_change *change, uint64_t cluster_ms)
 {
+        /* The payer is normally the user. But all users of a guest share one account, and so do all clients over
+         * TCP. */
         const struct principal payer = principal_account(&change->principal);
         const struct lock_account *applied = lock_account_find(&table->accounts, &payer);
         const struct lock_account *in_flight = lock_flight_account(flight, &payer);
@@ -132,9 +135,11 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
          * warning about too many locks. */
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
-        /* each->guest is set if a shared account is charged for this user. The limits then apply only to the shared
-         * account, which this loop visits too. The products compare the two fractions count / share and used / most
-         * without a division. */
+        /* Find the account that has used the largest fraction of its limit, if that is more than the cluster has used.
+         * The products compare count / share with used / most without a division.
+         *
+         * If each->guest is set, the user is charged to a shared account. Such a user is skipped, because the limits
+         * apply only to the shared account, which this loop visits too. */
         for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)
                 if (!each->guest && !is_trusted_root(&each->principal) &&
                     each->counts[limit] * highest.most > highest.used * share)

@@ -11,8 +11,10 @@
 #include "lock/decide.h"
 
 /* Returns false if the request is new, and leaves the decision unchanged. Otherwise it fills in the decision, and
- * returns true. A copy of a request gets the earlier answer. A request that may be a copy, but whose result is no
- * longer known, gets LOCK_UNKNOWN. The decision makes a new entry only for the CANCEL of a request that was queued and
- * has not got its lock. */
+ * returns true:
+ * - A copy of a request gets the earlier answer.
+ * - A request that may be a copy, but whose result is no longer known, gets LOCK_UNKNOWN.
+ * - A CANCEL may be for a request that was queued and has not got its lock. Only in this case does the decision make a
+ *   new entry. */
 bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, struct lock_decision *decision);

@@ -43,8 +43,9 @@ void replica_keep_time(struct replica *replica)
                 (void)raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
-/* True if the age according to the leader can be trusted. That is so once this node has applied an entry of the
- * leader's term, because the first entry of a term adds the time without a leader. */
+/* True if the age according to the leader can be trusted. The first entry of a term adds the time without a leader, so
+ * this node must have applied an entry of the current term. Its table must not be damaged either, because told_age_ms
+ * computes the age from the table. */
 static bool leader_is_settled(const struct replica *replica)
 {
         return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft) &&
@@ -57,8 +58,9 @@ static uint64_t told_age_ms(const struct replica *replica)
         return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 }
 
-/* Returns the best estimate of the age. If the leader has told a new value since the last call of replica_count_age,
- * that value is the result. Otherwise the result is this node's own count, age->ms.
+/* Returns the best estimate of the age. On a follower, the leader's value stands still between two messages. So that
+ * value is used only if it has changed since the last call of replica_count_age. Otherwise the result is this node's
+ * own count, age->ms.
  *
  * Just after this host was suspended, the leader's value may be from before the suspension. So until age->wary_until,
  * the leader's value is used only if it is higher than this node's own count. */
@@ -72,9 +74,10 @@ static uint64_t corrected_age_ms(const struct replica *replica)
         return replica->now < age->wary_until ? MAX(age->ms, told) : told;
 }
 
-/* Advances this node's own count of the age, and recomputes the birth. "wall" is the wall-clock time. age->at_ms is the
- * monotonic time of the previous call. It is 0 in the first call after a start, which takes the age from the stored
- * birth. */
+/* Advances this node's own count of the age, and recomputes the birth. "wall" is the wall-clock time.
+ *
+ * Normally the count grows by the monotonic time since the previous call, which was at age->at_ms. In the first call
+ * after a start, age->at_ms is 0, and the count is computed from the stored birth instead. */
 void replica_count_age(struct replica *replica, uint64_t wall)
 {
         struct age *age = &replica->age;
@@ -137,6 +140,7 @@ bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
                                             .number = age->born_ms,
                                             .body = (const uint8_t *)BORN_BODY,
                                             .body_size = 1 };
+        /* The sum of the base snapshot covers this row too (damage.h). */
         replica->stored.born_hash = base_hash_row(ret_record);
         return true;
 }

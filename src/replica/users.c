@@ -18,9 +18,11 @@ static bool has_guest(const struct raft_configuration *configuration, uint64_t g
         return false;
 }
 
-/* Copies the guest id and the machine id of an earlier member into *users. The guest id is copied only if *users has
- * none yet, and if no member has that id except the one that is being replaced. The machine id is copied only if the
- * newcomer reports the same one. */
+/* Lets the newcomer inherit from an earlier member, whose guest id and machine id are in the parameters "guest" and
+ * "machine". The results go into *users.
+ *
+ * The newcomer keeps the first guest id that it inherits. It gets none that a current member still has, unless it
+ * replaces that member. It inherits the machine id only if it reports the same one itself. */
 static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
                     uint64_t guest, uint32_t machine, struct raft_users *users)
 {
@@ -48,9 +50,11 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
                 users.machine = newcomer->machine;
         else if (newcomer->address)
                 (void)snprintf(users.address, sizeof(users.address), "%s", newcomer->address);
-        /* The newcomer inherits from the member that it replaces. It also inherits from former members, which are in
-         * the list revoked[]: from those of its own host and, if it replaces no member, from the one whose name its
-         * invite gives it. */
+        /* The newcomer inherits from these members:
+         * - The member that it replaces.
+         * - Former members that joined from the same host. The list revoked[] has the former members, oldest first.
+         * - If it replaces no member: the former member with the name that the invite gives to the newcomer
+         *   ("place"). */
         if (replaced)
                 inherit(configuration, newcomer, raft_member_guest(replaced), replaced->users.machine, &users);
         for (size_t i = configuration->revoked_count; i-- > 0;) {

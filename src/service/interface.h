@@ -25,6 +25,6 @@ int interface_probe(const struct floating *floating);
 /* Returns a socket on which the kernel reports changes of addresses, for interface_lost_address. Returns -errno after a
  * failure. */
 int interface_watch(void);
-/* True if any address of this host was deleted since the last call. "watch" is the socket from interface_watch. The
- * call never waits. */
+/* True if any address of this host was deleted since the last call, or if the kernel has dropped reports. "watch" is
+ * the socket from interface_watch. The call never waits. */
 bool interface_lost_address(int watch);

@@ -26,8 +26,9 @@
 #define VISIT_WORK 32
 /* An answer that is written at once costs one more unit of work for each WORK_BYTES of its size. */
 #define WORK_BYTES 512
-/* A stricter limit for a user whose connections have many unread answers in total. The node then takes no requests from
- * a connection of that user that has more than this many unsent bytes. */
+/* The node stops taking requests from a connection that has too many unsent bytes. Normally the limit is a quarter of
+ * LIMIT_CONNECTION_UNSENT_BYTES. It drops to TIGHT_BYTES while all connections of the user together use more than a
+ * quarter of LIMIT_USER_UNREAD_BYTES. */
 #define TIGHT_BYTES 4096
 /* A client that has no further requests may leave this many bytes unread for any time, without counting as stalled. */
 #define PAUSED_BYTES (128 * 1024)
@@ -35,8 +36,9 @@
 #define SCAN_MS 1000
 #define WARNING_INTERVAL_MS 60000
 
-/* One connection alone must never exceed its user's limit. Otherwise send_some could close the user's last connection,
- * which frees the struct user that its loop still reads. */
+/* While a user is over LIMIT_USER_UNREAD_BYTES, a loop in send_some closes that user's connections one by one. Closing
+ * the last one would free the struct user, which the loop still reads. So one connection alone must never reach that
+ * limit. */
 static_assert(LIMIT_USER_UNREAD_BYTES >= 4 * LIMIT_CONNECTION_UNSENT_BYTES, "a user keeps its last connection");
 
 bool flow_has_capacity(const struct connection *connection)
@@ -54,9 +56,11 @@ static enum wire_frame_status parse_frame(const struct connection *connection, s
         return wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, ret_frame);
 }
 
-/* Returns true if the next request has arrived completely, and is not a status request. The node takes status requests
- * even if the user's share is used up. When an answer is late, libdlock asks for the status to see whether the node is
- * alive. If it got no reply, it would change to another node. */
+/* Returns true if the next request must wait while the user's share is used up. Returns false if no whole request has
+ * arrived, and for a status request.
+ *
+ * Status requests are exempt because libdlock sends one when an answer is late, to see whether the node is alive.
+ * Without a reply, the library would change to another node. */
 static bool next_needs_share(const struct connection *connection)
 {
         struct wire_frame frame;
@@ -152,6 +156,8 @@ static void serve_connection(struct connection *connection)
                 work += 1 + (stream_unsent(&connection->stream) - before) / WORK_BYTES;
         }
         connection->table->work += work > 0 ? work : 1;
+        /* Input is left over if the kernel may have more bytes, or if the loop stopped at a request that it did not
+         * take. */
         connection->backlog = more || status != WIRE_FRAME_INCOMPLETE;
         stream_shrink(&connection->stream);
         resume_connection(connection);
@@ -199,8 +205,9 @@ static void disconnect(struct connection *connection)
         connection_close(connection);
 }
 
-/* Finds the user's connection whose client has not read for the longest time. Among clients that have never read, it
- * chooses the first in the list, which has been blocked the longest. */
+/* Among the user's connections with unsent answers, finds the one whose client has not read for the longest time.
+ * Several clients may never have read. The first of them in the list user->unread is then chosen, because it has been
+ * blocked the longest. */
 static struct connection *find_slowest_reader(const struct user *user)
 {
         struct connection *connection, *laziest = TAILQ_FIRST(&user->unread);

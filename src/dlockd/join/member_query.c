@@ -52,7 +52,8 @@ static bool has_file(const char *directory, const char *name)
         return access(path, F_OK) == 0;
 }
 
-/* Invalid settings are an error only if the node has a database. They do not matter for a node that has never run. */
+/* Reads the node's settings. Invalid settings are an error only if the node has a database, because they do not matter
+ * for a node that has never run. */
 static int read_settings(const struct join *join, unsigned number, struct config *config)
 {
         char error[512];
@@ -93,8 +94,9 @@ static int read_files(struct node *node)
 
 /* --- what the cluster says --- */
 
-/* Asks the cluster about the node's key, and stores the reply in node->answer. Only the part of the code that
- * identifies the asked member is used. The secret is left out, so the code is not used up. */
+/* Asks the cluster about the node's key, and stores the reply in node->answer. An invite code has two parts: code.key
+ * identifies the member that is asked, and code.secret admits a node. The question leaves out the secret, so the code
+ * is not used up. */
 static int query_cluster(const struct join *join, struct node *node)
 {
         node->question = (struct with_code){
@@ -163,11 +165,12 @@ static bool has_original(const struct node *node, const struct address *address)
 
 /* Returns true if this host is a clone of another host, and the original node still runs there.
  *
- * The function looks for the original at the address that the cluster has for the member. The local settings are less
- * reliable, because somebody may have changed them to the clone's address. In two cases it uses this node's listen
- * address (config.peers) all the same. One is that the cluster has sent no address. The other is that this node is
- * running and has the setting "advertise". An advertised address may lead to this host without being one of the host's
- * own, so this node would answer the call, and pass for the original. */
+ * Normally the function looks for the original at the address that the cluster has for the member. The listen address
+ * in the local settings (config.peers) is less reliable, because somebody may have changed it to the clone's address.
+ * The listen address is used only in two cases:
+ * - The cluster has sent no address.
+ * - This node is running and has the setting "advertise". The cluster then has the advertised address, which may be
+ *   forwarded to this host. This node would answer there, and be mistaken for the original. */
 static bool is_copy(const struct node *node)
 {
         struct address address;
@@ -177,11 +180,11 @@ static bool is_copy(const struct node *node)
         return address.kind == ADDRESS_TCP && !is_of_this_host(&address) && has_original(node, &address);
 }
 
-/* Returns true if a join was interrupted before it wrote the settings. The node would then listen only on loopback,
- * although the cluster is on another host.
+/* Returns true if a join was interrupted before it wrote the settings. The sign is that the node has joined a cluster
+ * on another host, but is still set to listen only on loopback.
  *
- * "here" is this host's end of the connection to the cluster. The cluster counts as being on another host if "here" is
- * neither a loopback address nor the address that was dialled. */
+ * "here" is the local IP address of the connection that query_cluster made. If the cluster were on this host, "here"
+ * would be a loopback address, or the same address that was dialled. */
 static bool lacks_settings(const struct node *node)
 {
         struct address here = { .kind = ADDRESS_TCP };
@@ -229,8 +232,9 @@ static const char *judge_standing(struct node *node)
                 return node->has_database ? "keyless" : "none";
         if (node->answer.reply.join == JOIN_REVOKED)
                 return "removed";
-        /* Both replies mean that the key belongs to a member. JOIN_COPY says that the question had another database id
-         * than that member has. This does not prove a copy: the real id is unknown while the node runs, for example. */
+        /* Both replies mean that the key belongs to a member. JOIN_COPY adds that the question did not have the id of
+         * that member's database (its incarnation). This does not prove a copy. For example, the database of a running
+         * node cannot be read, so the question cannot have the right id. */
         if (node->answer.reply.join == JOIN_WELCOME || node->answer.reply.join == JOIN_COPY)
                 return judge_member(node);
         return "unknown";

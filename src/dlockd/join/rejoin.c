@@ -94,12 +94,13 @@ void rejoin_tick(struct daemon *daemon)
         struct rejoin *rejoin = &daemon->rejoin;
         struct rejoin_voter voter = { .address = "" };
 
+        /* pthread_tryjoin_np does not wait. It returns 0 if the thread has ended. */
         rejoin->is_writing = rejoin->is_writing && pthread_tryjoin_np(rejoin->writer, NULL) != 0;
         if (rejoin->is_writing || !find_voter(daemon, &voter) || memcmp(&voter, &rejoin->voter, sizeof(voter)) == 0) {
                 rejoin->unchanged_at = daemon->now;
                 return;
         }
-        /* The first voter is written at once. Only a change waits. */
+        /* If the file names no voter yet, write it at once. Otherwise wait for SETTLE_MS first. */
         if (*rejoin->voter.address && daemon->now - rejoin->unchanged_at < SETTLE_MS)
                 return;
         rejoin->voter = voter;
@@ -112,8 +113,9 @@ void rejoin_done(struct rejoin *rejoin)
                 (void)pthread_join(rejoin->writer, NULL);
 }
 
-/* The join command must read the key from the file node.key. If systemd passes the key as a credential, only the node
- * itself can read it. So the advice is then to make an invite. */
+/* The advice is "dlockctl join" with a successor code if a voter is known and the file node.key is readable. That
+ * command needs the file. There may be no such file, because systemd can pass the key as a credential, which only the
+ * node itself can read. In all other cases the advice is "dlockctl invite". */
 void rejoin_add_advice(const struct daemon *daemon, char error[512])
 {
         const struct rejoin_voter *voter = &daemon->rejoin.voter;
