@@ -6,9 +6,10 @@
  *   +- dlock-tunnel
  *      +- ssh
  *
- * dlock-tunnel is created without an exit signal, so neither wait(2) nor SIGCHLD reports it to the program. It never
- * calls exec, because that would restore the exit signal. It calls setsid(2), so the signals of the terminal
- * do not reach it. It kills ssh when the program ends or shuts the socket down. */
+ * A child normally has SIGCHLD as its "exit signal", which its parent gets when the child ends. dlock-tunnel is created
+ * without an exit signal, so neither wait(2) nor SIGCHLD reports it to the program. dlock-tunnel never calls exec,
+ * because that would restore the exit signal. It calls setsid(2), so the signals of the terminal do not reach it. It
+ * kills ssh when the program ends or shuts the socket down. */
 #pragma once
 
 #include <stdbool.h>

@@ -43,18 +43,19 @@ bool lock_flight_extends(const struct lock_flight *flight, uint64_t token);
 /* True if an entry in flight may reset a period, which means that it ends the period early. A period is the time in
  * which a lock must not be used again. "token" is the token in the record of that period. */
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
-/* True if an entry in flight names this session in order to end it. The second function is true if any CLOSE, EXPIRE or
- * EVICT is in flight. */
+/* True if an entry in flight names this session in order to end it. */
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
+/* True if any CLOSE, EXPIRE or EVICT is in flight, whichever session it is for. */
 bool lock_flight_ends_some(const struct lock_flight *flight);
 /* True if an entry in flight ends this session, or if the session has ended and the leader is still freeing its locks.
  * Nothing is decided about those locks in the meantime (T7). False for session 0, which means "no session". */
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
 /* True if an entry in flight may expire or evict a session that has a lock-delay. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
-/* True if an entry in flight may assign this client id to a user. An entry does that if the table lacks the id, or if
- * a local user takes over an id that was used only over TCP. The table forgets ids that own nothing, and that can
- * happen after the entry was appended. So while the table lacks the id, every entry in flight that uses it counts. */
+/* A client id belongs to one user. True if an entry in flight may assign this id to a user. That is so in two cases:
+ * - When the entry was appended, the id was new, or a local user was taking it over from clients over TCP.
+ * - An entry in flight uses the id, and the table lacks the id now. The table forgets ids that own nothing, so it may
+ *   have forgotten this one since the entry was appended. The entry then assigns the id anew. */
 bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
                        const struct client_id *client);
 /* True if an entry in flight was made for a request with this handle. A request id consists of a handle, which the
@@ -66,10 +67,12 @@ bool lock_flight_makes(const struct lock_flight *flight, uint64_t id);
 /* True if an entry in flight has an index that is at most the parameter "until". */
 bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
-/* A shared lock or a semaphore can have several holders, and "slots" is their maximum number. If all entries in flight
- * for this lock only add a holder, and all ask for the given number of slots, this function returns the number of these
- * entries. Otherwise it returns SIZE_MAX. Entries that are already applied still count, until no entry for this lock is
- * in flight. */
+/* A shared lock or a semaphore can have several holders, and "slots" is their maximum number. This function returns how
+ * many holders the entries in flight may add to the lock. It returns SIZE_MAX if one of those entries does more than
+ * add a holder, or asks for another number of slots.
+ *
+ * The result can be too high. An entry that has been applied keeps counting until no entry for this lock is in
+ * flight. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
 /* Marks a lock as "closed". The leader does that when a request for the lock has to wait for the entries in flight.

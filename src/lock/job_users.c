@@ -13,8 +13,8 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
         return user;
 }
 
-/* Root may repeat the job of another user, and that must not make root the owner (L14). So has_run_of and
- * find_last_user skip the runs with is_for_other_user. */
+/* True if this user made one of the job's recorded runs. Root may repeat the job of another user, and that must not
+ * make root the owner (L14). So this function and find_last_user skip the runs with is_for_other_user. */
 static bool has_run_of(const struct lock_job *job, const char *user)
 {
         for (size_t i = 0; i < job->run_count; i++)
@@ -57,10 +57,10 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
                 return strcmp(user, job->state.schedule.user) == 0;
         if (period->job)
                 return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
-        /* A period from an older feature level is stored without its user (names_user is false). After a restart, nodes
-         * can therefore disagree about period->account. From LEVEL_SUM on, all nodes must give the same answer here
-         * (S1). So from that level on, such a period has no owner, and anybody may change it. Below LEVEL_SUM,
-         * period->account decides, as for any other period. */
+        /* A period from an older feature level is stored without its user (names_user is false). A node that restarts
+         * infers period->account from the client id, and so can disagree with the other nodes. From LEVEL_SUM on, all
+         * nodes must give the same answer here (S1). So from that level on, such a period has no owner, and anybody may
+         * change it. Below LEVEL_SUM, period->account decides, as for any other period. */
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
         /* The lock has a period but is not a job. It belongs to the user who used it last. */
@@ -78,8 +78,9 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
  * another uid on another host, and then looks like another user. So other users may send one kind of request: a
  * SET_HOST, which adds their host to the job's list. It must have the same schedule as the job.
  *
- * There are two more conditions. If root owns the job, the sender must be root of a guest. And the new host must not
- * push another host out of a full list. */
+ * There are two more conditions. The new host must not push another host out of a full list. And if root owns the job,
+ * the sender must be root too. Only root of a guest gets here, because lock_job_may_change has already accepted any
+ * other root. */
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
 {

@@ -1,8 +1,8 @@
 /* repair.c - the leader repairs a damaged member by sending it a snapshot. repair.h explains the state of that member.
  *
  * The snapshot must be newer than the member's table. So the leader sets repair_index to the index after the last entry
- * that the member has applied. If the leader's log is not that long, it appends an empty entry. It starts to send when
- * its own base snapshot has reached repair_index. */
+ * that the member has applied. If the leader's log has no entry at repair_index yet, the leader appends an empty one.
+ * The leader starts to send when its own base snapshot has reached repair_index. */
 #include "raft/repair.h"
 
 #include "raft/internal.h"
@@ -26,7 +26,7 @@ static bool may_repair(const struct raft *raft, const struct progress *progress)
                 return false;
         if (!raft_configuration_find(raft_configuration(raft), progress->node)->guest)
                 return true;
-        /* raft_wants_log_from returns UINT64_MAX if no log has to be kept for a member that gets a snapshot. */
+        /* raft_wants_log_from returns UINT64_MAX if no trusted member is getting a snapshot. */
         return raft->now >= progress->next_repair_ms && raft_wants_log_from(raft) == UINT64_MAX;
 }
 
@@ -53,6 +53,8 @@ void raft_repair_flush(struct raft *raft, struct progress *progress)
         if (progress->repair_index == 0 || raft->base_index < progress->repair_index ||
             progress->state == PROGRESS_SNAPSHOT)
                 return;
+        /* This call only serves to forget the entries that are on their way to the member. The state that it sets is
+         * replaced in the next line. */
         raft_progress_probe(progress, progress->next);
         progress->state = PROGRESS_SNAPSHOT;
         progress->snapshot = 0;

@@ -9,8 +9,8 @@
  * for a moment.
  *
  * If a majority of the voters agrees on a sum that differs from a node's own, that node is outvoted, and counts as
- * damaged (damage.h). This can happen to the leader too. But if the cluster has only one voter, that voter outvotes
- * only guests. */
+ * damaged (damage.h). This can happen to the leader too. There is one exception. If the cluster has only one voter,
+ * that voter's table is no more trustworthy than a learner's. So a single voter outvotes only guests. */
 #pragma once
 
 #include "replica/replica.h"

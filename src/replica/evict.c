@@ -23,9 +23,9 @@
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
-/* Starts an eviction. It ends only records that were created up to the log index eviction->until. That is the present
- * end of the log, but begin_stage raises it for the periods. Its first stage begins when the entry at eviction->from is
- * applied. */
+/* Starts an eviction. Two log indexes control it, and both begin as the present end of the log:
+ * - eviction->until: records that a later entry has created are not evicted. begin_stage raises it for the periods.
+ * - eviction->from: the eviction waits until the entry at this index is applied. It is raised for each new wait. */
 void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction)
 {
         *eviction = (struct eviction){ 0 };
@@ -69,9 +69,9 @@ static bool is_evicted(const struct eviction *eviction, const char *principal, u
         return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
 }
 
-/* True if the record's session is ending. The leader then frees the session's locks with entries of its own, and
- * nothing else may touch them (T7). So the eviction waits until all entries that are now in the log are applied, and
- * then looks at the record again. */
+/* True if this session of a waiter or hold is ending. The leader then frees the session's locks with entries of its
+ * own, and nothing else may touch them (T7). So this function also raises eviction->from, which makes the eviction wait
+ * until all entries that are now in the log are applied. The caller then looks at the same record again. */
 static bool is_being_freed(const struct replica *replica, struct eviction *eviction, uint64_t session)
 {
         if (!lock_flight_is_ending(replica->flight, replica->table, session))
@@ -122,7 +122,8 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
         if (!lock_table_next(replica->table, "", 0, eviction->after_name.text, eviction->after_name.size,
                              eviction->after, &lock))
                 return false;
-        /* A hold that was granted to a waiter counts as being as old as that waiter. */
+        /* A waiter from before the eviction may have got its lock since. The token of that hold is above
+         * eviction->until, but the hold must go too. So such a hold is judged by the id of its waiter. */
         is_target = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
         /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They stay, because only
          * "dlockctl service start" may start such a service again (V11). */

@@ -3,9 +3,9 @@
  * The check is the administrator's shell command that tests whether the service works. The supervisor, dlock-check,
  * starts it.
  *
- * The supervisor's unit sets User=, but the supervisor runs as root, because its ExecStart= begins with "!". The
- * supervisor applies User= to the check instead. Without User=, the check runs as root. In both cases the check
- * inherits neither the supervisor's capabilities nor its file descriptors (V7). */
+ * The supervisor's unit may set User=. The supervisor itself still runs as root, because its ExecStart= begins with
+ * "!". It runs only the check as that user. If the unit sets no User=, the check runs as root too. In both cases the
+ * check inherits neither the supervisor's capabilities nor its file descriptors (V7). */
 #pragma once
 
 #include <stdbool.h>

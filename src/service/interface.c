@@ -54,6 +54,7 @@ static struct request request_about(const struct floating *floating, unsigned sh
         return request;
 }
 
+/* Sends the request, and returns the kernel's answer, which is 0 or -errno. */
 static int ask_kernel(const struct request *request)
 {
         _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
@@ -72,14 +73,15 @@ int interface_add(const struct floating *floating, uint32_t seconds)
         struct request request = request_about(floating, RTM_NEWADDR);
         struct ifa_cacheinfo times = { .ifa_prefered = seconds, .ifa_valid = seconds };
         /* Only IPv6 uses these flags. Without IFA_F_NODAD, programs could not bind to the address until the kernel had
-         * finished its duplicate address detection. */
+         * finished its duplicate address detection. IFA_F_NOPREFIXROUTE keeps the kernel from adding a route for the
+         * address's prefix. */
         uint32_t flags = IFA_F_NODAD | IFA_F_NOPREFIXROUTE;
 
         request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
         if (floating->family == AF_INET6) {
                 append_attribute(&request, IFA_FLAGS, &flags, sizeof(flags));
-                /* Mark the address as deprecated. Otherwise outgoing connections, including dlock's own, would use it
-                 * as their source, and break when it moves. */
+                /* A preferred lifetime of 0 marks the address as deprecated. Otherwise outgoing connections, including
+                 * dlock's own, would use the address as their source, and would break when it moves to another host. */
                 times.ifa_prefered = 0;
         }
         append_attribute(&request, IFA_CACHEINFO, &times, sizeof(times));
@@ -182,7 +184,8 @@ static int open_socket(const struct floating *floating)
 }
 
 /* Gets the interface's Ethernet address, and returns 1. Returns 0 if the interface is not Ethernet, as with a tunnel.
- * Returns -errno after a failure. */
+ * Returns -errno after a failure. "fd" is the unchecked result of open_socket, so a failure of that call is reported
+ * here too. */
 static int find_mac(int fd, const struct floating *floating, unsigned char ret_mac[ETH_ALEN])
 {
         struct ifreq link = { 0 };
@@ -208,6 +211,8 @@ int interface_announce(const struct floating *floating)
 
 /* --- probes --- */
 
+/* open_socket creates the packet socket with protocol 0, so it receives nothing. The bind here lets it receive the ARP
+ * packets of this interface, which wait_for_claim reads. */
 static int probe_by_arp(int fd, const struct floating *floating, const void *mac)
 {
         struct sockaddr_ll link = { .sll_family = AF_PACKET,

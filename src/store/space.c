@@ -2,11 +2,11 @@
  *
  * A failed write ends the node, so a full disk would stop it at once. To gain time, the store allocates 16 MiB for the
  * WAL in advance. These blocks lie beyond the end of the file and do not change its length, so SQLite does not notice
- * them. When the disk is full, commits still fit into the WAL. A checkpoint might need to grow the database, so on
- * a full disk, checkpoints are put off until the reserve is nearly used up.
+ * them. When the disk is full, commits still fit into the WAL. A checkpoint might need to grow the database, so on a
+ * full disk, checkpoints are put off until the reserve is nearly used up.
  *
- * This does not work on a file system that copies on write, because there every write needs a new block. On btrfs, the
- * store avoids that by setting the flag NOCOW on its directory. */
+ * The reserve is of no use on a file system that copies on write, because there every write needs a new block. On
+ * btrfs, the store avoids that by setting the flag NOCOW on its directory. */
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>

@@ -27,11 +27,11 @@ struct connection_table *connection_table_free(struct connection_table *table);
 
 /* Passes an answer of the replica to its client. */
 void connection_answer(struct connection_table *table, const struct replica_answer *answer);
-/* The store has made a backup, or read a piece. After a failure, the parameter "event" is NULL, and "why" has the
- * reason. */
+/* Call this when the store has made a backup, or has read a piece of a backup. It sends the result to the client that
+ * asked. After a failure, the parameter "event" is NULL, and "why" has the reason. */
 void connection_backup(struct connection_table *table, const struct read_request *request,
                        const struct store_event *event, const char *why);
-/* The store has read a page of the log. If the read failed, event is NULL. */
+/* Call this when the store has read a page of the log for a client. If the read failed, "event" is NULL. */
 void connection_history(struct connection_table *table, const struct read_request *request,
                         const struct store_event *event);
 /* Handles a NODE_USER message. With such a message, another node asks for the name of a user, or replies with that

@@ -1,10 +1,10 @@
 /* joined.h - saves the cluster's reply to a join, in two files beside the node's database.
  *
  * The file "joined" exists only if the node joined with a code. It has lines of KEY=VALUE, such as "name=follower-1".
- * "dlockctl join" learns from them which node was made.
+ * From these lines, "dlockctl join" learns which node the join has created.
  *
  * The file "members" has the cluster's configuration and a "voucher". The voucher is a signature of the new node's key,
- * made by the leader that admitted the node. A new node has no log yet. It recognizes the members by this
+ * made by the leader that admitted the node. A new node has no log yet, so it recognizes the members by the saved
  * configuration. A member that has missed the join recognizes the new node by the voucher. A guest gets no voucher. */
 #pragma once
 
@@ -29,7 +29,8 @@ bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_B
  * "code" and the number are as for joined_write. */
 bool joined_read(const char *directory, const struct digest *code, unsigned *ret_number);
 /* Looks for a node of this host that joined with a code. It searches all directories that have the same parent as
- * "directory". If it finds such a node, it returns true, and ret_found gets that node's state directory. */
+ * "directory". It skips the old directories of nodes that have ended, as after "dlockctl leave". If it finds a node, it
+ * returns true, and ret_found gets that node's state directory. */
 bool joined_beside(const char *directory, char ret_found[512]);
 /* Prints the file "joined" for dlockctl, without the line for the code. Returns 0 or -errno. */
 int joined_print(const char *directory, FILE *file);

@@ -140,8 +140,9 @@ struct tls_key *neighbour_former_key(const struct join *join, const struct invit
                 (void)snprintf(path, sizeof(path), "%s/node.key", config.directory);
                 if (tls_key_load(path, &key) < 0)
                         continue;
-                /* With NULL, invite_code_replaces tells whether any node made the code for its own successor. With a
-                 * key, it tells whether the node with that key made it. */
+                /* The first call, with NULL, tells the kind of the code (neighbour.h). If a damaged node made the code
+                 * for its successor, take the key of that very node, which the second call recognizes. For an ordinary
+                 * code, take the key of the first node whose database is lost or damaged. */
                 if (invite_code_replaces(code->secret, NULL) ? invite_code_replaces(code->secret, tls_key_digest(key))
                                                              : kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED)
                         return key;
@@ -158,7 +159,9 @@ unsigned neighbour_number_for(const struct join *join, struct id128 cluster, con
         for (unsigned number = 1; number <= CONFIG_INSTANCE_MAX; number++) {
                 if (!is_used(join, cluster, number, &config) && strcmp(config.name, name) == 0)
                         return number;
-                /* Pass the null id here, so that a stopped member with another name keeps its number. */
+                /* Remember the second choice, which is the lowest number without a member. The null id makes is_used
+                 * count every stopped member. So a member with another name keeps its number, even if it would give
+                 * way. */
                 if (lowest == 0 && !is_used(join, (struct id128){ { 0 } }, number, &config))
                         lowest = number;
         }
@@ -171,7 +174,8 @@ bool neighbour_listens_at(const struct config *config, const struct address *add
                (address_is_any(&config->peers) || strcmp(config->peers.host, address->host) == 0);
 }
 
-/* Finds the node that has this address in its settings. Returns false if there is none. */
+/* Finds the node of this host whose settings make it listen for other nodes at this address. It tries dlock-leader, and
+ * each follower that has an ini file of its own. Returns false if none matches. */
 static bool find_config(const char *config_directory, const struct address *address, struct config *ret_config)
 {
         char ini[CONFIG_PATH_BYTES], error[512];

@@ -4,8 +4,10 @@
  * a node listens for other nodes. The "caller" is the node that dials.
  *
  * The connection always uses TLS, even within one host. The other end proves its key in a fresh handshake, so nobody
- * can replay an old answer. The caller's first message, the hello, normally names no cluster, because a node of any
- * cluster answers such a hello. */
+ * can replay an old answer.
+ *
+ * The caller's first message is the hello. To get an answer, the caller names no cluster in its hello, because a node
+ * of any cluster answers such a hello. struct caller describes the one case in which the hello names a cluster. */
 #pragma once
 
 #include "net/tls.h"

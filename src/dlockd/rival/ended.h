@@ -1,9 +1,9 @@
 /* ended.h - stops a node and keeps it from starting again, because "dlockctl recover" on another member has replaced
  * its cluster (B5). That other member is the "recovered node".
  *
- * Suppose that this node is started again while the recovered node is down. Nobody could tell it then that it has been
- * replaced, and the old cluster could come back to life. To prevent that, this node writes the file "replaced" into its
- * state directory. The file has the recovered node's address and the hash of its public key.
+ * Suppose that this node is started again while the recovered node is down. Nobody could then tell this node that its
+ * cluster has been replaced, and the old cluster could come back to life. To prevent that, this node writes the file
+ * "replaced" into its state directory. The file has the recovered node's address and the hash of its public key.
  *
  * While that file exists, a starting node only connects to the recovered node, again and again (call.h). If the
  * recovered node answers as a member of the old cluster, somebody has undone the recovery, and the start continues. */
@@ -15,7 +15,8 @@
 
 struct daemon;
 
-/* The content of the file. It describes the member on which "dlockctl recover" was run. */
+/* The content of the file "replaced". old_cluster is this node's cluster. The other fields describe the recovered
+ * node. */
 struct successor {
         struct id128 old_cluster;
         struct digest key; /* the hash of its public key */

@@ -39,9 +39,10 @@ static bool is_rival(const struct daemon *daemon, struct id128 cluster)
         return !id128_is_null(cluster) && (lineage_replaces(own, cluster) || lineage_replaces(cluster, own));
 }
 
-/* Lists the problem of a second cluster. That cluster may have several nodes. The text of the problem names one of
- * them. So that the text does not change all the time, it names another node only if the first has not been seen for
- * GONE_MS / 2. The parameter "where" is the address of the node that was seen now. */
+/* Lists the problem of a second cluster. The parameter "where" is the address of the rival node that was just seen.
+ *
+ * The text of the problem names one address, but the rival may have several nodes. The text should not keep switching
+ * between them. So another address replaces the named one only if that node has not been seen for GONE_MS / 2. */
 static void report_rival(struct daemon *daemon, struct id128 cluster, const char *where)
 {
         const char *what = lineage_replaces(cluster, daemon->identity.cluster)
@@ -128,8 +129,9 @@ static void call_former_voter(struct daemon *daemon, struct call *call, const ch
 
         if (call_tick(call, daemon->now) && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
-                /* Call the rival again, now with our ids in the hello, so that it learns of this cluster. It refuses
-                 * such a call, which leaves call->cluster null. So the next call is a plain question again. */
+                /* Call the rival again, now with our ids in the hello, so that it learns of this cluster. The rival
+                 * refuses such a call, which leaves call->cluster null. So this branch is not taken after that call,
+                 * and the two kinds of call alternate. */
                 caller.cluster = daemon->identity.cluster;
                 caller.node = daemon->identity.node;
         } else if (call->is_open || daemon->now < call->started_at + CALL_AGAIN_MS ||
@@ -207,13 +209,14 @@ static void judge_answer(struct daemon *daemon)
                 rival->proved_at = daemon->now;
 }
 
-/* A member has proved that its new cluster replaces this one. This function then stops this node. But it discards
- * the proof if the member has linked to this node again, because then it is still in this cluster. It also discards the
- * proof if the member had been removed from this cluster.
+/* Stops this node if a member has proved that its new cluster replaces this one. The proof is discarded in two cases:
+ * - The member has linked to this node again, so it is still in this cluster.
+ * - The member was removed from this cluster. A removed member still has its key, so it could give a proof, but it must
+ *   not be able to stop this cluster.
  *
- * A removed member still has its key, and this node may not have heard of the removal yet. So this node first waits for
- * HEAR_MEMBERS_MS, in which the other members can tell it. A leader stops at once: it has the newest list of members,
- * and would keep granting locks while it waited. */
+ * This node may not have heard of such a removal yet. So it first waits for HEAR_MEMBERS_MS, in which the other members
+ * can tell it. A leader stops at once: it has the newest list of members, and would keep granting locks while it
+ * waited. */
 void rival_end_if_replaced(struct daemon *daemon)
 {
         struct rival *rival = &daemon->rival;
