@@ -1,8 +1,10 @@
-/* health.h - a node checks itself for faults that keep its clients from getting locks. Some faults do that at once
- * (O14), and others only after the leader has changed (O15).
+/* health.h - a node checks itself for faults that keep its clients from getting locks.
  *
- * A node may have too many connections, fail to catch up, or listen on a wrong address. It can still answer the other
- * nodes then, so it must report these faults itself, as troubles of its host. */
+ * With too many connections, or with a log that does not catch up, clients fail at once (O14). A node that listens on a
+ * wrong address has only the links that it dials itself. Its clients may fail only after a change of leader (O15).
+ *
+ * In all three cases the node still answers the other nodes, so it looks healthy to them. It must therefore report
+ * these faults itself, as troubles of its host. */
 #pragma once
 
 #include "dlockd/daemon.h"

@@ -1,3 +1,4 @@
+/* scratch.c - makes and removes the temporary directory of "dlockd --facts". See scratch.h. */
 #include "dlockd/scratch.h"
 
 #include <dirent.h>
@@ -13,6 +14,8 @@ int scratch_make(const char *owner, char ret_path[SCRATCH_BYTES])
         const struct passwd *user = getpwnam("dlock");
         struct stat status = { .st_uid = user ? user->pw_uid : 0, .st_gid = user ? user->pw_gid : 0 };
 
+        /* If the path "owner" does not exist, stat fails, and status keeps the ids of the user "dlock" from above. If
+         * that user does not exist either, they are root's. */
         (void)stat(owner, &status);
         (void)snprintf(ret_path, SCRATCH_BYTES, "/var/tmp/dlock-rescue-XXXXXX");
         if (!mkdtemp(ret_path))

@@ -3,5 +3,7 @@
  * systemd keeps the sockets open meanwhile. Without an answer, a client would only wait until its timeout. */
 #pragma once
 
-/* Waits up to timeout_ms for clients, and refuses one on each socket. Only clients on a Unix socket learn the cause. */
+/* Waits up to timeout_ms for a client to connect. It then refuses at most one client on each listening socket, so call
+ * it in a loop. The parameter "cause" says why the node cannot start. A client on a Unix socket gets that text. A
+ * client over TCP is only told to look into the journal of this host. */
 void turn_away_clients(const char *cause, int timeout_ms);

@@ -116,8 +116,8 @@ _Noreturn static void become_ssh(const char *const *words, pid_t parent)
 }
 
 /* Returns when ssh or the program has ended, or the program has shut the socket down. The socket is the standard input
- * here, and poll(2) reports its shutdown even though no events are requested. WNOWAIT leaves the exit status of ssh for
- * the caller to collect. */
+ * of this process. No events are requested for it, because its data is meant for ssh. poll(2) reports a shutdown all
+ * the same. WNOWAIT leaves the exit status of ssh for the caller to collect. */
 static void wait_for_end(pid_t ssh, pid_t program)
 {
         struct pollfd ready[] = { { .fd = STDIN_FILENO }, { .events = POLLIN } };
@@ -151,10 +151,11 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
         /* The processes that ssh leaves behind become children of dlock-tunnel, which waits for them below. */
         (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
         (void)signal(SIGCHLD, SIG_DFL);
-        /* If the program had closed its standard files, these two descriptors may be 0, 1 or 2. Move them away first,
-         * so that dup2 does not overwrite them. */
+        /* If the program had closed its standard files, the descriptors "socket" and "errors" may be 0, 1 or 2. Move
+         * them away first, so that dup2 does not overwrite them. */
         socket = fcntl(socket, F_DUPFD, STDERR_FILENO + 1);
         errors = fcntl(errors, F_DUPFD, STDERR_FILENO + 1);
+        /* If dup2 fails, exit with a status that tunnel_end takes for TUNNEL_DOWN, so the library may try again. */
         for (int fd = 0; fd <= STDERR_FILENO; fd++)
                 if (dup2(fd == STDERR_FILENO ? errors : socket, fd) < 0)
                         _exit(RELAY_EXIT_NO_NODE);
@@ -163,7 +164,8 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
         if (ssh == 0)
                 become_ssh(words, self);
         if (ssh > 0) {
-                /* become_ssh does this too, but may not have run yet when the process group is killed. */
+                /* become_ssh also creates the process group. But the child may not have got that far when the kill
+                 * below needs the group. */
                 (void)setpgid(ssh, ssh);
                 wait_for_end(ssh, program);
                 /* Kill the whole process group, which includes the processes of a ProxyCommand. */
@@ -172,8 +174,8 @@ _Noreturn static void become_tunnel(const char *const *words, int socket, int er
                 while (waitpid(-ssh, NULL, 0) > 0) {
                 }
         }
-        /* If ssh has used the shared connection of a ControlMaster, that master process may have a copy of the socket,
-         * so closing this descriptor would not end the connection. */
+        /* If ssh has used the shared connection of a ControlMaster, the master process may still have a copy of the
+         * socket. Just closing this descriptor would then not end the connection, but shutdown does. */
         (void)shutdown(STDIN_FILENO, SHUT_RDWR);
         _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
 }
@@ -204,7 +206,8 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
          * never run in it. become_ssh unblocks the signals for ssh. */
         (void)sigfillset(&all);
         (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-        /* As fork(2), but without an exit signal, and without the handlers of pthread_atfork(3). */
+        /* This works like fork(2), with two differences that hide the child from the program. The program gets no
+         * SIGCHLD when the child ends, and its handlers of pthread_atfork(3) do not run. */
         pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
         if (pid == 0)
                 become_tunnel(words, theirs, errors, program);
@@ -279,10 +282,12 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
         (void)kill(tunnel->pid, SIGCONT);
         while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
         }
-        /* ssh passes on the exit status of the remote command. "dlockctl relay" exits with RELAY_EXIT_NO_NODE if its
-         * node is gone, and a status from 128 up comes from a signal or from ssh itself. Every remaining status is
-         * taken to mean that no relay ran: the shell did not find dlockctl, dlockctl is too old, or sshd forces another
-         * command. */
+        /* is_wrong means that the login worked, but did not run "dlockctl relay". Perhaps the shell did not find
+         * dlockctl, dlockctl is too old, or sshd forces another command.
+         *
+         * ssh passes on the exit status of the remote command. Two kinds of status have another explanation. The relay
+         * exits with RELAY_EXIT_NO_NODE if its node is gone. A status from 128 up comes from a signal or from ssh
+         * itself. Any status but these sets is_wrong, even 0. */
         is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
         /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host.

@@ -5,8 +5,8 @@
  * differs from the leader's. The node then does not apply the entry, and counts as damaged (U4). */
 #include "lock/record.h"
 
-/* True if the change's session is open, belongs to the change's client, and can take more locks. A session with the
- * flag "lease" was made for the locks of one request, and takes no others. */
+/* True if the change's session is open, belongs to the change's client, and can take more locks. Only the flag "lease"
+ * keeps a session from taking more: such a session was made for the locks of a single request. */
 static bool has_session(const struct lock_table *table, const struct lock_change *change)
 {
         const struct session_record *session = lock_table_get_session(table, change->session);
@@ -34,14 +34,16 @@ static bool has_hold(const struct lock_table *table, const struct lock_change *c
 
         if (!hold)
                 return false;
-        /* An operator can break any hold at once, with change->now. Without that flag, the hold must have no session,
-         * or a session with the flag "lease". */
+        /* An operator can break any hold at once, with change->now. Without that flag, a hold in a session is broken by
+         * refusing to renew the session. That needs a session with the flag "lease", because any other session may also
+         * serve unrelated locks. A hold without a session can always be broken. */
         if (change->kind == LOCK_CHANGE_BREAK)
                 return change->now || !hold->session || hold->session->lease;
         if (change->kind == LOCK_CHANGE_EXTEND)
                 return is_fixed && !hold->session->broken;
         if (change->kind == LOCK_CHANGE_RELEASE && is_fixed)
                 return true; /* X5: a rule may let another client release a fixed lease */
+        /* In all other cases, only the holder may make the change. */
         return client_id_equal(&hold->owner->id, &change->client);
 }
 
@@ -64,6 +66,7 @@ bool lock_table_fits(const struct lock_table *table, const struct lock_change *c
         case LOCK_CHANGE_STATE:
         case LOCK_CHANGE_EXTEND:
                 return has_hold(table, change);
+        /* Nothing is checked for the remaining kinds. */
         case LOCK_CHANGE_CLIENT:
         case LOCK_CHANGE_CANCEL:
         case LOCK_CHANGE_OPEN:

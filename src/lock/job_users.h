@@ -3,12 +3,12 @@
  * Any user who may take the lock can ask to run the job. But a user must not be able to silence the alarm of somebody
  * else's job. So only root and the job's owner may change its schedule, pause it or remove it.
  *
- * A job with a schedule stores its owner. A job without a schedule belongs to root if root has made any of its recorded
- * runs, and otherwise to the user of its last run. Root's repeats of another user's job do not count here. Users are
- * compared by their uid, without the host, because a job runs on many hosts.
- *
  * After a run, a job must not run again for some time, called its period. A "reset" ends the period early. It allows
  * one extra run, which is called a "repeat".
+ *
+ * A job with a schedule stores its owner. A job without a schedule belongs to root if root has made any of its recorded
+ * runs, and otherwise to the user of its last run. But root may repeat another user's job without becoming its owner,
+ * so such a run is ignored here. Users are compared by their uid, without the host, because a job runs on many hosts.
  *
  * These functions change nothing. lock_job_permits, which record.h declares, combines them for the leader. */
 #pragma once
@@ -31,24 +31,24 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
 /* True if user is root, and is about to repeat another user's job after a reset. Such a run does not make root the
  * owner (L14). */
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job, const char *user);
-/* A job with --every is expected to succeed regularly, and the alarm watches that. A reset of the job's period can also
- * end this watching. Returns true if the reset may do so. "by" is the user who asked for the reset, or NULL if no user
- * did.
+/* A job with --every is expected to succeed regularly, and the alarm reports it if it does not. A reset of the job's
+ * period can also end that expectation. Returns true if this reset may do so. The parameter "by" is the user who asked
+ * for the reset. If it is NULL, no user did, and the result is false.
  *
- * Any user can get the lock and then reset its period, without making a run. That must not silence the alarm of another
- * user's job. So the result is true in only two cases: "by" is root, or the user who began the period is also the user
- * of the last run. */
+ * Suppose that Bob takes the lock of Alice's job without making a run, and then resets the period that he has begun.
+ * That must not silence the alarm for her job. So the user who began the period must also be the user of the last run,
+ * unless root asks for the reset. */
 bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by);
-/* An operator can evict a user, which deletes that user's locks and periods. The next two functions are called with a
- * period that the evicted user used last.
+/* An operator can evict a principal, which deletes its locks and periods, and normally the jobs of these periods. The
+ * next two functions find the exceptions. Both get a period that the evicted principal used last.
  *
- * This function returns true if the period's job must not be deleted. That is so if another user owns the job's
- * schedule, or if root has run the job.
+ * This function returns true if the job must not be deleted, because it matters to somebody else. That is so if another
+ * user owns the job's schedule, or if root has run the job.
  *
- * The evicted user may be root itself, on the host of the last run. Then only root's runs on other hosts keep the
- * job. */
+ * The evicted principal may be root of one host. Then the job is kept only if root has also run it on another host than
+ * that of the last run. */
 bool lock_job_outlasts_eviction(const struct period_record *period);
-/* True if the evicted user is root, and the job is paused or has several hosts. Operators evict root of a dead host to
- * free its locks. The job must then stay as it is: otherwise its pause would end, or the other hosts would run the last
- * due time again (L13). */
+/* True if the evicted principal is root of some host, and the job is paused or has several hosts. Operators evict root
+ * of a dead host to free its locks. The job must then stay unchanged, without even a reset of its period. Otherwise its
+ * pause would end, or the other hosts would run the last due time again (L13). */
 bool lock_job_belongs_to_other_hosts(const struct period_record *period);

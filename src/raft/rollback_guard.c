@@ -138,8 +138,11 @@ void raft_hear_commit(struct raft *raft, uint64_t commit)
 }
 
 /* True if this node may vote for a candidate whose log ends at log_term and index. The candidate may be this node
- * itself. The candidate's log must reach this node's acked index. While doubts_log is set, the candidate's log must
- * also be at least as new as the log of every other voter. */
+ * itself. The candidate's log must reach this node's acked index.
+ *
+ * While doubts_log is set, the candidate's log must also be at least as new as the log of every other voter. This node
+ * learns where such a log ends only when that voter asks for votes (has_asked). So it votes for nobody until all other
+ * voters have asked. */
 bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
@@ -159,11 +162,12 @@ bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
 
 /* --- a leader that lacks committed entries was elected all the same --- */
 
-/* The parameters "index" and "term" describe an entry in the leader's log. Returns true if this term is too high for an
- * entry that this node has committed at that index.
+/* The parameters "index" and "term" describe an entry in the leader's log. Returns true if that entry must differ from
+ * the one that this node has committed at the same index.
  *
- * Terms never fall along a log. So no committed entry has a later term than this node's entry at the commit index. Only
- * that one term is compared, so a conflicting entry with the same or an earlier term is not noticed here. */
+ * For example, this node has committed up to index 10, and its entry 10 has term 3. Terms never fall along a log, so
+ * none of its entries up to 10 has a term above 3. If the leader's entry 8 has term 4, the logs differ there. Only the
+ * term at the commit index is compared, so a differing entry with term 3 or less is not noticed here. */
 static bool contradicts_commit(const struct raft *raft, uint64_t index, uint64_t term)
 {
         uint64_t own;
@@ -173,6 +177,8 @@ static bool contradicts_commit(const struct raft *raft, uint64_t index, uint64_t
 
 bool raft_contradicts(const struct raft *raft, const struct raft_message *message)
 {
+        /* An append describes the entry before its new entries, in "index" and "log_term". Check that entry first, and
+         * then the new entries. */
         bool found = contradicts_commit(raft, message->index, message->log_term);
 
         for (size_t i = 0; i < message->entry_count && message->entries[i]->index <= raft->commit; i++)

@@ -35,11 +35,13 @@ struct reach_absence {
          * started. */
         int64_t since_ms;
         /* If true, since_ms is when the voter was last seen. If false, the reporting node has never seen the voter, and
-         * since_ms is when that node first missed it. */
+         * since_ms is when the reporting node first noticed the absence. */
         bool was_seen;
 };
 
 struct reach {
+        /* "own" is what this node sees. It is computed on every member, but own.node is set, and the report is sent,
+         * only on a voter. "others" has the latest report of each linked sender. */
         struct reach_report {
                 uint64_t node;                 /* the voter that reports; 0: this report is unused */
                 uint64_t linked[LIMIT_VOTERS]; /* the voters that it is linked to; unused elements are 0 */
@@ -54,8 +56,8 @@ struct reach {
 
 /* Fills ret_gaps with the gaps that have lasted long enough to be reported. Returns their number. */
 size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH_GAPS]);
-/* Returns how long the oldest gap of this voter has lasted, even if it is too young to be reported. The result is at
- * least 1, or 0 if the voter has no gap. */
+/* Returns the age in milliseconds of this voter's oldest gap, but at least 1. A gap counts here even if it is too young
+ * for reach_gaps. Returns 0 if the voter has no gap. */
 uint64_t reach_apart_ms(const struct replica *replica, uint64_t node);
 /* Returns for how many milliseconds this voter has been absent, but at least 1. Returns 0 if it is not absent, or is
  * not a voter. */

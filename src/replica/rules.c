@@ -24,8 +24,9 @@ static const char *name_of(const struct replica *replica, uint64_t node)
  * identity on its link, so a client cannot claim another host (G2). The name is looked up only if a rule may cover the
  * request.
  *
- * Below LEVEL_RULES, both fields stay empty. Older nodes would understand neither a refusal by a rule, nor an entry
- * that contains asker.node. */
+ * Both fields stay empty for kinds of requests to which no rule applies. They also stay empty below the feature level
+ * LEVEL_RULES, because older nodes would understand neither a refusal by a rule, nor an entry that contains
+ * asker.node. */
 void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
 {
         bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
@@ -47,8 +48,9 @@ struct lock_answer replica_try_rules(const struct replica *replica, struct lock_
         return lock_rules_judge(lock_table_rules(replica->table), request);
 }
 
-/* Proposes the entry that sets or removes the rule, and returns its index. The entry records the operator, such as
- * "root@db1". */
+/* Proposes the entry that sets or removes the rule, and returns its index. The entry records the operator as a user and
+ * a member, such as "root@db1". The parameter "node" is the id of the member that the operator asked, or 0 for this
+ * node. */
 static uint64_t propose_rule(struct replica *replica, uint64_t node, const struct admin_request *request)
 {
         const char *user = principal_is_root(request->by.text) ? "root" : request->by.text;
@@ -64,10 +66,13 @@ static uint64_t propose_rule(struct replica *replica, uint64_t node, const struc
         return raft_propose(replica->raft, RAFT_ENTRY_RULE, body->data, body->size);
 }
 
-/* Sets a rule, or removes it if request->who is empty. The leader calls this in each iteration, until it returns an
- * outcome other than 0. *index is 0 at first, and then remembers the entry that was proposed. Only one rule may be in
- * flight at a time. So the table's rules are up to date when this function checks whether the rule exists, and whether
- * there are too many rules. */
+/* Sets a rule, or removes it if request->who is empty. The leader calls this in each iteration, as long as the result
+ * is 0, which means "not finished". *index is 0 at first. The function stores the index of the proposed entry there,
+ * and later calls wait until that entry is applied.
+ *
+ * The function checks whether the rule exists, and whether there are too many rules. The table shows only applied
+ * entries, so these checks could be wrong while an earlier change of a rule is in flight. The function therefore waits
+ * for that change first. */
 enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
                                     uint64_t *index)
 {

@@ -5,9 +5,10 @@
  * So the node checks the database, its WAL and its -shm file every second. It ends if it finds such a change.
  *
  * A deleted or replaced file is easy to see, because its path no longer leads to the same inode. A file that was
- * overwritten in place keeps its inode. Its ctime changes, but the node's own checkpoints change the ctime too. So
- * whenever the ctime of the database file changes, the writer thread reads the index of the base snapshot. If that
- * index has fallen, the file was overwritten with an older copy. */
+ * overwritten in place keeps its inode. Its ctime changes, but the node's own checkpoints change the ctime too. A new
+ * ctime of the database file is therefore only a reason to look at the content. The writer thread then reads the index
+ * of the base snapshot, which the node itself never lowers. If that index has fallen, the file was overwritten with an
+ * older copy. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -43,7 +44,8 @@ static bool fail_for_file(struct store *store, enum store_file file, const char 
 }
 
 /* Reads the index of the base snapshot into *index, from the database file alone and without the WAL. That index never
- * falls unless the file was overwritten. Returns false if the file is no longer a database, or lacks the table meta.
+ * falls unless the file was overwritten. Returns false if the file is no longer a database (SQLITE_NOTADB), or lacks
+ * the table "meta" (SQLITE_ERROR).
  *
  * Other errors leave *index as it is, and return true. They can be harmless: if a reader kept a checkpoint from
  * finishing, the pages in the file may not fit together without the WAL. */
@@ -71,8 +73,9 @@ void files_remember(struct store *store)
         (void)read_base_of_file(store, &store->files.base_index);
 }
 
-/* Returns false, and fails the store, if a file was deleted or replaced. If only the ctime of the database file has
- * changed, it sets files->looks_due, which is the number of calls of files_check_content that are due. */
+/* Returns false, and fails the store, if a file was deleted or replaced. If the database file has the same inode but a
+ * new ctime, the function sets files->looks_due. That counter makes the next calls of store_check_files ask the writer
+ * thread to run files_check_content. */
 bool files_check_names(struct store *store)
 {
         struct files *files = &store->files;
@@ -84,8 +87,9 @@ bool files_check_names(struct store *store)
 
                 if (r == -ENOENT || r == -ENOTDIR) {
                         /* If only the WAL or the -shm file is gone, this process can still read it through its open
-                         * descriptor. A last checkpoint can then save its changes in the database file. That is not
-                         * allowed while a change of the database file is still unchecked. */
+                         * descriptor. A last checkpoint can then save its changes in the database file. But that is not
+                         * allowed while looks_due is above 0. The database file may then have been overwritten, and the
+                         * checkpoint would mix this node's pages into another database. */
                         if (fail_for_file(store, file, "deleted or moved"))
                                 files->may_save_wal = file != STORE_FILE_DATABASE && files->looks_due == 0;
                         return false;

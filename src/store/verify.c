@@ -96,6 +96,7 @@ bool verify_next_row(struct log_chain *chain, sqlite3_stmt *statement, const str
                 return reject_row(previous.index + 1, "is missing", reason);
         if (!verify_row(statement, entry, reason))
                 return false;
+        /* An older dlockd neither writes nor updates next_term. So compare it only if both rows have a checksum. */
         if (previous.has_checksum && chain->has_checksum && previous.next_term != entry->term)
                 return reject_row(entry->index, "does not belong to the row before it", reason);
         return true;

@@ -25,8 +25,9 @@ uint32_t verify_hash_hard_state(const struct raft_hard_state *hard);
 uint32_t verify_hash_base(const struct raft_base *base);
 struct meta_hashes verify_hash_meta(const struct row_meta *meta);
 uint64_t verify_meta_checksum(const struct meta_hashes *hashes);
-/* True if meta matches the stored checksum, or if the row has none. The caller must have read meta in the transaction
- * that is still open. */
+/* True if meta matches the stored checksum, or if the row has none. The function reads the checksum from the database.
+ * So the caller must have read meta in the transaction that is still open, or the two could come from different
+ * versions of the row. */
 bool verify_meta(struct database *database, const struct row_meta *meta);
 
 uint32_t verify_hash_entry(const struct raft_entry *entry);

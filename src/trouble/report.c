@@ -56,8 +56,9 @@ static void close_file(struct entry *entry)
         entry->fd = -1;
 }
 
-/* Creates a new file, locks it, writes the report, and renames the file into place. Only the owner can open the file
- * until it is locked. Otherwise another user could take a read lock first, and so suppress the report (O6).
+/* Creates a new file, locks it, writes the report, and renames the file into place. mkostemp creates the file with mode
+ * 0600, and it becomes readable for all only after it is locked. Otherwise another user could take a read lock first.
+ * The write lock would then fail, and there would be no report (O6).
  *
  * The report's previous file is unlocked even if the write fails, for example because /run is full. So readers then see
  * no report, rather than an outdated one. */
@@ -67,6 +68,7 @@ static void write_file(struct entry *entry)
         struct bytes text = {};
         int fd;
 
+        /* The chmod undoes a strict umask, because the node reads the reports as another user. */
         if (mkdir(directory, 0755) == 0)
                 (void)chmod(directory, 0755);
         /* The file's name is "+" and the key, with each slash replaced by "+". So the key "disk/web" gives
@@ -126,6 +128,7 @@ void trouble_report(struct trouble_report report, const char *format, ...)
         va_end(values);
         if (due_ms <= clock_monotonic_ms())
                 due_ms = 0;
+        /* Nothing needs to be written if the file exists, and already says the same. */
         if (entry->fd >= 0 && entry->due_ms == due_ms && memcmp(&entry->trouble, &trouble, sizeof(trouble)) == 0)
                 return;
         entry->trouble = trouble;
@@ -152,7 +155,8 @@ void trouble_prove_life(const char *unit)
         const struct entry *entry = find_entry(unit);
         char command[TROUBLE_COMMAND_BYTES];
 
-        /* Each postponement writes a file, so skip it if the last one was recent. */
+        /* Ending the report and making it anew restarts its delay of TROUBLE_HANG_MS. That writes a file each time, so
+         * skip it if the delay was restarted recently. */
         if (entry && clock_monotonic_ms() - entry->begun_ms < TROUBLE_LIFE_MS / 2)
                 return;
         trouble_end(unit);

@@ -42,8 +42,11 @@ void dispatch_offer_page(struct connection *connection)
                 fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
 }
 
-/* Takes the next request from the queue, or returns NULL. A connection with too many unread answers is dropped from the
- * queue. It joins again when the client has read more. */
+/* The queue holds connections. This function returns the first request of the next connection, or NULL if there is
+ * none. If that connection has more requests for pages, it joins a queue again.
+ *
+ * A connection with too many unread answers is skipped, and leaves the queue. It joins again when the client has read
+ * more. */
 static struct waiting *take_page(struct fair_queue *queue)
 {
         struct fair_item *item;
@@ -83,9 +86,11 @@ static void read_history(const struct connection *connection, const struct waiti
 /* A page may have a thousand rows, so an iteration writes only a few pages.
  *
  * The store serves reads in the order of their arrival. If it got all HISTORY requests at once, one user with many
- * requests could make all others wait. So this function gives the store one HISTORY request, and holds back the next
- * until the store has answered a read of the log. Previews of rules also read the log, but do not use this queue
- * (rules_read_log). */
+ * requests could make all others wait. So this function gives the store one HISTORY request, and sets reads_history. It
+ * holds back the next request until connection_history clears that flag.
+ *
+ * Previews of rules also read the log, but do not wait in a queue (rules_read_log). Their results go to
+ * connection_history too, so they can clear the flag early. */
 void dispatch_write_pages(struct connection_table *table)
 {
         struct waiting *waiting;
@@ -95,8 +100,9 @@ void dispatch_write_pages(struct connection_table *table)
                 struct bytes *out = connection_out(waiting->connection);
                 size_t before = out->size;
 
-                /* This is a watch that was put off until its client had read more (watch_has_room in
-                 * dispatch_waiting.c). It has no page of its own, and watch.c writes its answer. */
+                /* A parked request is a watch, and not a page. It is in this queue because its client had too many
+                 * unread answers (watch_has_room in dispatch_waiting.c). Now the client has read enough, so watch.c may
+                 * write the answer. */
                 if (waiting->parked) {
                         watch_resume(table->watch, &waiting->watcher);
                         continue;
@@ -119,6 +125,8 @@ void connection_history(struct connection_table *table, const struct read_reques
 
         table->reads_history = false;
         daemon_want_turn(table->daemon);
+        /* If the connection has closed during the read, the request was freed with it, and "waiting" must not be
+         * used. */
         if (!connection)
                 return;
         if (waiting->type == WIRE_PREVIEW) {

@@ -9,11 +9,13 @@
 #include "format/invite_code.h"
 #include "wire/wire.h"
 
-/* Checks whether this node can make the invite, and whether other hosts can join through this node. Returns NULL if so.
- * Otherwise it returns a message, which may be stored in the buffer "words", and sets *ret_cause. */
+/* Checks whether this node can make the requested invite, and whether other hosts can join through this node. Returns
+ * NULL if both are true. Otherwise it returns a message for the operator, and sets *ret_cause to a DLOCK_CAUSE_ value.
+ * The message is either a constant or in the buffer "words". */
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
                            char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause);
-/* Makes a code with a new secret, and the invite for the leader. */
+/* Makes a code with a new secret, and the matching invite. The caller sends the invite to the leader, which stores
+ * it. */
 void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
                  struct raft_invite *ret_invite);
 /* Writes the answer for the operator: the code, this node's address and the invite's id. Call it after the invite is

@@ -25,7 +25,8 @@
 #define THREADS_MAX 16
 
 /* The task and the result of one thread. The thread sends this struct to the event loop through a socket, so the two
- * share no memory. The field "fd" is the thread's own duplicate of fds[1] in struct uid_lookup. */
+ * share no memory. The field "fd" is a duplicate of fds[1] in struct uid_lookup. The thread needs its own descriptor,
+ * because uid_lookup_free may close fds[1] while the thread still runs. */
 struct lookup {
         int fd;
         uid_t uid;
@@ -82,6 +83,7 @@ static void on_found(void *context, uint32_t events)
 
         (void)events;
         while (recv(names->fds[0], &lookup, sizeof(lookup), MSG_DONTWAIT) == sizeof(lookup)) {
+                /* The user is still in the cache, because add_user never replaces a user whose lookup is running. */
                 struct known *known = find_user(names, lookup.uid);
 
                 known->name = lookup.name;

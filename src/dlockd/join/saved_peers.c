@@ -109,12 +109,14 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
         struct config_addresses list = { .count = 0 };
         char text[SAVED_PEERS_TEXT_BYTES];
 
-        /* Members on other hosts come first, because the list has a limited size, and they protect better. Their
-         * addresses keep an empty node from creating a cluster even if nobody answers there. A member on this host does
-         * so only if it answers. */
+        /* Suppose that this node later starts with an empty state directory. A saved member on another host keeps it
+         * from creating a cluster, even if that member does not answer. A saved member on this host prevents that only
+         * if it answers. The list has a limited size, so members on other hosts come first. */
         add_members(replica, false, &list);
-        /* At this point the list has only members on other hosts. Addresses in [cluster] join protect as well as the
-         * file does, unless "bootstrap = now" is set (daemon_may_bootstrap). */
+        /* is_needed decides whether a failed write deserves a warning. It does only if there are members on other
+         * hosts, which are all that the list has so far. Even then the settings may do the file's job: an empty node
+         * creates no cluster if [cluster] join has addresses and "bootstrap = now" is not set
+         * (daemon_may_bootstrap). */
         saved->is_needed = list.count > 0 && (config->bootstrap_now || config->join.count == 0);
         add_members(replica, true, &list);
         /* A new member knows no addresses until it has received the log. Keep the old file until then. But if this node
@@ -133,8 +135,9 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
 
 void saved_peers_tick(struct saved_peers *saved, const struct config *config, struct replica *replica, uint64_t now)
 {
-        /* Wait until saved->next, with one exception. If the cluster has a second member and there is no file yet (the
-         * text is empty), write the file at once. */
+        /* Wait until saved->next, with one exception. If the cluster has a second member and there is no file yet
+         * (saved->text is empty), write the file at once. Until the file exists, a lost state directory could lead to a
+         * second cluster. */
         if (now < saved->next && (saved->text[0] || replica_members(replica)->count < 2))
                 return;
         saved->next = now + LOOK_MS;
@@ -142,6 +145,8 @@ void saved_peers_tick(struct saved_peers *saved, const struct config *config, st
                 start_writer(saved, config, replica);
                 return;
         }
+        /* See whether the thread has ended, without waiting for it. The rest of this function handles a failed
+         * write. */
         saved->is_writing = pthread_tryjoin_np(saved->writer, NULL) != 0;
         if (saved->is_writing || saved->error == 0)
                 return;

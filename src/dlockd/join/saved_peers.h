@@ -20,10 +20,10 @@ struct saved_peers {
          * "members".
          *
          * The setting "bootstrap = now" normally makes an empty node create a cluster at once. had_bootstrap_now is
-         * true if the setting was already there in the old cluster. Somebody then forgot to remove it, so the node
-         * still looks for its old cluster first. */
+         * true if the node already had that setting when it wrote the file, as a member of the old cluster. The setting
+         * is then only a leftover, and no request for a new cluster. So the node looks for its old cluster first. */
         struct config_addresses members;
-        bool is_elsewhere; /* a member was on another host */
+        bool is_elsewhere; /* at least one address in the file is on another host */
         bool had_bootstrap_now;
 
         char directory[4096];

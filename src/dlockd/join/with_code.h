@@ -1,15 +1,16 @@
 /* with_code.h - joins a cluster with an invite code, before the new node runs.
  *
  * The new node dials the member that made the code. If that member is not the leader, the new node then dials the
- * leader. A code for a successor (rejoin.h) names another voter, which is dialled in place of that member.
+ * leader. There is one exception: a damaged member can make a code for the node that replaces it (rejoin.h). With such
+ * a code, the new node first dials another voter, because the damaged member cannot answer.
  *
- * A code has two parts: the first bytes of the hash of the dialled member's public key, and a secret. The member tells
- * the new node the hash of the leader's public key. So the new node knows which key to expect at each step, and sends
- * the secret only to a node that proves that it owns this key. Nobody in between learns the secret. The key is not
- * checked if both nodes are on the same host.
+ * A code has two parts: a secret, and the first bytes of the hash of a public key. That key belongs to the member that
+ * is dialled first. This member in turn sends the hash of the leader's public key. So the new node always knows which
+ * key the dialled node must have, and sends the secret only after that node has proved it. Nobody in between learns the
+ * secret. The proof is not needed if the dialled node is on the same host as the new node.
  *
- * If the new node asks twice with the same key, the cluster gives the same answer. So an interrupted join can be
- * repeated. */
+ * The new node has a key too, by which the cluster recognizes it. If it asks a second time, it gets the same answer. So
+ * an interrupted join can be repeated. */
 #pragma once
 
 #include "base/bytes.h"
@@ -25,8 +26,8 @@ struct with_code_answer;
 struct with_code {
         struct address address; /* the address of the member to dial first */
         struct invite_code code;
-        const struct tls_key *key; /* the key of the new node */
-        bool only_asks;            /* only ask what the cluster knows about this key; the code then has no secret */
+        const struct tls_key *key;       /* the key of the new node */
+        bool only_asks;                  /* do not join, only ask what the cluster knows about "key"; needs no secret */
         const struct id128 *incarnation; /* for only_asks: the id of the node's database; NULL: not known */
         const struct join *join;         /* the directories of this host */
         const struct tls_key *former;    /* the key of a node of this host that the new one replaces, or NULL */
@@ -34,8 +35,10 @@ struct with_code {
          * node would get. This callback returns true to accept the offer. To refuse it, the callback prints the reason
          * and returns false.
          *
-         * The buffer "name" has the name that this host has asked for. If it is "", the callback may write a name into
-         * it. Leaders of earlier versions make no offer. */
+         * If this host has asked for a name, and the leader offers that name, the buffer "name" has it. Otherwise the
+         * buffer is "", and the callback may write a name to ask for into it.
+         *
+         * The callback may be NULL. It is not called if the leader has an earlier version, which makes no offer. */
         bool (*accepts)(const struct join *join, const struct with_code_answer *offer,
                         char name[LIMIT_NODE_NAME_BYTES + 1]);
 };
@@ -48,8 +51,9 @@ struct with_code_answer {
         char local_host[LIMIT_HOST_BYTES + 1];  /* the address of this host that reaches the cluster */
         char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that has answered */
         char join[LIMIT_ADDRESS_BYTES + 16];    /* the address of that node */
-        /* These two are set for WITH_CODE_NO_ADDRESS. "neighbour" has the settings of the node that already listens on
-         * the address. Its name is empty if some other program listens there. "problem" is a message for people. */
+        /* These two are set for WITH_CODE_NO_ADDRESS, when the new node's address is in use. If another node of this
+         * host listens there, "neighbour" has the settings of that node. If some other program does, neighbour.name is
+         * empty. "problem" is a message for people. */
         struct config neighbour;
         char problem[512];
 };
