@@ -5,8 +5,8 @@
  * differs from the leader's. The node then does not apply the entry, and counts as damaged (U4). */
 #include "lock/record.h"
 
-/* True if the change's session is open, belongs to the change's client, and can take more locks. Only the flag "lease"
- * keeps a session from taking more: such a session was made for the locks of a single request. */
+/* True if the change's session is open, belongs to the change's client, and can take more locks. A session that was
+ * made for the locks of a single request cannot take more. session->lease marks such a session. */
 static bool has_session(const struct lock_table *table, const struct lock_change *change)
 {
         const struct session_record *session = lock_table_get_session(table, change->session);
@@ -34,9 +34,9 @@ static bool has_hold(const struct lock_table *table, const struct lock_change *c
 
         if (!hold)
                 return false;
-        /* An operator can break any hold at once, with change->now. Without that flag, a hold in a session is broken by
-         * refusing to renew the session. That needs a session with the flag "lease", because any other session may also
-         * serve unrelated locks. A hold without a session can always be broken. */
+        /* A break frees the hold at once if change->now is set, or if the hold has no session. Otherwise it acts on the
+         * whole session: it forbids renewals, or ends a session that would never expire. So the session must have been
+         * made for a single request (session->lease). Any other session may also serve unrelated locks. */
         if (change->kind == LOCK_CHANGE_BREAK)
                 return change->now || !hold->session || hold->session->lease;
         if (change->kind == LOCK_CHANGE_EXTEND)

@@ -28,7 +28,7 @@ struct lock_job_hosts {
 uint64_t lock_job_hosts_find(const struct lock_job_hosts *hosts, struct holder_view holder);
 /* Records the host that sent a SET_HOST request, and replaces that host's earlier record. The parameters "index" and
  * "now_ms" become the fields id and since_ms of the new record. If the list is full, the oldest host is dropped.
- * Returns false if nothing changes. */
+ * Returns false and changes nothing if the host has no name, or if its earlier record has the same settings. */
 bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *asked, uint64_t index, uint64_t now_ms);
 /* Removes the host with this id. Returns false if the list has no such host. */
 bool lock_job_hosts_forget(struct lock_job_hosts *hosts, uint64_t id);

@@ -136,8 +136,9 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
                  * changed, or the last lifetime is due. */
                 if (!interface_lost_address(watch) && deadline_ms == followed_ms && !is_last_lifetime_due(deadline_ms))
                         continue;
-                /* Fail if the first lifetime would be 0. Otherwise this unit would report that it is ready, and the
-                 * service would start without its address. */
+                /* If the lease is still valid, but the first lifetime would be 0, fail. Otherwise this unit would
+                 * report that it is ready, and the service would start without its address. A deadline of 0 is no
+                 * failure of this unit: it means that the host has no valid lease, and so must not have the address. */
                 if (followed_ms == UINT64_MAX && deadline_ms != 0 && lifetime_until(deadline_ms) == 0) {
                         diag_error("the lease ends too soon for an address: expected a --ttl of 4s or more");
                         return false;

@@ -125,9 +125,10 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_c
 /* Copies the log from its last entry backwards, and stops at the first damage, because a log must have no gaps. Returns
  * SQLITE_CORRUPT if that damage is after the base snapshot, or if it is not certain where the log ends.
  *
- * In the loop, "link" is the row that was just read. "first" is the oldest row copied so far, and "last" the newest. So
- * "first" is the row that follows "link" in the log. Before any row is copied, first_term is 0, which is the next_term
- * that the last row of a log must have. The parameter "base" is the index of the base snapshot. */
+ * The rows copied so far run from "first" (lowest index) to "last" (highest index), and first_term is the term of
+ * "first". "link" is the row that was just read, and must come directly before "first". At the start, "first" is an
+ * imaginary row past the end of the log, with a checksum and the term 0. So the loop also checks that the newest row
+ * has the next_term 0, as the last row of a log must. The parameter "base" is the index of the base snapshot. */
 static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
@@ -140,9 +141,9 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
 
                 if (first.index != 0 && link.index != first.index - 1)
                         break;
-                /* Each row stores the term of the next row (U2). If the next row has a different term, either row may
-                 * be wrong. The copy then fails if the next row is after the base snapshot, because the node needs that
-                 * row. */
+                /* link.next_term must be the term of "first" (U2). If it is not, either row may be wrong. In the first
+                 * round, it means that the end of the log is lost. The copy fails if the doubtful row above "link" is
+                 * after the base snapshot, because the node needs that row. */
                 if (disowns_next && link.index >= base)
                         return SQLITE_CORRUPT;
                 if (disowns_next)

@@ -1,5 +1,7 @@
 /* saved_peers.h - keeps a dlock-leader that has lost its state directory from creating a second cluster.
  *
+ * dlock-leader is the systemd unit of the node that creates a cluster. That node does not always lead.
+ *
  * While the cluster has other members, dlock-leader saves their addresses in a file. The file is beside the settings,
  * and not in the state directory. So if the settings survive the loss of the state directory, the file survives too. If
  * the node starts with an empty state directory, the file tells it that there was a cluster, and whom to ask
@@ -27,7 +29,7 @@ struct saved_peers {
         bool had_bootstrap_now;
 
         char directory[4096];
-        char text[SAVED_PEERS_TEXT_BYTES]; /* the content of the file; "": there is no file */
+        char text[SAVED_PEERS_TEXT_BYTES]; /* what the file should contain; "": there should be no file */
         /* When saved_peers_tick next checks whether the file is up to date. */
         uint64_t next;
         pthread_t writer;
