@@ -31,9 +31,11 @@ class Named(Cluster):
         super().__enter__()
         self.directory.chmod(0o755)
         shutil.copy(DLOCKCTL, self.directory)
-        wait_until(lambda: [json.loads(row)["host_name"] for row in tool(self, "--json", "members")[1].splitlines()] == [*self.hosts.values()],
-                   "the names of all hosts")
+        wait_until(lambda: all(self.hosts_known_to(node) == [*self.hosts.values()] for node in self.nodes), "each node to know all hosts")
         return self
+
+    def hosts_known_to(self, node):
+        return [json.loads(row)["host_name"] for row in tool(self, "--json", "members", server=node.address)[1].splitlines()]
 
     def type(self, node, line, user=0):
         """(status, output) of a shell on the host of this node."""
