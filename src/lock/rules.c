@@ -23,12 +23,12 @@
                 .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
         }
 
-/* Rule 0 reserves the names below "dlock/" for root and for the user who runs the node (G4). The word "root" in that
+/* Rule 0 reserves the names below dlock/ for root and for the user who runs the node (G4). The word "root" in that
  * rule does not match the user root on a guest.
  *
- * Rules 1 and 2 say "root@*", which also matches root on a guest. Rule 1 covers "dlock/alarm/", the locks of the
+ * Rules 1 and 2 say "root@*", which also matches root on a guest. Rule 1 covers dlock/alarm/, the locks of the
  * program that reports problems. In a cluster below LEVEL_ALARMS, guests run that program too. Rule 2 covers
- * "dlock/drained", because an operator can drain a guest like any other host.
+ * dlock/drained, because an operator can drain a guest like any other host.
  *
  * lock_rules_find tries these rules from the last to the first. So a longer name must stand after its prefix. */
 #define GUEST_ALARMS 1
@@ -91,8 +91,8 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
 {
         size_t whole = strlen(lock), place;
 
-        /* Built-in rules come first. They cover only names below "dlock/", so the loop does not run for other names.
-         * From LEVEL_ALARMS on, the rule GUEST_ALARMS is skipped. Rule 0 then covers "dlock/alarm/", and keeps guests
+        /* Built-in rules come first. They cover only names below dlock/, so the loop does not run for other names.
+         * From LEVEL_ALARMS on, the rule GUEST_ALARMS is skipped. Rule 0 then covers dlock/alarm/, and keeps guests
          * out. */
         for (size_t i = rule_is_reserved(lock) ? ARRAY_SIZE(built_in) : 0; i-- > 0;)
                 if (rule_covers(built_in[i].name.text, lock) && !(i == GUEST_ALARMS && rules->guards_alarms)) /* G5 */
