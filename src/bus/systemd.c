@@ -115,12 +115,15 @@ static int take_changes(sd_bus_message *signal, void *data, _unused_ sd_bus_erro
         return 0;
 }
 
-/* Handles the signals that have arrived. If a signal arrives while sd_bus_call waits for an answer, libsystemd queues
- * the signal and does not handle it. */
-static void take_signals(struct systemd *systemd)
+/* If a signal arrives while sd_bus_call waits for an answer, libsystemd queues the signal and does not handle it. So
+ * the queue must be emptied here before anybody waits for the descriptor. */
+int systemd_take_signals(struct systemd *systemd)
 {
-        while (systemd->followed && libsystemd.sd_bus_process(systemd->bus, NULL) > 0) {
+        if (!systemd->followed)
+                return -1;
+        while (libsystemd.sd_bus_process(systemd->bus, NULL) > 0) {
         }
+        return libsystemd.sd_bus_get_fd(systemd->bus);
 }
 
 /* Begins to receive the signals of a unit. systemd refuses a second Subscribe on the same connection, which does no
@@ -145,18 +148,31 @@ static int follow_unit(struct systemd *systemd, const char *name)
         return r >= 0 && end_call(systemd, call, NULL) == -ETIMEDOUT ? -ETIMEDOUT : r;
 }
 
-bool systemd_exit_was_clean(struct systemd *systemd, const char *unit)
+static const struct followed_unit *find_followed(const struct systemd *systemd, const char *unit)
 {
-        int r;
+        const struct followed_unit *followed = systemd->followed;
 
-        take_signals(systemd);
-        for (const struct followed_unit *followed = systemd->followed; followed; followed = followed->next)
-                if (strcmp(followed->name, unit) == 0)
-                        return followed->was_clean;
-        r = follow_unit(systemd, unit);
+        while (followed && strcmp(followed->name, unit) != 0)
+                followed = followed->next;
+        return followed;
+}
+
+void systemd_follow(struct systemd *systemd, const char *unit)
+{
+        int r = find_followed(systemd, unit) ? 0 : follow_unit(systemd, unit);
+
         if (r < 0)
                 systemd->error = r;
-        return false;
+}
+
+bool systemd_exit_was_clean(struct systemd *systemd, const char *unit)
+{
+        const struct followed_unit *followed;
+
+        (void)systemd_take_signals(systemd);
+        systemd_follow(systemd, unit);
+        followed = find_followed(systemd, unit);
+        return followed && followed->was_clean;
 }
 
 /* --- reading the state of units --- */
@@ -280,7 +296,7 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 
         /* Handle the queued signals here too. On a host where the service does not run, nothing else reads them, so
          * they would pile up. */
-        take_signals(systemd);
+        (void)systemd_take_signals(systemd);
         if (r >= 0)
                 r = libsystemd.sd_bus_message_open_container(call, 'a', "s");
         for (size_t i = 0; r >= 0 && i < count; i++)

@@ -58,6 +58,12 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
  * "loaded" or "bad-setting", so masked and missing units are left out. The caller frees *ret_units. */
 size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct unit **ret_units);
 
+/* Asks systemd to send a signal for each change of this unit, unless that has been done on this connection. The caller
+ * must then call systemd_take_signals regularly, or the signals pile up. */
+void systemd_follow(struct systemd *systemd, const char *unit);
+/* Handles the signals that have arrived. Returns a descriptor that becomes readable with the next one, or a negative
+ * number if none can come. */
+int systemd_take_signals(struct systemd *systemd);
 /* Returns true if systemd's last automatic restart of this service followed a clean exit. systemd resets the service's
  * Result= at the restart, so the old result can be learned only from D-Bus signals. The first call for a unit
  * subscribes to the signals of that unit. Returns false if the answer is not known. */
