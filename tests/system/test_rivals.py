@@ -60,8 +60,9 @@ def test_two_hosts_boot_after_a_recovery_and_join_with_their_names(labs):
             expect_ended(host, b)
         lab.heal()
 
-        c.run(join_line(said), bound=180)
-        a.run(b.out("dlockctl invite").splitlines()[-1], bound=180)
+        # The ended nodes turn all clients away, and join must not wait long for them.
+        c.run(join_line(said), bound=30)
+        a.run(b.out("dlockctl invite").splitlines()[-1], bound=30)
         settle(hosts, [APP])
     assert not observer.was_disturbed(APP), observer.history
     assert [ask(host, "status")[1]["node"] for host in hosts] == ["leader", "follower-1", "follower-2"]
