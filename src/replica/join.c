@@ -105,6 +105,15 @@ static bool is_kept_name(const struct raft_configuration *configuration, const c
         return false;
 }
 
+/* True if the last member with this name was removed, either from this cluster or before a restore or a recovery. */
+static bool is_name_of_removed(const struct raft_configuration *configuration, const char *name)
+{
+        for (size_t i = configuration->revoked_count; i-- > 0;)
+                if (strcmp(configuration->revoked[i].name, name) == 0)
+                        return !digest_is_null(&configuration->revoked[i].key);
+        return false;
+}
+
 /* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
  * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
  *
@@ -225,8 +234,10 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
         const struct raft_revoked *former = find_earlier_member(configuration, candidate);
 
         /* Only the members of the old cluster have a null key in revoked[]. A former member with a key was removed from
-         * this cluster, and its name is not kept for it. */
-        if (!former || !digest_is_null(&former->key) || raft_configuration_find_name(configuration, former->name))
+         * this cluster, and its name is not kept for it. A host may have both kinds of entry, if it has joined again
+         * after a rescue, and was removed later. */
+        if (!former || !digest_is_null(&former->key) || is_name_of_removed(configuration, former->name) ||
+            raft_configuration_find_name(configuration, former->name))
                 return NULL;
         return former->name;
 }
@@ -252,6 +263,11 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
         if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
+        /* In its first request, which wants an offer, a host asks for the name of its old node. If that node was
+         * removed, a restore or a recovery must not give the host its rights back (K7). It then asks again, for any
+         * name. */
+        if (!given && candidate->message->wants_offer && is_name_of_removed(configuration, name))
+                return JOIN_NAME_TAKEN;
         /* A name that the candidate has chosen itself must not be the name of a member. */
         return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }

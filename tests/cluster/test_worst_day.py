@@ -118,6 +118,23 @@ def test_each_host_gets_its_name_back_after_a_recovery():
 
 
 @takes_long
+def test_a_recovery_does_not_give_a_removed_host_its_name_back():
+    with Machines(3) as hosts:
+        make_cluster(*hosts)
+        hosts[0].tool("allow", "of-the-third/", "nobody@follower-2")
+        hosts[0].tool("remove", "follower-2")
+        join = recover_on_the_second(hosts, "leader")
+        hosts[2].tool(*join)
+        assert node_of(hosts[2]) == "follower-3"
+
+        # The same holds for the host of the recovery, if it leaves afterwards.
+        hosts[2].tool("allow", "of-the-second/", "nobody@follower-1")
+        hosts[1].tool("leave", "--yes")
+        hosts[1].tool(*hosts[2].invite())
+        assert node_of(hosts[1]) == "follower-4"
+
+
+@takes_long
 def test_a_host_that_had_joined_without_a_code_gets_its_name_back_and_an_invite_can_name_one():
     with Machines(4) as hosts:
         hosts[0].lead(more="[listen]\nallow_insecure = yes\n")
