@@ -2,11 +2,15 @@
 import json
 import re
 import subprocess
+import sys
 
 import programs
 import serving
 from commands import tool
 from nodes import BUILD, DLOCKD, PATIENCE, ROOT, STEADY, Cluster
+
+sys.path.append(str(ROOT / "tests"))
+from json_names import json_names
 
 NAMES = ROOT / "tests/formats/names"
 
@@ -26,17 +30,6 @@ def run(*command):
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE, check=False)
     assert done.returncode == 0, done
     return done.stdout
-
-
-def json_names(prefix, value):
-    if isinstance(value, dict):
-        for key, member in value.items():
-            name = f"{prefix}.{re.sub('[0-9a-f]{8}-[0-9a-f-]{27}', 'ID', key)}"
-            yield name
-            yield from json_names(name, member)
-    elif isinstance(value, list):
-        for element in value:
-            yield from json_names(f"{prefix}[]", element)
 
 
 def schema_names(api, prefix, schema, seen=()):
