@@ -29,7 +29,7 @@ FILES = {"Makefile": MAKEFILE, ".gitignore": "/build/\n__pycache__/\n", "README.
 HOSTS = ["system", "system trixie"]
 # What the two runners import, without daemons or hosts.
 STAND_INS = {
-    "wire.py": f"PATIENCE = {PATIENCE}", "dlock.py": "def debs(): pass", "lab.py": "Lab = None", "layer.py": "",
+    "wire.py": f"PATIENCE = {PATIENCE}", "dlock.py": "def debs(): pass", "lab.py": "Lab = None", "layer.py": "", "lived_in.py": "apply = None",
     "enclosure.py": "INSIDE, die_with_parent = 'HOME', None\ndef enter(): return None, None",
 }
 # Each sample notes that it ran. Then it runs the program of its name in build, if there is one.

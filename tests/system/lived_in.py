@@ -2,7 +2,7 @@
 
 A new host has Debian's defaults and almost nothing on it, which hides faults. A test that is marked
 @layer.needs("lived-in") can call boot() instead of labs.boot(). Its hosts then have all SETTINGS, also after a reboot.
-test_lived_in.py shows the effect of each.
+test_lived_in.py shows the effect of each. run.py gives all other tests the settings in FREE.
 
 Host.run() does not log in, so it keeps the umask of the test. Commands get the host's umask through sudo or a login.
 """
@@ -28,7 +28,7 @@ SETTINGS = {
         sed -i -E "s/^\S+ ($NAME\.)/127.0.1.1 \1/" /etc/hosts
     """,
     "many processes": r"""
-        printf '[Service]\nExecStart=sh -c "seq 200 | xargs -P 200 -I N sleep infinity"\n[Install]\nWantedBy=multi-user.target\n' \
+        printf '[Service]\nExecStart=sh -c "seq 70 | xargs -P 70 -I N sleep infinity"\n[Install]\nWantedBy=multi-user.target\n' \
             >/etc/systemd/system/idle.service
         systemctl -q enable --now idle
     """,
@@ -66,6 +66,9 @@ SETTINGS = {
     """,
 }
 
+# These need no package and no change of a test, and take no noticeable time.
+FREE = ("noexec", "expiring passwords", "other uids")
+
 AT_BOOT = r"""
 at_boot() {
         printf '%s\n' '[Unit]' DefaultDependencies=no After=local-fs.target Before=sysinit.target \
@@ -76,10 +79,14 @@ at_boot() {
 """
 
 
-def move_in(host):
-    """Gives a running host all settings."""
+def apply(host, names=FREE):
     variables = f"NAME={host.name} NUMBER={host.address.rpartition('.')[2]}"
-    host.run(["sh", "-ec", "\n".join([variables, AT_BOOT, *SETTINGS.values(), "sync --file-system /"])], bound=300)
+    host.run(["sh", "-ec", "\n".join([variables, AT_BOOT, *(SETTINGS[name] for name in names), "sync --file-system /"])], bound=300)
+
+
+def move_in(host):
+    """Gives a host that has the free settings all others."""
+    apply(host, [name for name in SETTINGS if name not in FREE])
 
 
 def boot(labs, *names):

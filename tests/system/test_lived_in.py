@@ -61,7 +61,7 @@ def test_each_setting_has_its_effect_also_after_a_reboot(labs):
         for name in lived_in.SETTINGS:
             wait_until(lambda name=name: EFFECTS[name](a, b), f"the effect of the setting {name}", 30)
 
-    assert not [name for name, has_effect in EFFECTS.items() if has_effect(a, b)]
+    assert {name for name, has_effect in EFFECTS.items() if has_effect(a, b)} == set(lived_in.FREE)
     lab.each(lived_in.move_in)
     wait_for_effects()
     a.reboot()
