@@ -13,6 +13,8 @@ import enclosure
 from base import HOME, LAB, SUITE, Unable
 
 POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
+# A server as people keep it: see lived_in.py.
+LIVED_IN = "sudo nftables openssh-server nginx curl ca-certificates ansible-core bsd-mailx python3-redis adduser liblua5.4-0"
 # Each layer's packages, and the units that they enable.
 LAYERS = {
     "nginx": ("nginx", "nginx"),
@@ -20,15 +22,14 @@ LAYERS = {
     "keepalived": ("keepalived", "keepalived"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "remote": ("openssh-server nginx curl ca-certificates", "ssh nginx"),
-    "redis": ("adduser e2fsprogs liblua5.4-0 python3-redis redis-server", "redis-server"),
+    "redis": ("adduser e2fsprogs liblua5.4-0 openssh-server python3-redis redis-server", "redis-server ssh"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
     "duplicity": ("cron duplicity", "cron"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
-    # A server as people keep it: see lived_in.py. It has what the story of the manual needs too.
-    "lived-in": ("sudo nftables openssh-server nginx curl ca-certificates ansible-core bsd-mailx python3-redis adduser liblua5.4-0",
-                 "ssh nginx exim4"),
+    "lived-in": (LIVED_IN, "ssh nginx exim4"),
+    "story": (f"{LIVED_IN} postgresql mosquitto e2fsprogs", "ssh nginx exim4 postgresql mosquitto"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
     "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),
