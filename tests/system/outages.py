@@ -66,8 +66,8 @@ class Place(NamedTuple):
 class Observer:
     """A context manager. For each app, history has each (time, {host: Place}) that differs from the one before."""
 
-    def __init__(self, hosts, apps):
-        self.hosts, self.history = hosts, {app: [] for app in apps}
+    def __init__(self, hosts, apps, look_s=LOOK_S):
+        self.hosts, self.history, self.look_s = hosts, {app: [] for app in apps}, look_s
         self.doubled = {}
         self.ends, self.thread = threading.Event(), threading.Thread(target=self.watch)
 
@@ -83,7 +83,7 @@ class Observer:
                 self.doubled.setdefault(app, (time.strftime("%T"), {host.name: place for host, place in places.items()}))
 
     def watch(self):
-        while not self.ends.wait(LOOK_S):
+        while not self.ends.wait(self.look_s):
             self.look()
 
     def was_disturbed(self, app):

@@ -43,17 +43,17 @@ def redis_hosts(labs):
     return lab, hosts
 
 
-def apt_install(host, *packages, options=""):
+def apt_install(host, *packages, options="", directory=LAB):
     """What apt prints."""
-    files = " ".join(f"{LAB}/{package}_*.deb" for package in packages)
+    files = " ".join(f"{directory}/{package}_*.deb" for package in packages)
     # With files alone, apt refuses to begin while a dependency is unmet, even one that the files meet.
     return host.out(f"apt-get -q -y {options} install {files} {' '.join(packages)} 2>&1 && sync", bound=300)
 
 
-def apt_upgrade(host, *packages, options=""):
+def apt_upgrade(host, *packages, options="", directory=LAB):
     """dpkg is told that the installed packages are a little older than their files. So the files upgrade them."""
     host.run(["sed", "-Ei", f"/^Package: ({'|'.join(packages)})$/,/^$/ s/^Version: .*/&~/", "/var/lib/dpkg/status"])
-    said = apt_install(host, *packages, options=options)
+    said = apt_install(host, *packages, options=options, directory=directory)
     assert len(re.findall(r"Unpacking \S+ \((\S+)\) over \(\1~\)", said)) == len(packages), said
     return said
 

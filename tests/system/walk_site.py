@@ -1,0 +1,227 @@
+"""The three hosts of a walk, and the comparison of what happens there with the model.
+
+An observer outside the hosts sees where the service, its addresses, its disk and a user's worker are. The canaries are
+those of the truth test, and so is the dlockctl for which five minutes of absence pass in ten seconds.
+"""
+import collections
+import contextlib
+import json
+import pathlib
+import time
+
+import lived_in
+from dlock import BUILD, ROOT, debs
+from outages import App, Observer, addresses_of
+from services import UNITS
+from shared_disk import DISK, is_in_use
+from test_jobs import inside
+from truth import FILES, STATED_S, WANTED, Site, age_s
+from walk_model import MEMBER, NUMBERS, OLD, POWER, RIVAL
+from watcher import SLACK_S, pids_in
+
+PACKAGES = ("dlock-server", "dlockctl", "dlock-web", "dlock-redis")
+ADDRESSES = {1: "10.77.0.100", 2: "10.77.0.101"}
+MOUNT, RUNS = "/srv/data", "/var/tmp/runs"
+# dlock-services(7): a take-over needs up to 15 s, and twice as long if the leader changes meanwhile.
+PROMISED_S = 30
+MINUTE_S = 60
+# Time enough for two nodes to find each other, elect a leader, and give a canary its lock.
+ELECTION_S = 8
+OWN_FILES = {
+    "/etc/sudoers.d/alice": "alice ALL=(ALL) NOPASSWD: ALL\n",
+    f"{UNITS}/canary.service": FILES[f"{UNITS}/canary.service"],
+    f"{UNITS}/app.service": f"[Unit]\nRequiresMountsFor={MOUNT}\n[Service]\nExecStart=sh -c 'cd {MOUNT} && date >>log && exec sleep infinity'\n",
+    f"{UNITS}/worker.service":
+        f"[Service]\nUser=alice\nExecStart=sh -c 'while :; do dlockctl run --wait --ttl 10s baton -- sudo tail -f /dev/null; sleep 3; done'\n{WANTED}",
+    # For --prefer, the supervisor starts the hasty dlockctl.
+    f"{UNITS}/dlock-check@.service.d/hasty.conf": "[Service]\nEnvironment=PATH=/usr/local/lib/hasty:/usr/bin\n",
+}
+# The generators that nothing here needs would take most of the time of each daemon-reload.
+MOVE_IN = f"""set -e
+mkdir -p /etc/systemd/system-generators
+for each in $(ls /lib/systemd/system-generators | grep -v 'dlock\\|fstab'); do ln -s /dev/null /etc/systemd/system-generators/$each; done
+mkdir {MOUNT} /usr/local/lib/hasty
+echo '{DISK} {MOUNT} ext4 noauto,nofail 0 0' >>/etc/fstab
+ln -s /usr/local/bin/hasty /usr/local/lib/hasty/dlockctl
+systemctl daemon-reload
+systemctl -q enable canary worker
+"""
+
+
+class Part:
+    """For the observer: something else that may be on only one host."""
+    address = ""
+
+    def __init__(self, name, pids):
+        self.name, self.pids = name, pids
+
+
+def find_workers(host):
+    def is_working(pid):
+        with contextlib.suppress(OSError):
+            return pathlib.Path(f"/proc/{pid}/comm").read_text(encoding="utf-8") == "tail\n"
+        return False
+    return [pid for pid in pids_in(host, "worker.service") if is_working(pid)]
+
+
+APPS = {number: App("app", address) for number, address in ADDRESSES.items()}
+APP, WORKER, MOUNTED = APPS[1], Part("worker", find_workers), Part("disk", lambda host: ["mounted"] * is_in_use(host))
+
+
+def install(host):
+    lived_in.move_in(host)
+    host.install_debs(debs(names=PACKAGES))
+    for path, text in OWN_FILES.items():
+        host.write(path, text)
+    host.push(ROOT / "tests/system/canary.py", "/usr/local/bin/canary.py")
+    host.write("/usr/local/bin/hasty", (BUILD / "tests/hasty").read_bytes(), 0o755)
+    host.run(MOVE_IN)
+
+
+class WalkSite:
+    def __init__(self, lab):
+        self.lab = lab
+        self.hosts = list(lab.hosts)  # by their numbers in the model
+        self.observer = Observer(lab.hosts, (*APPS.values(), WORKER, MOUNTED), look_s=0.2)
+        self.typed = []               # each command with what it printed, since the last step began
+        self.token = 0                # the highest so far
+        self.backup = None            # (what the cluster stored then, the file)
+        self.chosen = None            # the processes of the service that a move by hand has started
+        self.runs = set()             # (time, host) of each run of the job
+        self.job_since = 0.0          # the job must run for each due time after this one
+        self.new_jobs = []            # after these times, a due time may run again: the job was added, or the cluster rescued
+
+    def where(self, part):
+        return [host for host in self.lab.hosts if part.pids(host)]
+
+    def processes(self):
+        return [(host.name, APP.pids(host)) for host in self.where(APP)]
+
+    def up(self):
+        return [host for host in self.lab.hosts if host.is_up()]
+
+    def renumber(self, model):
+        """Hosts that are equal in the model can swap their numbers. The service's host takes the lowest, which most steps hit."""
+        for number in (self.hosts.index(host) for host in self.where(APP)):
+            first = model.hosts.index(model.hosts[number])
+            self.hosts[first], self.hosts[number] = self.hosts[number], self.hosts[first]
+
+    # --- check 1: nothing was ever in two places ---
+
+    def collect_runs(self):
+        for host in self.up():
+            with contextlib.suppress(FileNotFoundError):
+                self.runs |= {(float(line), host.name) for line in inside(host, RUNS).read_text().split()}
+
+    def check_single(self):
+        assert not self.observer.doubled, f"on two hosts: { {part.name: seen for part, seen in self.observer.doubled.items()} }"
+        self.collect_runs()
+        counts = collections.Counter((when // MINUTE_S, sum(when > each for each in self.new_jobs)) for when, _ in self.runs)
+        assert max(counts.values(), default=0) <= 1, f"a due time ran twice: {sorted(self.runs)}"
+
+    # --- check 2: the work goes on. Each of these yields what is wrong now. ---
+
+    def find_homes(self, model, number):
+        """The hosts that may have the service. number: the host that has it."""
+        if not model.takers:
+            return [] if model.is_stopped else model.with_service
+        preferred = model.find(model.takers, prefers=True, address=model.hosts[number].address)
+        return preferred if preferred and self.processes() != self.chosen else model.takers
+
+    def compare_service(self, model):
+        running = [self.hosts.index(host) for host in self.where(APP)]
+        if model.takers and not running:
+            yield "the service does not run"
+        for number, host in enumerate(self.hosts):
+            if number in running and number not in self.find_homes(model, number):
+                yield f"the service runs on {host.name}"
+            expected = {ADDRESSES[model.hosts[number].address]} if number in running else set()
+            if (found := addresses_of(host) & set(ADDRESSES.values())) != expected:
+                yield f"{host.name} has the addresses {found}"
+            if is_in_use(host) != (number in running):
+                yield f"the disk is {'still' if is_in_use(host) else 'not'} mounted on {host.name}"
+
+    def compare_locks(self, model, waited_s):
+        workers = [self.hosts.index(host) for host in self.where(WORKER)]
+        if len(workers) != bool(model.working) or not set(workers) <= set(model.working):
+            yield f"the worker runs on {[self.hosts[each].name for each in workers]}"
+        if len(model.find(node=OLD, has_lost="")) > 1 and waited_s < ELECTION_S:
+            yield "the old nodes may still elect a leader"
+        for number, host in enumerate(self.hosts):
+            for way in ("dlockctl", "http", "redis"):
+                canary_s = age_s(host, f"/run/canary/{way}")
+                if number in model.working and canary_s > waited_s:
+                    yield f"the canary {way} gets no lock on {host.name}"
+                if number not in model.working and canary_s < min(waited_s - 1, 5):
+                    yield f"the canary {way} gets locks on {host.name}"
+
+    def compare_job(self, model):
+        self.collect_runs()
+        last = max((when for when, _ in self.runs), default=0)
+        due = time.time() // MINUTE_S * MINUTE_S
+        if model.find(model.working, has_job=True) and not model.is_paused:
+            if self.job_since < due and last < due:
+                yield f"the job has not run for {time.strftime('%T', time.localtime(due))}"
+        elif last > self.job_since:
+            yield f"the job has run at {time.strftime('%T', time.localtime(last))}"
+
+    def compare_answers(self, model):
+        """These need commands on the hosts, so they come last."""
+        for number in model.working:
+            host, expected = self.hosts[number], model.hosts[number]
+            said = host.out("dlockctl --json status; systemctl is-active dlock-job-backup.timer;"
+                            "for user in alice bob; do runuser -u $user -- dlockctl run ruled/job printenv DLOCK_TOKEN || echo $?; done", check=False)
+            status, timer, *users = said.splitlines()
+            if (voters := json.loads(status).get("voters")) != len(model.find(node=MEMBER)):
+                yield f"{host.name} knows {voters} voters"
+            if (timer == "active") != expected.has_job:
+                yield f"the timer of the job is {timer} on {host.name}"
+            if [each != "125" for each in users] != [expected.is_admitted, True]:
+                yield f"on {host.name}, alice and bob get these tokens or exit statuses: {users}"
+            if int(users[-1]) <= self.token:
+                yield f"{host.name} gets the token {users[-1]} after {self.token}"
+            self.token = int(users[-1])
+
+    def find_service_hosts(self, model):
+        """Those that run the service or wait for it."""
+        return {*model.takers, *(self.hosts.index(host) for host in self.where(APP))}
+
+    def compare_standbys(self, model):
+        for host in (self.hosts[number] for number in model.working[:1]):
+            services = json.loads(host.out("dlockctl --json service", check=False) or "{}").get("services", ())
+            names = {each["host"].partition(".")[0] for service in services for each in service["next"] + service["holders"]}
+            if names != {self.hosts[number].name for number in self.find_service_hosts(model)}:
+                yield f"these hosts have the service or wait for it: {names}"
+
+    # --- check 3: the list of problems ---
+
+    def expects_problem(self, model, number):
+        addresses = {model.hosts[each].address for each in self.find_service_hosts(model)}
+        runs_nowhere = model.with_service and not model.is_stopped and not self.where(APP)
+        sees_rival = model.find(node=RIVAL, has_lost="") and model.find(node=MEMBER, has_restored=True)
+        return number not in model.working or model.away or len(addresses) > 1 or runs_nowhere or sees_rival
+
+    def compare_problems(self, model):
+        for number in NUMBERS:
+            host, expected = self.hosts[number], model.hosts[number]
+            if expected.node and expected.has_lost != POWER:
+                listed = [each["text"] for each in Site.problems(host)]
+                if bool(listed) != bool(self.expects_problem(model, number)):
+                    yield f"{host.name} lists these problems: {listed}"
+
+    def settle(self, model):
+        """Waits until the hosts are as the model says. Returns the seconds until the work went on."""
+        begin, working_s = time.monotonic(), None
+        while True:
+            self.check_single()
+            waited_s = time.monotonic() - begin
+            comparisons = (self.compare_service(model), self.compare_locks(model, waited_s), self.compare_job(model),
+                           self.compare_standbys(model), self.compare_answers(model) if working_s is None else ())
+            if wrong := next((each for comparison in comparisons for each in comparison), None):
+                assert waited_s < (PROMISED_S if working_s is None else STATED_S) + SLACK_S, f"after {waited_s:.0f} s, {wrong}"
+            else:
+                working_s = waited_s if working_s is None else working_s
+                if not (wrong := next(self.compare_problems(model), None)):
+                    return working_s
+                assert waited_s < STATED_S + SLACK_S, f"after {waited_s:.0f} s, {wrong}"
+            time.sleep(0.3 if working_s is None else 1.5)
