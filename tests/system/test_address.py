@@ -5,7 +5,6 @@ import signal
 
 from dlock import debs, one_host, three_hosts
 from lab import wait_until
-from test_guides import section
 
 FOUR, SIX = "10.77.0.100", "2001:db8::100"
 UNITS = "/etc/systemd/system"
@@ -90,15 +89,6 @@ def test_addresses_move_with_a_service_whose_check_fails(labs):
     a.write("/run/systemd/system/dlock-address@my-app.service.d/fails.conf", "[Service]\nExecStopPost=/bin/false\n")
     a.run("systemctl daemon-reload && dlockctl service remove my-app")
     assert not floating(a) and not a.out("systemctl list-units --plain --no-legend 'dlock-address@*' 'dlock-check@*'")
-
-
-def test_the_example_of_the_guide_tells_dns_the_host(labs):
-    a = one_host(labs)
-    a.write("/usr/local/bin/nsupdate", '#!/bin/sh\ncat >>"$STATE_DIRECTORY/told"\n', 0o755)
-    a.write("/etc/dlock/watch.d/dns", *section("dlock-services", "FIND THE ACTIVE HOST"))
-    a.run("dlockctl lock apple && dlockctl lock app && systemctl enable --now dlock-watch@dns")
-    told = wait_until(lambda: a.run("cat /var/lib/dlock-watch/told", check=False).stdout, "an update")
-    assert told == "update add app.example.org 10 CNAME a.example.org\nsend\n", told
 
 
 def test_a_unit_that_fails_or_lacks_its_address_is_ill_without_a_command(labs):

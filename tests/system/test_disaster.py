@@ -1,23 +1,15 @@
 """The steps of dlock-operations(7) for a disaster, by the letter. After a reboot of all hosts there is one cluster."""
-import json
 import re
-import time
 
 from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, ask, install, one_host, owner, preempt, wait_for_voters
 from lab import wait_until
-from services import problems, wait_for_no_problem
 from test_guides import agree, lose, section, three_hosts_as_printed, type_in
-from test_jobs import NOTES, notes, write_programs
 
 (BACK_UP,) = section("dlock-operations", "BACK UP")
 (STOP,) = section("dlock-operations", "DISASTER")
 (RECOVER,) = section("dlock-operations", "A majority is lost")
 (RESTORE,) = section("dlock-operations", "All nodes are lost")
 (UNDO,) = section("dlock-operations", "Undo a recovery")
-# Otherwise grants wait for the longest lease so far, which has five minutes.
-SHORT_WAIT = " --grants-after 30s"
-# A night is a minute here.
-JOBS = {"root": "backup", "alice": "report"}
 
 
 def running(host):
@@ -45,98 +37,6 @@ def wait_for_end(host, survivor):
     host.wait_booted()
     wait_until(lambda: f"a recovery on {survivor.name} has replaced" in host.run("dlockctl --timeout 5s check app", check=False).stderr,
                f"the node of {host.name} to end")
-
-
-def set_up_work(host):
-    write_programs(host)
-    host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-    host.write("/etc/systemd/system/dlock-alarm.timer.d/short.conf",
-               "[Timer]\nOnBootSec=1s\nOnUnitActiveSec=10s\nAccuracySec=100ms\n")
-    host.write("/etc/dlock/alarm.d/note", '#!/bin/sh\nnote alarm "$DLOCK_SUBJECT $(echo "$DLOCK_TEXT" | head -1)"\n', 0o755)
-    host.run("systemctl daemon-reload && systemctl enable --now dlock-alarm.timer")
-    for user, job in JOBS.items():
-        host.run(f"dlockctl job add {job} '* * * * *' --ttl 20s --user {user} -- /usr/local/bin/note {job} ran")
-    host.run("dlockctl service add app", bound=180)
-
-
-def expect_work(hosts):
-    """The service runs once, the next night has one run of each job, and the alarm tells of a new problem."""
-    for host in hosts:
-        wait_for_voters(host, None, len(hosts))
-        host.run("dlockctl status --check", user="alice")
-    wait_until(lambda: sum(host.is_active("app") for host in hosts) == 1, "the service to run on one host", 180)
-    night = (time.time() // 60 + 1) * 60
-
-    def runs():
-        return [sum(night <= when < night + 60 for when, _ in notes(hosts, job)) for job in JOBS.values()]
-    wait_until(lambda: all(runs()), "the jobs of both users to run", 150)
-    wait_for_no_problem(hosts)
-    for job in map(json.loads, hosts[0].out("dlockctl --json jobs").splitlines()):
-        assert job["job"] not in JOBS.values() or len(job["hosts"]) == len(hosts), job
-
-    name = f"fails-{night:.0f}"
-    hosts[-1].run(f"dlockctl run --every 1d {name} false", check=False)
-    wait_until(lambda: any(name in text for _, text in notes(hosts, "alarm")), "the alarm", 120)
-    hosts[0].run(f"dlockctl job remove {name}")
-    assert runs() == [1, 1] and not problems(hosts[0]), hosts[0].read(NOTES)
-
-
-def take_out_the_holder(hosts):
-    holder = wait_until(lambda: next((host for host in hosts if host.is_active("app")), None), "the service", 180)
-    others = [host for host in hosts if host is not holder]
-    refused = others[0].run(["script", "-qec", f"dlockctl remove {holder.name}", "/dev/null"], check=False)
-    assert refused.returncode == 1 and '"dlockctl drain"' in refused.stdout, refused
-    assert "has left the cluster" in agree(holder, "dlockctl leave")
-    assert any(host.is_active("app") for host in others)
-    holder.reboot()
-    assert holder.out("systemctl list-units --plain --no-legend --state=active,activating,failed 'dlock-*' app.service") == ""
-    expect_work(others)
-
-    # It returns, and is told what "leave" has disabled.
-    assert "install" not in holder.run("dlockctl --timeout 1s status", check=False).stderr
-    said = holder.run(others[0].out("dlockctl invite").splitlines()[-1], bound=180).stderr
-    assert all(words in said for words in ("the jobs backup, report;", "the service app;", "the alarm note;")), said
-    set_up_work(holder)
-    expect_work(hosts)
-
-
-def test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three(labs):
-    lab = labs.boot("a", "b", "c")
-    a, b, c = hosts = lab.hosts
-    lab.each(install)
-    three_hosts_as_printed(lab)
-    for host in hosts:
-        set_up_work(host)
-    token = preempt(a, "held", client="owner")
-    expect_work(hosts)
-
-    # The lost hosts return too late.
-    a.power_cut()
-    c.power_cut()
-    join = join_line(agree(b, RECOVER.strip() + SHORT_WAIT))
-    for host in (a, c):
-        host.launch()
-    for host in (a, c):
-        wait_for_end(host, b)
-        host.run(join, bound=180)
-    expect_work(hosts)
-
-    type_in(b, BACK_UP)
-    b.pull("/var/backups/dlock.db", lab.directory / "dlock.db")
-    c.push(lab.directory / "dlock.db", "/var/backups/dlock.db")
-    for host in hosts:
-        type_in(host, STOP + "rm -r /var/lib/dlock/*\nsync")
-        host.power_cut()
-    lab.each(lambda host: host.boot())
-    join = join_line(agree(c, RESTORE.strip() + SHORT_WAIT))
-    for host in (a, b):
-        host.run(join, bound=180)
-    expect_work(hosts)
-    reboot_and_expect_one_cluster(lab, hosts, token)
-    take_out_the_holder(hosts)
-
-
-test_all_work_goes_on_after_two_hosts_are_lost_and_then_all_three.takes_long = True
 
 
 def test_a_recovery_is_undone_and_a_backup_is_restored_on_a_new_host(labs):

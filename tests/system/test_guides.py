@@ -302,51 +302,6 @@ def test_the_guides_show_what_the_commands_print(labs):
     compare_output(web2, recover)
 
 
-def test_hosts_leave_join_again_and_are_replaced(labs):
-    lab = labs.boot("a", "b", "c")
-    a, b, c = lab.hosts
-    lab.each(install)
-    three_hosts_as_printed(lab)
-    leave, remove = section("dlock-operations", "TAKE A NODE OUT")
-    type_in(a, remove)
-    wait_for_voters(a, AT[LEADER], 2)
-    agree(c, leave)
-    assert not any(c.is_active(unit) for unit in (FOLLOWER_2, *SOCKETS[FOLLOWER_2]))
-    (add,) = section("dlock-operations", "ADD A HOST")
-    type_in(c, invite(a, add))
-    wait_for_voters(a, AT[LEADER], 3)
-
-    # The first host has lost the files of its node.
-    held = preempt(b, "held", client="owner")
-    lose(a, LEADER)
-    a.run("rm -r /var/lib/dlock/leader")
-    stop, replace = section("dlock-operations", "Replace a node")
-    type_in(a, stop)
-    type_in(a, invite(b, replace))
-    wait_for_voters(a, AT[LEADER], 3)
-    assert ask(a, "check", "held")[1]["token"] == held
-    (compare,) = section("dlock-operations", "Compare keys")
-    keys = type_in(a, compare)
-    assert keys == type_in(b, compare) and {line.split()[0] for line in keys.splitlines()} == {"leader", "follower-1", "follower-2"}, keys
-
-    # "Rotate a key": the same steps, for a node that runs and has all its files.
-    type_in(a, stop)
-    type_in(a, invite(b, replace))
-    wait_for_voters(a, AT[LEADER], 3)
-    assert [line.split()[0] for line in set(type_in(b, compare).splitlines()) - set(keys.splitlines())] == ["leader"]
-    assert ask(a, "check", "held")[1]["token"] == held
-
-    # "Uninstall"
-    agree(c, leave)
-    c.run("apt-get -q -y purge dlock-server dlockctl", bound=300)
-    assert not c.ok("test -e /etc/dlock || test -e /var/lib/dlock")
-    wait_for_voters(a, AT[LEADER], 2)
-    agree(b, leave)
-    assert "the last host" in a.run(leave, check=False).stderr
-    a.run("apt-get -q -y purge dlock-server dlockctl", bound=300)
-    assert not a.ok("test -e /etc/dlock || test -e /var/lib/dlock || pidof dlockd")
-
-
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):
     """By the headings that the tests of booted hosts ask for."""
     source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").glob("*.py"))

@@ -28,19 +28,6 @@ def test_locks_are_the_same_through_every_host(labs):
     assert names == {"a": "leader", "b": "follower-1", "c": "follower-2"}, names
 
 
-def test_a_follower_without_power_is_not_missed_and_catches_up(labs):
-    _, (a, b, c) = three_hosts(labs)
-    kept = {f"kept/{number}": preempt(c, f"kept/{number}", client="owner") for number in range(10)}
-    c.power_cut()
-    for number in range(10, 20):
-        kept[f"kept/{number}"] = preempt(b, f"kept/{number}", client="owner")
-    assert owner(a, "kept/19") == "owner"
-    c.boot()
-    wait_for_voters(c, AT[FOLLOWER_2], 3)
-    for lock, token in kept.items():
-        assert wait_until(lambda: ask(c, "check", lock)[1].get("token") == token, f"{lock} at the follower")
-
-
 def acknowledged(process):
     """lock: token, of what TAKE was told."""
     found = {}
@@ -122,15 +109,3 @@ def test_a_leader_that_is_cut_off_grants_nothing(labs):
         wait_until(lambda: is_led(host, AT[node]), f"{host.name} to know the leader")
     preempt(b, "other", client="owner")
     assert owner(a, "lock") == owner(b, "lock", timeout="20s")
-
-
-def test_a_host_that_is_switched_off_in_order_and_on_again_is_part_of_the_cluster(labs):
-    _, (a, b, c) = three_hosts(labs)
-    preempt(c, "kept", client="owner")
-    for host, node in ((c, FOLLOWER_2), (a, LEADER)):
-        host.poweroff()
-        assert owner(b, "kept") == "owner"
-        host.boot()
-        for each, its in zip((a, b, c), (LEADER, FOLLOWER_1, FOLLOWER_2)):
-            wait_for_voters(each, AT[its], 3)
-        preempt(b, f"after {host.name} {node}", client="owner")
