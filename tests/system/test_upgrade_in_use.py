@@ -1,4 +1,4 @@
-"""Hosts of 1.1.0 to 1.3.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+"""Hosts of 1.1.0 to 1.4.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
 import contextlib
 import time
 
@@ -9,6 +9,7 @@ from lab import wait_until
 from pace import paced
 from services import REDIS, WITH_WEB, add, listed, service_hosts, settle, wait_for_no_problem
 from test_failover import VANISHED_S
+from test_remote import ON_MEMBER
 from test_service_disk import BOOKS, SANDBOX, books, move_past
 from test_upgrade import contended, upgrade_without_a_question, version
 from watcher import Watcher
@@ -171,9 +172,8 @@ def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
 test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back.takes_long = True
 
 
-@layer.needs("redis")
-def test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk(labs):
-    with books(labs, "-O mmp", fsck=0, packages=debs(BUILD / "released-6/build", WITH_REDIS)) as (hosts, _):
+def upgrade_with_a_disk(labs, release, holding=lambda _: contextlib.nullcontext()):
+    with books(labs, "-O mmp", fsck=0, packages=debs(BUILD / release / "build", WITH_REDIS)) as (hosts, _):
         a, _, c = hosts
 
         def invocations():
@@ -183,10 +183,39 @@ def test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk(labs):
         before = invocations()
         with Watcher(hosts, BOOKS) as watcher:
             watcher.compares = False
-            upgrade_with_timers_and_keys(hosts)
+            with holding(hosts):
+                upgrade_with_timers_and_keys(hosts)
             assert invocations() == before and not watcher.starts
             assert (redis(c, "get", "endless"), redis(c, "get", "hour")) == ("one", "two")
             move_past(hosts, SANDBOX, 1)
 
 
+@layer.needs("redis")
+def test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk(labs):
+    upgrade_with_a_disk(labs, "released-6")
+
+
 test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk.takes_long = True
+
+
+@contextlib.contextmanager
+def holding_through_ssh(hosts):
+    """Alice on the last host reaches the other two through ssh. Her command runs all the time, under one token."""
+    *members, runner = hosts
+    key = runner.out("ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && cat ~/.ssh/id_ed25519.pub", user="alice")
+    for host in members:
+        host.run(f"set -e; systemctl start ssh; KEY='{key}'\n{ON_MEMBER}")
+    holder = runner.start("ssh-keyscan a b >~/.ssh/known_hosts 2>/dev/null; exec dlockctl --server ssh://ci@a,ssh://ci@b "
+                          "run --ttl 10s ci/deploy -- sh -c 'echo $DLOCK_TOKEN; exec cat'", user="alice", bound=1800)
+    token = holder.stdout.readline()
+    yield
+    assert f"{ask(runner, 'check', '--consistent', 'ci/deploy')[1]['token']}\n" == token
+    assert (*holder.communicate(timeout=PATIENCE), holder.returncode) == ("", "", 0)
+
+
+@layer.needs("redis")
+def test_hosts_of_1_4_also_keep_a_holder_behind_ssh(labs):
+    upgrade_with_a_disk(labs, "released-7", holding_through_ssh)
+
+
+test_hosts_of_1_4_also_keep_a_holder_behind_ssh.takes_long = True
