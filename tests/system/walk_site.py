@@ -101,7 +101,7 @@ class WalkSite:
         return [host for host in self.lab.hosts if host.is_up()]
 
     def renumber(self, model):
-        """Hosts that are equal in the model can swap their numbers. The service's host takes the lowest, which most steps hit."""
+        """Hosts that are equal in the model can swap their numbers. The service's host gets the lowest, because most steps choose 0."""
         for number in (self.hosts.index(host) for host in self.where(APP)):
             first = model.hosts.index(model.hosts[number])
             self.hosts[first], self.hosts[number] = self.hosts[number], self.hosts[first]
@@ -145,8 +145,8 @@ class WalkSite:
         workers = [self.hosts.index(host) for host in self.where(WORKER)]
         if len(workers) != bool(model.working) or not set(workers) <= set(model.working):
             yield f"the worker runs on {[self.hosts[each].name for each in workers]}"
-        if len(model.find(node=OLD, has_lost="")) > 1 and waited_s < ELECTION_S:
-            yield "the old nodes may still elect a leader"
+        if (len(model.find(node=OLD, has_lost="")) > 1 or not model.working) and waited_s < ELECTION_S:
+            yield "nodes that must grant nothing may still elect a leader"
         for number, host in enumerate(self.hosts):
             for way in ("dlockctl", "http", "redis"):
                 canary_s = age_s(host, f"/run/canary/{way}")
@@ -170,17 +170,16 @@ class WalkSite:
         for number in model.working:
             host, expected = self.hosts[number], model.hosts[number]
             said = host.out("dlockctl --json status; systemctl is-active dlock-job-backup.timer;"
-                            "for user in alice bob; do runuser -u $user -- dlockctl run ruled/job printenv DLOCK_TOKEN || echo $?; done", check=False)
-            status, timer, *users = said.splitlines()
+                            "for user in alice bob; do runuser -u $user -- dlockctl run ruled/job printenv DLOCK_TOKEN || echo status $?; done")
+            status, timer, alice, bob = said.splitlines()
             if (voters := json.loads(status).get("voters")) != len(model.find(node=MEMBER)):
                 yield f"{host.name} knows {voters} voters"
             if (timer == "active") != expected.has_job:
                 yield f"the timer of the job is {timer} on {host.name}"
-            if [each != "125" for each in users] != [expected.is_admitted, True]:
-                yield f"on {host.name}, alice and bob get these tokens or exit statuses: {users}"
-            if int(users[-1]) <= self.token:
-                yield f"{host.name} gets the token {users[-1]} after {self.token}"
-            self.token = int(users[-1])
+            if not bob.isdigit() or not (alice.isdigit() if expected.is_admitted else alice == "status 125"):
+                yield f"on {host.name}, alice gets {alice}, and bob gets {bob}"
+            assert int(bob) > self.token, f"{host.name} gets the token {bob} after {self.token}"
+            self.token = int(bob)
 
     def find_service_hosts(self, model):
         """Those that run the service or wait for it."""
