@@ -274,7 +274,8 @@ def follow_addresses(story):
         write(host, "/etc/dlock/watch.d/dns", *section("dlock-services", "FIND THE ACTIVE HOST"))
         type_in(host, "systemctl enable --now dlock-watch@dns")
     story.checks["DNS knows the host of app"] = lambda: all(
-        f"CNAME {first.name}." in host.out("tail -2 /var/lib/dlock-watch/told", check=False) for host in story.hosts)
+        f"CNAME {holder.name}." in host.out("tail -2 /var/lib/dlock-watch/told", check=False)
+        for host in story.hosts for holder in story.hosts_that_run("app"))
 
 
 def follow_remote(story):
@@ -350,6 +351,8 @@ def rescue(story, command):
 
 
 def follow_recovery(story):
+    # After each failure of its host, --prefer waits twice as long.
+    del story.checks["app is at its home"]
     # The disk's multi-mount protection would add a minute after a crash of its host.
     type_in(story.hosts[1], "dlockctl service move postgresql $(hostname)")
     for host in story.hosts[::2]:
