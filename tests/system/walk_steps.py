@@ -9,7 +9,7 @@ from typing import NamedTuple
 from lab import wait_until
 from services import apt_upgrade
 from shared_disk import cut_power, is_in_use
-from walk_model import MEMBER, POWER, Model
+from walk_model import MEMBER, NUMBERS, POWER, Model
 from walk_site import ADDRESSES, APP, MOUNT, PACKAGES, RUNS, WORKER, WalkSite
 
 BACKUP = "/var/backups/dlock.db"
@@ -167,6 +167,8 @@ def leave(turn):
 
 
 def join(turn):
+    # The last backup may have other names for the nodes.
+    turn.site.backup = None
     turn.join(turn.hosts(set(turn.after.present) - set(turn.before.present)))
 
 
@@ -189,8 +191,7 @@ def recover(turn):
 def restore(turn):
     """From the last backup. The operator has made one after each change of what the cluster stores."""
     site, hosts, model = turn.site, turn.hosts(turn.after.present), turn.before
-    stored = (model.is_stopped, model.is_paused, {site.hosts[each]: host._replace(has_lost="") for each, host in enumerate(model.hosts)},
-              re.findall(r'"name":"(.*?)"', turn.host.out("dlockctl --json members")))
+    stored = model.is_stopped, model.is_paused, {site.hosts[each]: host for each, host in enumerate(model.change(NUMBERS, has_restored=False).hosts)}
     if not site.backup or site.backup[0] != stored:
         turn.type_in(f"dlockctl backup --force {BACKUP}")
         site.backup = stored, site.lab.directory / "backup.db"
@@ -242,7 +243,8 @@ def come_back(turn):
 
 
 def leave_a_shell(turn):
-    """Like an interactive shell, it ignores SIGTERM."""
+    """Like an interactive shell, it ignores SIGTERM. With WorkingDirectory=, systemd would stop it together with the mount."""
     (host,) = turn.site.where(APP)
-    host.run(f"systemd-run -q --collect -u visitor-{time.monotonic_ns()} -p KillSignal=KILL --working-directory {MOUNT} "
-             "env --ignore-signal=TERM sleep infinity")
+    host.run(f"systemd-run -q --collect -u visitor-{time.monotonic_ns()} -p KillSignal=KILL "
+             f"env --chdir {MOUNT} --ignore-signal=TERM sleep infinity")
+    wait_until(lambda: host.ok(f"ls -l /proc/*/cwd 2>/dev/null | grep -c ' {MOUNT}$' | grep -vx '[01]'"), "the shell beside the service")
