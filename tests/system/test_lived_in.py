@@ -31,10 +31,10 @@ def reachable_ports(host, other):
     """Programs listen on both ports, so only a firewall can keep the other host out."""
     found = []
     for port in (7401, 7402):
-        host.run(f"systemd-run -q -u port-{port} --socket-property=ListenStream={port} sleep infinity")
+        host.run(f"systemd-run -q -u port-{time.monotonic_ns()} --socket-property=ListenStream={port} sleep infinity")
         if other.ok(["timeout", "3", "bash", "-c", f": </dev/tcp/{host.address}/{port}"]):
             found.append(port)
-        host.run(f"systemctl stop 'port-{port}.*'")
+        host.run("systemctl stop 'port-*'")
     return found
 
 

@@ -133,7 +133,7 @@ def follow_readme(story):
 
 def follow_cluster(story):
     first, second, _ = story.hosts
-    said, changed, failed = ansible.play(first)
+    said, changed, failed = ansible.play(first, here(section("dlock-cluster", "ANSIBLE")[1]).strip())
     assert changed == failed == [0, 0, 0], said[-4000:]
     address, restart_leader, restart_follower = section("dlock-cluster", "CHANGE ADDRESSES")
     type_in(second, "sed -i '/^Address=/a Address=10.0.0.12/24' /etc/systemd/network/*.network; ip address add 10.0.0.12/24 dev host0")
@@ -161,8 +161,7 @@ def follow_jobs(story):
     # The test cannot wait for 02:30, so it starts the crontab's command itself.
     type_in(first, section("dlock-jobs", "KEEP YOUR CRONTAB")[0].partition(" root ")[2])
     type_plain_examples(first, "dlock-jobs")
-    for heading in ("PREFER ONE HOST", "TWO SCHEDULES FOR ONE TASK"):
-        (text,) = section("dlock-jobs", heading)
+    for text in section("dlock-jobs", "PREFER ONE HOST") + section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK"):
         story.on_each_host(text)
         for name in re.findall(r"job add (\w+)", text):
             type_in(first, f"dlockctl job run {name}")
