@@ -80,7 +80,7 @@ def needs_a_majority(step):
     return try_it
 
 
-# --- the service, the job and the rule. What the manual wants typed on each host is typed on those that work. ----------
+# --- the service, the job and the rule. If the manual says "on each host", the operator types on each working host. ---
 
 
 def add_service(model, _):
