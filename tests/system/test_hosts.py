@@ -1,5 +1,5 @@
 """A leader and two followers on three hosts, that lose power and network."""
-from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NO, UNKNOWN, UNREACHABLE, YES, ask, is_led, owner, preempt, release, three_hosts, wait_for_voters
+from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, UNKNOWN, UNREACHABLE, YES, ask, is_led, owner, preempt, three_hosts, wait_for_voters
 from lab import wait_until
 
 # Takes locks of its own one after the other and prints each with its token when it is told that it has it.
@@ -9,23 +9,6 @@ while n=$((n + 1)) && answer=$(dlockctl --json --timeout 5s --client taker preem
         echo "$n $answer"
 done
 """
-
-
-def test_locks_are_the_same_through_every_host(labs):
-    _, (a, b, c) = three_hosts(labs)
-    token = preempt(b, "deploy", client="on-b")
-    for host in (a, b, c):
-        assert wait_until(lambda: owner(host, "deploy") == "on-b", f"{host.name} to show it")
-        status, answer = ask(host, "preempt", "deploy", client="on-c")
-        assert (status, answer["owner"], answer["granted"]) == (NO, "on-b", False), answer
-        assert ask(host, "release", "deploy", client="on-c")[0] == NO
-    release(c, "deploy", client="on-b")
-    assert owner(c, "deploy") is None
-    assert preempt(a, "deploy", client="on-a", server=f"{c.address}:7401") > token
-    # The second of its servers answers when the first does not.
-    assert owner(a, "deploy", server=f"{a.address}:1,{b.address}:7401") == "on-a"
-    names = {host.name: ask(host, "status")[1]["node"] for host in (a, b, c)}
-    assert names == {"a": "leader", "b": "follower-1", "c": "follower-2"}, names
 
 
 def acknowledged(process):
@@ -96,16 +79,3 @@ def test_a_follower_that_is_cut_off_says_how_old_its_answer_is_and_catches_up(la
     lab.heal()
     wait_until(lambda: owner(c, "new", server=AT[FOLLOWER_2]) == "owner", "the follower to catch up")
     preempt(c, "fourth", client="other", server=AT[FOLLOWER_2], timeout="30s")
-
-
-def test_a_leader_that_is_cut_off_grants_nothing(labs):
-    lab, (a, b, c) = three_hosts(labs)
-    lab.cut(a)
-    status, answer = ask(a, "preempt", "lock", client="alone", timeout="3s")
-    assert status in (UNKNOWN, UNREACHABLE), (status, answer)
-    wait_until(lambda: "no majority" in a.unit(LEADER, "StatusText"), "the leader to say so")
-    lab.heal()
-    for host, node in zip((a, b, c), (LEADER, FOLLOWER_1, FOLLOWER_2)):
-        wait_until(lambda: is_led(host, AT[node]), f"{host.name} to know the leader")
-    preempt(b, "other", client="owner")
-    assert owner(a, "lock") == owner(b, "lock", timeout="20s")

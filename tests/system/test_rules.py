@@ -21,12 +21,12 @@ def refusal(lock, user, host, rule):
 
 
 def three_hosts(labs):
-    """On each host, alice has the number that deploy has on the next one."""
+    """On each host, lived_in.py has given alice the number that deploy gets on the next one."""
     lab = labs.boot("a", "b", "c")
     lab.each(install)
     web1, db1, web2 = lab.hosts
     for number, host in enumerate(lab.hosts):
-        host.run(f"useradd -m -u {2000 + number} deploy && usermod -u {2001 + number} alice")
+        host.run(f"useradd -m -u {2000 + number} deploy")
     set_ini(web1, "leader.ini", node__name="web1")
     create(web1)
     type_in(db1, invite(web1, "dlockctl invite db1"))
