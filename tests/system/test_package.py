@@ -68,7 +68,8 @@ def test_an_upgrade_keeps_edited_settings_and_asks_nothing(labs):
         a.run("rm /etc/dlock/follower.ini")
         before = a.out("sha256sum /etc/dlock/*.ini")
         install(a)  # apt has no terminal here, and fails when it has to ask
-        assert a.out("sha256sum /etc/dlock/*.ini") == before and a.ok("dlockctl --version | grep -q 1.4")
+        assert a.out("sha256sum /etc/dlock/*.ini") == before
+        assert debs()[0].name.split("_")[1] in a.out("dlockctl --version").split()
         a.run(["apt-get", "-q", "-y", "purge", *PACKAGES])
         assert not a.ok("test -e /etc/dlock")
 
