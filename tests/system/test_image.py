@@ -50,3 +50,9 @@ def test_a_first_boot_and_an_upgrade_keep_what_was_enabled(labs):
     boot_as_clone(a, "rm /etc/machine-id")
     assert enabled(a) == before, enabled(a)
     wait_for_voters(a, None, 1)
+
+
+# systemd syncs all file systems before it stores a new machine id. All hosts share one kernel, so that sync would wait
+# for the disks that other tests hang on purpose, and the boot would time out.
+test_a_first_boot_enables_nothing.runs_alone = True
+test_a_first_boot_and_an_upgrade_keep_what_was_enabled.runs_alone = True
