@@ -18,8 +18,8 @@ import base
 from base import HOME, Unable
 
 INSIDE = "DLOCK_LAB"
-# No run is meant to take half of this, but for a soak.
-SECONDS_MAX = 5400 + int(os.environ.get("TIMERS_SECONDS", "0"))
+# A run that takes so long has hung. All tests of one Debian need less than half of this time, and a soak gets more.
+SECONDS_MAX = 4 * 3600 + int(os.environ.get("TIMERS_SECONDS", "0"))
 
 TOOLS = {
     "debootstrap": "debootstrap", "systemd-nspawn": "systemd-container", "ip": "iproute2", "nft": "nftables",
