@@ -312,7 +312,8 @@ while systemctl -q is-active dlock-job-ledger; do sleep 0.1; done
 
 
 def hide_behind_a_user(site, host):
-    act(site, host, BREAK_LEDGER + "loginctl enable-linger ann; systemctl start user@$(id -u ann)")
+    # The logind of Debian 13 refuses a caller that is in no unit of the host, as the commands of a test are.
+    act(site, host, BREAK_LEDGER + "systemd-run -q --wait loginctl enable-linger ann; systemctl start user@$(id -u ann)")
     host.run("XDG_RUNTIME_DIR=/run/user/$(id -u) systemd-run --user -u dlock-job-ledger --wait dlockctl run --at @daily decoy false; "
              "dlockctl job pause decoy", user="ann")
     assert "dlock-job-ledger.service" in host.out("dlockctl --json jobs decoy")
