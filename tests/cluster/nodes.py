@@ -283,6 +283,8 @@ class Cluster:
                 if is_new:
                     wait_until(node.is_ready, lambda node=node: f"{node.name} has joined\n{node.log()[-2000:]}")
             self.wait_for_voters(min(len(self.nodes), 5))
+            if all(node.program == DLOCKD for node in self.nodes):
+                self.wait_for_host_names()
         except BaseException:
             self.__exit__(None)
             raise
@@ -303,6 +305,14 @@ class Cluster:
     def wait_for_voters(self, count):
         for node in self.nodes:
             wait_until(lambda: (node.status() or {}).get("voters") == count, lambda: f"{node.name} sees {count} voters\n{node.log()[-2000:]}")
+        self.wait_until_equal()
+
+    def wait_for_host_names(self):
+        """A new member can have its vote half a second before it has told the name of its host, which many messages depend on."""
+        def knows_all():
+            with wire.Connection(self.leader.address) as connection:
+                return "-" not in connection.host_names()
+        wait_until(knows_all, "the leader knows the host of each member")
         self.wait_until_equal()
 
     def wait_until_equal(self):

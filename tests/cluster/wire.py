@@ -16,7 +16,7 @@ DEADLINE_MS, ANSWER_S = int(1000 * PATIENCE / 3), PATIENCE / 2
 
 HELLO, PREEMPT, RELEASE, CHECK, LIST, HISTORY, STATUS, CANCEL, MEMBERS, TRANSFER, REMOVE, BACKUP, SHOW, OPEN, CLOSE, RENEW, AWAIT, KEEP, BREAK = range(1, 20)
 WELCOME, REFUSAL, RESULT, ROWS, EVENTS, STATE, ROSTER, PIECE = range(65, 73)
-WATCH, CHANGES = 20, 74
+WATCH, LINKS, CHANGES = 20, 25, 74
 YES, NO, UNKNOWN, REJECTED, WAITING, REENTERED = range(1, 7)
 GRANTED, RELEASED, EXPIRED, CLOSED, BROKEN = range(1, 6)
 
@@ -304,6 +304,12 @@ class Connection:
 
     def watch(self, name="", after=0, **more):
         return Changes(self.ask(WATCH, watch_body(name, after, **more), CHANGES))
+
+    def host_names(self):
+        """The name of each member's host, or "-" while this node does not know it."""
+        reader = self.ask(LINKS, struct.pack("<I", DEADLINE_MS), PIECE)
+        reader.take(struct.calcsize("<B16sQQQ"))
+        return [row.split()[6] for row in reader.take(reader.number("I")).decode().splitlines()]
 
     def status(self):
         reader = self.ask(STATUS, struct.pack("<I", DEADLINE_MS), STATE)
