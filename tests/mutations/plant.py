@@ -79,6 +79,9 @@ def read(tables):
 def find(place, source):
     """(begin, end) of its text."""
     words = " ".join(place.old).split()
+    # CI does not compile the bugs of programs/, so nothing else would notice this before "make long".
+    if sum(word.count("(") - word.count(")") for word in words) != 0:
+        fail(place.table, place.line, "the text is no whole expression or statement: its parentheses do not match")
     found = list(re.finditer(SPACE.join(map(re.escape, words)), source, re.DOTALL))
     if len(found) != 1:
         fail(place.table, place.line, f"{place.file} must have this text once, not {len(found)} times: {' '.join(words)}")
