@@ -10,7 +10,7 @@ from commands import tool
 from hosts import Hosts
 from kinds import takes_long
 from network import CUT
-from nodes import Cluster, Node, Port, wait_until
+from nodes import Cluster, Node, Port, go_on, pause, wait_until
 from rescues import backup, recover, restore, take_locks
 
 ENDED = 'has replaced this cluster: run "dlockctl invite" there, and the printed "dlockctl join" here'
@@ -188,7 +188,10 @@ def test_a_removed_member_ends_nobody_not_even_a_node_that_has_missed_the_remova
         removed.kill()
         assert tool(cluster, "remove", removed.name, server=cluster.leader.address)[0] == 0
         recover_and_start(removed)
-        late.start()
+        # The late node gets the proof before the others can tell it of the removal.
+        pause(others)
+        late.start().wait_for_words(SEEN)
+        go_on(others)
         stop_rival_and_expect_no_end(cluster, removed, [*others, late])
 
 
