@@ -8,6 +8,7 @@ import struct
 import time
 
 import wire
+from asking import members
 from commands import tool
 from days import Days
 from kinds import needs_idle_machine, needs_root, takes_long
@@ -150,8 +151,10 @@ def test_a_voter_that_stands_still_is_away_although_it_keeps_its_links():
     cluster, skipped = with_clocks_that_skip("[election]\ntimeout = 5s\n")
     with cluster:
         *others, frozen = cluster.nodes
+        # A new node has its vote before it has all links. A link that it lacks would be listed as a second problem.
+        wait_until(lambda: all(member["state"] == "connected" for member in members(cluster, frozen).values()), "its links")
         frozen.process.send_signal(signal.SIGSTOP)
-        wait_until(is_listed, "both list it", 10 * PATIENCE)
+        wait_until(is_listed, lambda: f"both list it: {[listed(cluster, node) for node in others]}", 10 * PATIENCE)
         assert skipped.stat().st_size > 100
         frozen.process.send_signal(signal.SIGCONT)
         expect(cluster)
