@@ -275,15 +275,16 @@ class Cluster:
         return self.nodes[1:]
 
     def __enter__(self):
+        new = [node for node in self.nodes if not (node.data / "dlock.db").exists()]
         try:
             for node in self.nodes:
-                is_new = not (node.data / "dlock.db").exists()
                 node.start()
                 # New nodes join one after the other, so that the members are always in this order.
-                if is_new:
+                if node in new:
                     wait_until(node.is_ready, lambda node=node: f"{node.name} has joined\n{node.log()[-2000:]}")
             self.wait_for_voters(min(len(self.nodes), 5))
-            if all(node.program == DLOCKD for node in self.nodes):
+            # A database from elsewhere may have members that never run, and older programs may tell no name.
+            if all(node in new and node.program == DLOCKD for node in self.nodes):
                 self.wait_for_host_names()
         except BaseException:
             self.__exit__(None)
