@@ -136,14 +136,18 @@ def test_an_emptied_leader_that_did_not_run_while_it_listened_hears_who_called_m
         let_it_listen(leader)
         for node in cluster.followers:
             node.process.send_signal(signal.SIGSTOP)
-        made = -1
-        while made < leader.log().count("created a new cluster"):      # when it was not stopped in time, once more
-            made = leader.log().count("created a new cluster")
+
+        def stop_while_it_listens():
+            """On a busy machine, the signal can come so late that the node has nearly finished listening."""
             leader.kill()
             empty(leader)
+            begin = time.monotonic()
             leader.launch()
             wait_until(lambda: is_listening(leader.peer_port), lambda: f"it listens\n{leader.log()}")
             leader.process.send_signal(signal.SIGSTOP)
+            return time.monotonic() - begin < LISTEN_S / 2
+
+        wait_until(stop_while_it_listens, "it is stopped in time", 4 * PATIENCE)
         time.sleep(LISTEN_S + 0.5)           # the time in which it hears nobody
         for node in cluster.followers:
             node.process.send_signal(signal.SIGCONT)
