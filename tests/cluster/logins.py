@@ -54,6 +54,14 @@ def named(name, ancestor):
     return [pid for pid in below(ancestor) if name_of(pid) == name]
 
 
+def have_ended(pids):
+    def state(pid):
+        with contextlib.suppress(OSError):
+            return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
+        return "Z"
+    return all(state(pid) == "Z" for pid in pids)
+
+
 def send(pids, number):
     for pid in pids:
         with contextlib.suppress(ProcessLookupError):
@@ -103,7 +111,8 @@ class Logins:
         return below(self.servers[number].pid)[1:]
 
     def relays(self):
-        return [pid for server in self.servers for pid in named("dlockctl", server.pid)]
+        """Those that run. A killed relay stays a zombie until its sshd notices."""
+        return [pid for server in self.servers for pid in named("dlockctl", server.pid) if not have_ended([pid])]
 
     def __enter__(self):
         for node, port in zip(self.cluster.nodes, self.ports):

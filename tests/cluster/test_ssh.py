@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import pathlib
 import signal
 import socket
 import subprocess
@@ -11,7 +10,7 @@ import time
 
 from commands import tool
 from kinds import needs_root, takes_long
-from logins import Logins, below, named, send
+from logins import Logins, below, have_ended, named, send
 from nodes import BUILD, DLOCKCTL, PATIENCE, STEADY, Cluster, wait_until
 from programs import FOR_PYTHON
 from runs import environment_of
@@ -52,14 +51,6 @@ def ends_well(process):
 
 def is_free(cluster, lock="db"):
     return tool(cluster, "check", "--consistent", lock)[0] == 1
-
-
-def have_ended(pids):
-    def state(pid):
-        with contextlib.suppress(OSError):
-            return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
-        return "Z"
-    return all(state(pid) == "Z" for pid in pids)
 
 
 def assert_refused(logins, words, *command, **more):
