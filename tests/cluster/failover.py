@@ -1,9 +1,11 @@
-"""make failover: from a fault to the next granted lock, as clients see it that try again; and no election without a fault.
+"""make failover: the time from a fault of the leader to the next grant, and that full load causes no election.
 
-Three nodes with default settings on hosts of their own, an idle cluster but for two clients that preempt and release in turn:
-one of the leader, one of another node. A killed process closes its connections; a vanished host says nothing
-any more, to nodes or clients. TRIALS of each (20), then FULL_LOAD_SECONDS (60) of full load.
+Three nodes have default settings, and each has a host of its own. Two clients of libdlock acquire and release a lock each.
+One is connected to the leader, and one to another node. Otherwise the cluster is idle.
+A killed process closes its connections. A vanished host sends nothing any more, to nodes or clients.
+Each fault has TRIALS (20) trials. Then the cluster has full load for FULL_LOAD_SECONDS (60).
 """
+import contextlib
 import os
 import random
 import statistics
@@ -15,9 +17,8 @@ import time
 import run
 from kinds import takes_long
 from lab import Lab
-from load import Client
-from nodes import DLOCKCTL, Cluster, wait_until
-from records import PREEMPT, RELEASE, UNKNOWN, YES
+from network import CLIENTS
+from nodes import BUILD, DLOCKCTL, Cluster, wait_until
 
 TRIALS = int(os.environ.get("TRIALS", "20"))
 FULL_LOAD_SECONDS = float(os.environ.get("FULL_LOAD_SECONDS", "60"))
@@ -25,25 +26,33 @@ ELECTION_TIMEOUT_MS = 1000
 KILLED_GOAL_MS, VANISHED_GOAL_MS = 300, 1.5 * ELECTION_TIMEOUT_MS
 
 
-class Prober(Client):
-    """Preempts and releases one lock of its own, as fast as it is answered."""
+class Prober:
+    """Runs prober.c until the end of the context. It uses libdlock, whose timers decide when a client leaves a silent node."""
 
-    def __init__(self, name, servers, network):
-        super().__init__(name, servers, network, random.Random(name))
-        self.patience_s = 30
-        self.until = threading.Event()
+    def __init__(self, lab, name, nodes):
+        command = [BUILD / "tests/prober", ",".join(node.tcp for node in nodes), f"probe/{name}"]
+        self.process = subprocess.Popen([*lab.network.prefix(CLIENTS), *command], stdout=subprocess.PIPE, text=True,
+                                        env={**os.environ, "DLOCK_CLIENT": name, "XDG_STATE_HOME": str(lab.directory)})
+        self.grants = []
+        self.reader = threading.Thread(target=self.read)
+        self.reader.start()
 
-    def live(self):
-        while not self.until.is_set():
-            got = self.ask(PREEMPT, f"probe/{self.name}")
-            if got.outcome != UNKNOWN:
-                self.ask(RELEASE, f"probe/{self.name}", got.token)
-            self.until.wait(0.002)
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.reader.join()
+        self.process.communicate()
+
+    def read(self):
+        for line in self.process.stdout:
+            self.grants.append(tuple(map(int, line.split())))
 
     def granted_since(self, since):
-        """When the first lock was granted that was asked for after that moment; None: not yet."""
-        ends = [each.end for each in list(self.operations) if each.begin >= since and each.kind == PREEMPT and each.outcome == YES]
-        return ends[0] if ends else None
+        """The time of the first grant that was asked for after that moment, or None if there is none yet."""
+        assert self.process.poll() is None, "a request of the prober failed"
+        return next((granted for asked, granted in list(self.grants) if asked >= since), None)
 
 
 def kill(lab, node):
@@ -66,23 +75,21 @@ def trial(lab, number, fault):
     leader = lab.leader()
     others = [node for node in lab.nodes if node.number != leader]
     orders = ([lab.node(leader), *others], [others[number % 2], others[1 - number % 2], lab.node(leader)])
-    probers = [Prober(f"{fault.__name__}-{number}-{at}", [(node.name, node.tcp) for node in order], lab.network) for at, order in enumerate(orders)]
-    for prober in probers:
-        prober.start()
-    wait_until(lambda: all(len(prober.operations) > 20 for prober in probers), "the probers are at work")
-    # At any moment between two heartbeats.
-    time.sleep(random.uniform(0.1, 0.3))
-    assert lab.leader() == leader, "an election before the fault"
-    begin = time.monotonic_ns()
-    fault(lab, lab.node(leader))
-    wait_until(lambda: all(prober.granted_since(begin) for prober in probers), lambda: f"locks are granted again: {lab.describe()}\n{lab.tail()}")
-    for prober in probers:
-        prober.until.set()
-        prober.join()
-        assert not prober.error, prober.error
+    with contextlib.ExitStack() as stack:
+        probers = [stack.enter_context(Prober(lab, f"{fault.__name__}-{number}-{at}", order)) for at, order in enumerate(orders)]
+        wait_until(lambda: all(len(prober.grants) > 10 for prober in probers), "the probers are at work")
+        # At any moment between two heartbeats.
+        time.sleep(random.uniform(0.1, 0.3))
+        assert lab.leader() == leader, "an election before the fault"
+        begin = time.monotonic_ns()
+        fault(lab, lab.node(leader))
+        # A signal or a cut takes a moment, and the old leader can still answer meanwhile.
+        failed = time.monotonic_ns()
+        wait_until(lambda: all(prober.granted_since(failed) for prober in probers), lambda: f"locks are granted again: {lab.describe()}\n{lab.tail()}")
+        times = [(prober.granted_since(failed) - begin) / 1e6 for prober in probers]
     come_back(lab, lab.node(leader))
     lab.wait_until_ready()
-    return [(prober.granted_since(begin) - begin) / 1e6 for prober in probers]
+    return times
 
 
 def describe(times):
