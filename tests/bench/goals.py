@@ -36,7 +36,7 @@ def list_rows(stack, peers, seconds, state):
                load(dlock, 64, "server"), load(start(Released), 64, "server"))
     else:
         print(f"{Released.program} is missing, so nothing is compared with 1.1.0.", file=sys.stderr)
-    # A lock is two operations. Even bare ctypes reaches only 0.88 of libdlock, so this ratio has no goal.
+    # A lock is two operations. Python takes leases and renews them in a thread, unlike the load of libdlock. So this ratio has no goal.
     yield "Python against libdlock, 1 thread", "none", lambda: 2 * measure_python(dlock, 1, 0, seconds), load(dlock, 1)
     if Etcd.name in peers:
         web, etcd = start(DlockWeb), start(EtcdGateway)
