@@ -115,7 +115,7 @@ def test_refusals_of_the_last_release_have_causes():
 def test_refusals_of_earlier_releases_have_causes():
     # At feature level 1, only a refusal shows that a restored cluster waits.
     check_causes(released(), tells_of_wait=False)
-    for level in 3, 4, 5:
+    for level in 3, 4, 5, 6, 7:
         check_causes(programs_of_level(level) / "dlockd")
 
 

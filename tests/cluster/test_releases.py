@@ -97,6 +97,11 @@ def test_a_cluster_of_1_3_0_is_upgraded_under_load():
     upgrade_under_load(programs_of_level(6) / "dlockd", 6)
 
 
+@takes_long
+def test_a_cluster_of_1_4_0_is_upgraded_under_load():
+    upgrade_under_load(programs_of_level(7) / "dlockd", 7)
+
+
 @needs_history
 def test_a_cluster_of_the_last_release_is_upgraded_under_load():
     upgrade_under_load(last_dlockd(), last_level())
