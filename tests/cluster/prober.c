@@ -8,7 +8,7 @@
 
 #include "dlock.h"
 
-/* Without a pause, the probers would keep the nodes busy, and the measurement is that of an idle cluster. */
+/* The failover is measured in an idle cluster. Without this pause, the probers would keep the nodes busy. */
 #define PAUSE_US 2000
 
 static uint64_t now_ns(void)
