@@ -1,45 +1,40 @@
 #include "processes.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
+#include <stdint.h>
+#include <string.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/os/pidfd.h"
 
-/* How many levels of cgroups below the unit's own cgroup are visited. */
-#define DEPTH_MAX 16
-/* At most this many pids are read from one cgroup. */
-#define LISTED_MAX 4096
-/* One pass signals at most this many processes of a cgroup, because it needs a descriptor for each. */
+/* A signal needs a descriptor for each process, so the processes of a cgroup get it in batches. */
 #define BATCH_MAX 256
-/* processes_kill gives up after this many passes over the cgroups. */
+/* processes_kill returns after this many passes over the cgroups, even if it still finds new processes. */
 #define PASSES_MAX 32
 
-/* A function that handles one cgroup, and returns how many processes it has found there. "argument" is the signal for
- * signal_here, and the session for count_here. */
-typedef size_t (*visitor)(int directory, int argument);
+/* One pass over a cgroup and all cgroups below it. */
+struct pass {
+        int signal; /* 0: none */
+        pid_t except_session;
+        uint64_t pid_sum; /* of the processes that were found. It tells whether two passes have found the same */
+        bool has_failed;  /* a cgroup could not be read, so it may have processes */
+};
 
-/* Opens the directory of a cgroup, or returns -1 if there is none. It tries several roots, because on a host with
- * cgroups version 1, systemd keeps its cgroups in a subdirectory of /sys/fs/cgroup. */
-static int open_cgroup(const char *cgroup)
+struct pids {
+        pid_t *all;
+        size_t count, capacity;
+};
+
+/* A cgroup that was removed has no processes. Neither has a threaded one, because its parent lists them. */
+static void note_error(struct pass *pass)
 {
-        static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };
-        char path[PATH_MAX + 64];
-        int fd = -1;
-
-        for (size_t i = 0; fd < 0 && i < ARRAY_SIZE(roots); i++) {
-                (void)snprintf(path, sizeof(path), "%s%s/cgroup.procs", roots[i], cgroup);
-                if (access(path, F_OK) < 0)
-                        continue;
-                (void)snprintf(path, sizeof(path), "%s%s", roots[i], cgroup);
-                fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        }
-        return fd;
+        if (errno != ENOENT && errno != ENODEV && errno != EOPNOTSUPP)
+                pass->has_failed = true;
 }
 
 static int compare_pids(const void *one, const void *two)
@@ -49,107 +44,132 @@ static int compare_pids(const void *one, const void *two)
         return (*a > *b) - (*a < *b);
 }
 
-/* Reads the pids of one cgroup, sorts them, and returns their number. */
-static size_t list_processes(int directory, pid_t *pids, size_t capacity)
+static int open_list(int directory)
 {
-        int fd = openat(directory, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+        return openat(directory, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+}
+
+/* Returns the pids that the cgroup has now, in order, and closes the descriptor from open_list. */
+static struct pids read_list(struct pass *pass, int fd)
+{
         _cleanup_fclose_ FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
-        size_t count = 0;
+        struct pids pids = { 0 };
         char line[32];
 
+        ARRAY_RESERVE(pids.all, pids.capacity, 1);
+        while (file && fgets(line, sizeof(line), file)) {
+                ARRAY_RESERVE(pids.all, pids.capacity, pids.count + 1);
+                pids.all[pids.count] = (pid_t)strtol(line, NULL, 10);
+                /* The kernel lists a process of another pid namespace as 0. Skip that, and process 1. */
+                if (pids.all[pids.count] > 1)
+                        pids.count++;
+        }
+        if (!file || ferror(file))
+                note_error(pass);
         if (!file)
                 cleanup_close(&fd);
-        while (file && count < capacity && fgets(line, sizeof(line), file)) {
-                pids[count] = (pid_t)strtol(line, NULL, 10);
-                /* The kernel lists a process of another pid namespace as 0. Skip that, and process 1. */
-                if (pids[count] > 1)
-                        count++;
-        }
-        qsort(pids, count, sizeof(*pids), compare_pids);
-        return count;
+        qsort(pids.all, pids.count, sizeof(pid_t), compare_pids);
+        return pids;
 }
 
-/* Signals the processes of one cgroup. A process may end, and an unrelated one may get its pid. So this opens a pidfd
- * for each pid, lists the cgroup again, and signals only the pids that are still in it. */
-static size_t signal_here(int directory, int number)
+/* A process may end, and an unrelated one may get its pid. So this opens a pidfd for each pid, lists the cgroup again,
+ * and signals only the pids that are still in it. Returns how many pids it has handled, which is at least one. */
+static size_t signal_batch(struct pass *pass, int directory, const pid_t *pids, size_t count)
 {
-        pid_t pids[BATCH_MAX], again[LISTED_MAX];
-        size_t count = list_processes(directory, pids, BATCH_MAX), found;
-        int fds[BATCH_MAX];
+        int fds[BATCH_MAX], list = open_list(directory);
+        struct pids again;
+        size_t opened;
 
-        for (size_t i = 0; i < count; i++)
-                fds[i] = pidfd_open(pids[i], 0);
-        found = list_processes(directory, again, LISTED_MAX);
-        for (size_t i = 0; i < count; i++) {
-                if (fds[i] >= 0 && bsearch(&pids[i], again, found, sizeof(*again), compare_pids))
-                        (void)pidfd_send_signal(fds[i], number, NULL, 0);
+        for (opened = 0; opened < count && opened < BATCH_MAX; opened++) {
+                fds[opened] = pidfd_open(pids[opened], 0);
+                if (fds[opened] < 0 && (errno == EMFILE || errno == ENFILE) && opened > 0)
+                        break;
+        }
+        again = read_list(pass, list);
+        for (size_t i = 0; i < opened; i++) {
+                if (fds[i] >= 0 && bsearch(&pids[i], again.all, again.count, sizeof(pid_t), compare_pids))
+                        (void)pidfd_send_signal(fds[i], pass->signal, NULL, 0);
                 cleanup_close(&fds[i]);
         }
-        return count;
+        free(again.all);
+        return opened;
 }
 
-/* Counts the processes of one cgroup that are outside the process session except_session. The process whose pid is
- * except_session is left out too, because it may just have been forked, and may not have called setsid(2) yet. */
-static size_t count_here(int directory, int except_session)
+/* The process whose pid is "session" may just have been forked, and may not have called setsid(2) yet. */
+static bool is_outside(pid_t pid, pid_t session)
 {
-        pid_t pids[LISTED_MAX];
-        size_t listed = list_processes(directory, pids, LISTED_MAX), count = 0;
+        pid_t own = getsid(pid);
 
-        if (except_session == 0)
-                return listed;
-        for (size_t i = 0; i < listed; i++) {
-                pid_t session = getsid(pids[i]);
-
-                if (session >= 0 && session != except_session && pids[i] != except_session)
-                        count++;
-        }
-        return count;
+        return own >= 0 ? own != session && pid != session : errno != ESRCH;
 }
 
-/* Calls the function "visit" for this cgroup and for all cgroups below it, and returns the sum of the results. It
- * closes the descriptor "directory". */
-static size_t visit_tree(int directory, visitor visit, int argument, int depth)
+static void visit_processes(struct pass *pass, int directory)
 {
-        DIR *entries = fdopendir(directory);
-        size_t count = visit(directory, argument);
+        struct pids pids = read_list(pass, open_list(directory));
+
+        for (size_t i = 0; i < pids.count; i++)
+                if (pass->except_session == 0 || is_outside(pids.all[i], pass->except_session))
+                        pass->pid_sum += (uint64_t)pids.all[i];
+        for (size_t done = 0; pass->signal != 0 && done < pids.count;)
+                done += signal_batch(pass, directory, pids.all + done, pids.count - done);
+        free(pids.all);
+}
+
+/* Returns false if the cgroup cannot be opened. */
+static bool visit_tree(struct pass *pass, int parent, const char *name)
+{
+        int directory = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        DIR *entries = directory >= 0 ? fdopendir(directory) : NULL;
 
         if (!entries) {
-                (void)close(directory);
-                return count;
+                note_error(pass);
+                cleanup_close(&directory);
+                return false;
         }
-        for (struct dirent *entry; depth < DEPTH_MAX && (entry = readdir(entries));) {
-                int below;
-
-                if (entry->d_name[0] == '.' || (entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN))
-                        continue;
-                below = openat(directory, entry->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-                if (below >= 0)
-                        count += visit_tree(below, visit, argument, depth + 1);
-        }
+        visit_processes(pass, directory);
+        for (const struct dirent *entry; (entry = readdir(entries));)
+                if (entry->d_type == DT_DIR && strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+                        (void)visit_tree(pass, directory, entry->d_name);
         (void)closedir(entries);
-        return count;
+        return true;
 }
 
-static size_t visit_cgroup(const char *cgroup, visitor visit, int argument)
+/* On a host with cgroups version 1, systemd keeps its cgroups in a subdirectory of /sys/fs/cgroup. */
+static struct pass visit_cgroup(const char *cgroup, struct pass pass)
 {
-        int directory = cgroup ? open_cgroup(cgroup) : -1;
+        static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };
+        char path[PATH_MAX + 64];
 
-        return directory < 0 ? 0 : visit_tree(directory, visit, argument, 0);
+        for (size_t i = 0; cgroup && i < ARRAY_SIZE(roots); i++) {
+                (void)snprintf(path, sizeof(path), "%s%s", roots[i], cgroup);
+                if (visit_tree(&pass, AT_FDCWD, path))
+                        break;
+        }
+        return pass;
 }
 
 bool processes_exist(const char *cgroup, pid_t except_session)
 {
-        return visit_cgroup(cgroup, count_here, except_session) > 0;
+        struct pass pass = visit_cgroup(cgroup, (struct pass){ .except_session = except_session });
+
+        return pass.pid_sum > 0 || pass.has_failed;
 }
 
 void processes_signal(const char *cgroup, int number)
 {
-        (void)visit_cgroup(cgroup, signal_here, number);
+        (void)visit_cgroup(cgroup, (struct pass){ .signal = number });
 }
 
+/* Processes that hang on a disk stay in the cgroup. More passes over them would only delay the kill of other units. */
 void processes_kill(const char *cgroup)
 {
-        for (int pass = 0; pass < PASSES_MAX; pass++)
-                if (visit_cgroup(cgroup, signal_here, SIGKILL) == 0)
+        uint64_t before = 0;
+
+        for (int count = 0; count < PASSES_MAX; count++) {
+                uint64_t pid_sum = visit_cgroup(cgroup, (struct pass){ .signal = SIGKILL }).pid_sum;
+
+                if (pid_sum == before)
                         return;
+                before = pid_sum;
+        }
 }
