@@ -47,7 +47,7 @@ int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
         if (r < 0)
                 return r;
         r = of_user ? libsystemd.sd_bus_open_user(&bus) : libsystemd.sd_bus_open_system(&bus);
-        while (r >= 0 && (r = libsystemd.sd_bus_is_ready(bus)) == 0) {
+        while (r >= 0 && end_us != BUS_NO_WAIT && (r = libsystemd.sd_bus_is_ready(bus)) == 0) {
                 uint64_t now = bus_now_us();
 
                 if (now >= end_us)

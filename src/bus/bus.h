@@ -13,7 +13,8 @@
  * command. */
 /* clang-format off */
 #define LIBSYSTEMD(DO) \
-        DO(sd_bus_call) DO(sd_bus_close_unref) DO(sd_bus_get_fd) \
+        DO(sd_bus_call) DO(sd_bus_call_async) DO(sd_bus_close_unref) DO(sd_bus_get_fd) \
+        DO(sd_bus_message_get_errno) DO(sd_bus_message_ref) DO(sd_bus_slot_unref) \
         DO(sd_bus_is_open) DO(sd_bus_is_ready) DO(sd_bus_match_signal_async) DO(sd_bus_message_append) \
         DO(sd_bus_message_close_container) DO(sd_bus_message_enter_container) \
         DO(sd_bus_message_new_method_call) DO(sd_bus_message_open_container) DO(sd_bus_message_peek_type) \
@@ -34,4 +35,5 @@ extern struct libsystemd libsystemd;
 uint64_t bus_now_us(void); /* CLOCK_MONOTONIC */
 /* Connects to the system bus. If of_user is true, it connects to the calling user's bus instead, as "systemctl --user"
  * does. It gives up when bus_now_us() reaches end_us. Returns 0 or -errno. */
+#define BUS_NO_WAIT 0 /* as end_us, for a caller that makes only asynchronous calls */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus);

@@ -12,6 +12,7 @@
 #define MANAGER BUS_SYSTEMD ".Manager"
 #define PROPERTIES "org.freedesktop.DBus.Properties"
 #define AUTO_RESTART "auto-restart"
+#define MEANWHILE_US 50000
 
 struct followed_unit {
         struct followed_unit *next;
@@ -66,13 +67,53 @@ static int begin_call(struct systemd *systemd, const char *unit, const char *met
         if (r == 0 && systemd->bus && libsystemd.sd_bus_is_open(systemd->bus) <= 0)
                 systemd_done(systemd);
         if (r == 0 && !systemd->bus)
-                r = bus_open(false, find_end_us(systemd, bus_now_us()), &systemd->bus);
+                r = bus_open(false, systemd->meanwhile ? BUS_NO_WAIT : find_end_us(systemd, bus_now_us()),
+                             &systemd->bus);
         if (r >= 0 && unit)
                 r = libsystemd.sd_bus_path_encode(ROOT "/unit", unit, &path);
         if (r < 0)
                 return r;
         return libsystemd.sd_bus_message_new_method_call(systemd->bus, ret_call, BUS_SYSTEMD, unit ? path : ROOT,
                                                          strcmp(method, "Get") == 0 ? PROPERTIES : MANAGER, method);
+}
+
+static int keep_reply(sd_bus_message *reply, void *data, _unused_ sd_bus_error *error)
+{
+        *(sd_bus_message **)data = libsystemd.sd_bus_message_ref(reply);
+        return 1;
+}
+
+/* Takes one step of the wait for a reply. */
+static int work_or_wait(struct systemd *systemd)
+{
+        uint64_t now_us = bus_now_us();
+        int r;
+
+        if (now_us >= systemd->meanwhile_us) {
+                if (systemd->meanwhile_us != 0 && !systemd->meanwhile(systemd->data))
+                        return -ECANCELED;
+                now_us = bus_now_us();
+                systemd->meanwhile_us = now_us + MEANWHILE_US;
+        }
+        r = libsystemd.sd_bus_process(systemd->bus, NULL);
+        return r == 0 ? libsystemd.sd_bus_wait(systemd->bus, systemd->meanwhile_us - now_us) : r;
+}
+
+/* Works like sd_bus_call, but runs systemd->meanwhile. */
+static int call_and_work(struct systemd *systemd, sd_bus_message *call, uint64_t end_us, sd_bus_message **ret_reply)
+{
+        _cleanup_message_ sd_bus_message *reply = NULL;
+        sd_bus_slot *slot = NULL;
+        int r = libsystemd.sd_bus_call_async(systemd->bus, &slot, call, keep_reply, (void *)&reply, UINT64_MAX);
+
+        while (r >= 0 && !reply)
+                r = bus_now_us() < end_us ? work_or_wait(systemd) : -ETIMEDOUT;
+        (void)libsystemd.sd_bus_slot_unref(slot);
+        if (r >= 0)
+                r = -libsystemd.sd_bus_message_get_errno(reply);
+        if (r >= 0 && ret_reply)
+                *ret_reply = TAKE_POINTER(reply);
+        return r;
 }
 
 /* Sends a message from begin_call, and waits for the reply. ret_reply may be NULL. */
@@ -82,6 +123,8 @@ static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_messag
 
         if (now_us >= end_us)
                 return -ETIMEDOUT;
+        if (systemd->meanwhile)
+                return call_and_work(systemd, call, end_us, ret_reply);
         return libsystemd.sd_bus_call(systemd->bus, call, end_us - now_us, NULL, ret_reply);
 }
 

@@ -19,6 +19,11 @@ struct systemd {
         int error;            /* 0, or the -errno of the call that failed */
         struct sd_bus *bus;
         struct followed_unit *followed; /* the units whose signals this connection receives */
+        /* For a caller with work that cannot wait for a slow bus. During its calls, this function runs every 50 ms, and
+         * must make no call itself. If it returns false, the call fails with ECANCELED. It may be NULL. */
+        bool (*meanwhile)(void *data);
+        void *data;
+        uint64_t meanwhile_us; /* when it runs next; 0: 50 ms after the next call begins */
 };
 
 enum unit_phase {
