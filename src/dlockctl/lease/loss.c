@@ -1,0 +1,49 @@
+#include "loss.h"
+
+#include "base/os/clock.h"
+
+#define ANSWER_MS 1000
+/* A node tells the lock-delay only on a page without holders. Of a shared lock, that is the page after the last one.
+ * UINT64_MAX has another meaning in the protocol. */
+#define AFTER_ALL_HOLDERS (UINT64_MAX - 1)
+#define RESERVE_MS_MAX 250U
+
+void loss_ask(struct loss *loss, const struct lease *lease, uint64_t token)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
+                                               .lock = lease->lock,
+                                               .after_token = loss->is_gone ? AFTER_ALL_HOLDERS : token - 1,
+                                               .timeout_ms = ANSWER_MS };
+        int64_t id;
+
+        if (!lease->dlock || loss->question != 0 || clock_boottime_ms() < loss->ask_ms)
+                return;
+        id = dlock_submit(lease->dlock, &request);
+        loss->question = id > 0 ? (uint64_t)id : 0;
+        loss->token = token;
+        loss->ask_ms = clock_boottime_ms() + LOSS_ASK_MS;
+}
+
+bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
+{
+        if (answer->id != loss->question)
+                return false;
+        loss->question = 0;
+        /* A node that has not applied the grant yet does not list the hold either. */
+        if ((answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) || answer->index < loss->token ||
+            answer->token == loss->token)
+                return true;
+        loss->is_gone = true;
+        if (answer->count > 0)
+                loss->ask_ms = 0;
+        else
+                loss->free_ms = MIN(loss->free_ms ?: UINT64_MAX, clock_boottime_ms() + answer->free_in_ms);
+        return true;
+}
+
+/* The lock-delay of a service is only the margin longer than its time to stop. The other half of that margin is for the
+ * news of the loss to arrive. */
+uint64_t loss_kill_ms(const struct loss *loss, const struct lease_times *times)
+{
+        return loss->free_ms != 0 ? loss->free_ms - MIN(times->margin_ms / 2, RESERVE_MS_MAX) : UINT64_MAX;
+}
