@@ -61,6 +61,11 @@ static int call(_unused_ sd_bus *bus, _unused_ sd_bus_message *message, uint64_t
 
 static struct bound bound;
 
+static bool look(void)
+{
+        return bound_look(&bound, NULL, NULL);
+}
+
 static void set_up(void)
 {
         libsystemd = (struct libsystemd){ .sd_bus_open_system = open_bus,
@@ -71,7 +76,7 @@ static void set_up(void)
                                           .sd_bus_message_new_method_call = new_call,
                                           .sd_bus_message_append = append,
                                           .sd_bus_call = call };
-        bound_begin(&bound, "dlock-hold@app.service", 60000);
+        bound_begin(&bound, "dlock-hold@app.service");
 }
 
 static void tear_down(void)
@@ -83,24 +88,20 @@ FIXTURE(set_up, tear_down)
 
 TEST(a_hold_keeps_its_connection_after_a_timeout_and_replaces_a_closed_one)
 {
-        ck_assert(!bound_look(&bound) && !bound_look(&bound) && fake.opened == 1);
+        ck_assert(!look() && !look() && fake.opened == 1);
         ck_assert_str_eq(bound.problem, PROBLEM "no answer from systemd: Connection timed out");
         fake.is_open = false;
         fake.refuses = true;
-        ck_assert(!bound_look(&bound));
+        ck_assert(!look());
         ck_assert_str_eq(bound.problem, PROBLEM "no connection to the system bus: Connection refused");
         fake.refuses = false;
-        ck_assert(!bound_look(&bound) && fake.opened == 2);
+        ck_assert(!look() && fake.opened == 2);
 }
 
-TEST(no_call_waits_beyond_the_end_of_a_look)
+TEST(no_call_waits_beyond_the_deadline_of_all_calls)
 {
-        uint64_t begin_us = bus_now_us();
+        struct systemd systemd = { .patience_ms = 60000, .end_us = bus_now_us() + 30000000 };
 
-        ck_assert(!bound_look(&bound));
-        ck_assert(bound.systemd.end_us >= begin_us + 60000000 && bound.systemd.end_us <= bus_now_us() + 60000000);
-        bound.systemd.error = 0;
-        bound.systemd.end_us = bus_now_us() + 30000000;
-        ck_assert(!unit_has(&bound.systemd, "app.service", "ActiveState", "active"));
+        ck_assert(!unit_has(&systemd, "app.service", "ActiveState", "active"));
         ck_assert(fake.timeout_us > 0 && fake.timeout_us <= 30000000);
 }

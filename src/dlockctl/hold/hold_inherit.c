@@ -36,7 +36,7 @@ static void adopt_times(struct hold *hold, const struct dlock_row *row)
         times->grace_ms = MIN(times->grace_ms, row->ttl_ms / 4);
         if (row->lock_delay_ms >= times->margin_ms)
                 times->grace_ms = MIN(times->grace_ms, row->lock_delay_ms - times->margin_ms);
-        hold->bound.patience_ms = MIN(hold->bound.patience_ms, times->margin_ms);
+        hold->patience_ms = MIN(hold->patience_ms, times->margin_ms);
 }
 
 static bool renew_lease(struct hold *hold)
@@ -66,7 +66,7 @@ static bool renew_lease(struct hold *hold)
 
 static bool wait_to_be_main(struct hold *hold)
 {
-        _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = hold->bound.patience_ms };
+        _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = hold->patience_ms };
         uint64_t end_ms = clock_boottime_ms() + ANSWER_MS;
 
         while (unit_get_number(&systemd, hold->bound.unit, "Service.MainPID") != (uint64_t)getpid()) {
@@ -90,7 +90,7 @@ static bool run_heir(struct hold *hold, int old, int pipe)
             !wait_to_be_main(hold))
                 return false;
         (void)pidfd_send_signal(old, SIGKILL, NULL, 0);
-        (void)poll(&(struct pollfd){ .fd = old, .events = POLLIN }, 1, (int)hold->bound.patience_ms);
+        (void)poll(&(struct pollfd){ .fd = old, .events = POLLIN }, 1, (int)hold->patience_ms);
         hold->granted_ms = clock_boottime_ms();
         /* A maintenance without the supervisor goes on. */
         hold->was_watched = true;
