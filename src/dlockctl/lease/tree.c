@@ -539,5 +539,6 @@ bool tree_is_empty(struct tree *tree)
         for (size_t i = 0; i < children.count; i++)
                 count += is_child(&children.items[i]) && !is_tunnel(&children.items[i]);
         list_done(&children);
-        return count <= tree->spared.count;
+        /* This process has children, so an empty list means that /proc could not be read. */
+        return count > 0 && count <= tree->spared.count;
 }
