@@ -1,16 +1,22 @@
 /* filtered.c - runs a program as systemd does with SystemCallFilter=~@privileged @resources: it dies of SIGSYS if it
- * calls one of these. */
+ * calls one of these. $FORBID_MEMLOCK adds @memlock. */
 #include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define MEMLOCK_COUNT 3 /* the first of the list */
+
 static const unsigned int forbidden[] = {
+        SYS_mlock,
+        SYS_mlock2,
+        SYS_mlockall,
         SYS_acct,
         SYS_adjtimex,
         SYS_bpf,
@@ -68,6 +74,8 @@ int main(int argc, char **argv)
                 filter[2 * i + 1] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, forbidden[i], 0, 1);
                 filter[2 * i + 2] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS);
         }
+        for (size_t i = 0; i < MEMLOCK_COUNT && !getenv("FORBID_MEMLOCK"); i++)
+                filter[2 * i + 2].k = SECCOMP_RET_ALLOW;
         filter[2 * COUNT + 1] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
         if (argc > 1 && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
             prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0)

@@ -1,0 +1,149 @@
+"""What a holder must not assume about its machine: see SAFETY.md. system/vm.py shows the same on a virtual machine."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import resource
+import signal
+import subprocess
+import time
+
+from commands import tool
+from holds import Hold
+from kinds import needs_root, takes_long
+from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster, wait_until
+from outcomes import Skipped
+from runs import CGROUPS, LOST, UNKNOWN, Run, environment_of, keeps, owner
+from slow_bus import SlowBus
+
+DEAF = ("sh", "-c", 'trap "" TERM; echo $$ >"$PIDS"; exec sleep 600')
+# The work would outlast the test if it got its whole time to stop.
+LONG_STOP = ("--ttl", "1h", "--kill-after", "10min", "--lock-delay", "1s")
+HOLD, APP = "dlock-hold@job.service", "job.service"
+
+
+def break_now(cluster, lock="job"):
+    """Of the first holder."""
+    token = json.loads(tool(cluster, "--json", "show", lock)[1])["token"]
+    assert tool(cluster, "break", "--now", "--token", str(token), "--reason", "test", lock)[0] == 0
+
+
+def stall_through_lock_delay(cluster, pid, *mode):
+    os.kill(pid, signal.SIGSTOP)
+    break_now(cluster)
+    assert tool(cluster, "--client", "next", "preempt", "--wait", *mode, "job")[0] == 0
+    os.kill(pid, signal.SIGCONT)
+
+
+# --- the lock-delay (T21) ---
+
+
+def test_a_run_that_has_missed_its_lock_delay_starts_on_lost_and_kills_at_once():
+    for mode in (), ("--shared",), ("--slots", "2"):
+        with Cluster(followers=0) as cluster, Run(cluster, *LONG_STOP, *mode, "--on-lost", 'echo >"$D/ready"', "job", *DEAF) as job:
+            job.wait_for_pids(1)
+            stall_through_lock_delay(cluster, job.guardian(), *mode)
+            assert job.finish(PATIENCE / 3)[0] == LOST and (cluster.directory / "ready").exists()
+
+
+def test_a_run_keeps_its_time_to_stop_also_beside_other_holders():
+    for mode in (), ("--shared",):
+        with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "1h", "--kill-after", "2500ms", *mode, "job", *DEAF) as job:
+            job.wait_for_pids(1)
+            assert not mode or tool(cluster, "--client", "other", "preempt", *mode, "job")[0] == 0
+            begin = time.monotonic()
+            break_now(cluster)
+            assert job.finish()[0] == LOST and time.monotonic() - begin >= 2.5
+
+
+def test_a_script_that_outlives_its_lease_does_not_skip_the_lock_delay():
+    script = 'trap "" TERM; "$DLOCKCTL" lock --hold-for $$ --ttl 4s --lock-delay 10min job && echo held && exec cat'
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+    with Cluster(followers=0) as cluster, subprocess.Popen(["sh", "-c", script], env=environment_of(cluster), **pipes) as shell:
+        assert b"held\n" in shell.stdout
+        tool(cluster, "break", "--reason", "test", "job")
+        wait_until(lambda: not owner(cluster), "the lease has ended")
+        assert json.loads(tool(cluster, "--json", "show", "job")[1])["free_in_ms"]
+
+
+# --- memory (T20) ---
+
+
+def has_locked_code(pid):
+    """Its program and libc."""
+    flags = re.findall(r" r-xp .*/(?:dlockctl|libc\.so.*)\n(?s:.*?)VmFlags:(.*)", pathlib.Path(f"/proc/{pid}/smaps").read_text())
+    return len(flags) == 2 and all("lo" in each.split() for each in flags)
+
+
+@needs_root
+def test_a_guardian_and_a_hold_lock_their_memory_within_the_usual_limit():
+    usual = ("prlimit", f"--memlock={8 << 20}", "setpriv", "--bounding-set=-ipc_lock", BUILD / "tests/filtered", DLOCKCTL)
+    with Cluster(followers=0) as cluster, Run(cluster, "job", *DEAF, program=usual) as job, Hold(cluster, "other") as hold:
+        job.wait_for_pids(1)
+        hold.line()
+        wait_until(lambda: has_locked_code(job.guardian()) and has_locked_code(hold.process.pid), "the memory is locked")
+
+
+def test_a_run_goes_on_if_it_must_not_lock_memory():
+    with Cluster(followers=0) as cluster:
+        for way in ({"program": ("env", "FORBID_MEMLOCK=1", BUILD / "tests/filtered", DLOCKCTL)},
+                    {"preexec_fn": lambda: resource.setrlimit(resource.RLIMIT_MEMLOCK, (0, 0))}):
+            with Run(cluster, "job", "sleep", "0.6", **way) as job:
+                assert job.finish() == (0, "", "")
+
+
+# --- a slow bus (V8, V21) ---
+
+
+@contextlib.contextmanager
+def added_service(*options):
+    """(cluster, bus, hold, the service's process). As in "service add", the service is bound only after the grant. From then on the bus is silent."""
+    root = next((root for root in CGROUPS if os.access(f"{root}/cgroup.procs", os.W_OK)), None)
+    if not root:
+        raise Skipped("it needs the right to make a cgroup")
+    cgroup = pathlib.Path(root, f"dlock-test-{os.getpid()}-{time.monotonic_ns()}")
+    with Cluster(followers=0) as cluster, contextlib.ExitStack() as stack:
+        cgroup.mkdir()
+        stack.callback(cgroup.rmdir)
+        app = stack.enter_context(subprocess.Popen(["sleep", "600"]))
+        stack.callback(app.kill)
+        (cgroup / "cgroup.procs").write_text(str(app.pid))
+        bus = SlowBus(cluster.directory / "bus")
+        bus.properties = {(HOLD, "ActiveState"): "activating", (APP, "ActiveState"): "active", (APP, "ControlGroup"): f"/{cgroup.name}"}
+        environment = environment_of(cluster, DBUS_SYSTEM_BUS_ADDRESS=bus.address, SERVICE="--ttl 10s", RUNTIME_DIRECTORY=str(cluster.directory))
+        hold = stack.enter_context(Hold(cluster, "--unit", HOLD, *options, "job", notifies=True, environment=environment))
+        hold.wait_for("READY")
+        bus.is_awake.clear()
+        bus.properties |= {(HOLD, "ActiveState"): "deactivating", (HOLD, "PropagatesStopTo"): APP}
+        yield cluster, bus, hold, app
+
+
+@needs_root
+def test_a_hold_that_has_missed_its_lock_delay_kills_at_once_without_systemd():
+    with added_service(*LONG_STOP) as (cluster, _, hold, app):
+        stall_through_lock_delay(cluster, hold.process.pid)
+        assert app.wait(PATIENCE / 4) == -signal.SIGKILL
+
+
+@needs_root
+def test_a_hold_renews_during_a_slow_look_and_releases_only_after_it_has_seen_the_stop():
+    with added_service("--ttl", "6s") as (cluster, bus, hold, app):
+        hold.process.terminate()
+        assert keeps(cluster, 7) and app.poll() is None
+        app.kill()
+        # Meanwhile a question times out. The cgroup is empty, but other units may have been bound.
+        assert keeps(cluster, 5)
+        bus.properties[APP, "ActiveState"], bus.delay_s = "inactive", 0.1
+        bus.is_awake.set()
+        assert hold.end()[0] == 0 and not owner(cluster)
+
+
+@takes_long
+def test_a_hold_whose_bus_stays_dead_ends_without_a_release():
+    with added_service("--ttl", "1h") as (cluster, _, hold, app):
+        app.kill()
+        hold.process.terminate()
+        hold.process.wait(40 + PATIENCE)
+        status, _, error = hold.end()
+        assert status == UNKNOWN and "job is not released" in error and owner(cluster)
