@@ -16,6 +16,7 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "base/text.h"
+#include "base/os/memory.h"
 #include "config/reader.h"
 #include "dlockd/daemon.h"
 #include "dlockd/dev.h"
@@ -473,6 +474,8 @@ int main(int argc, char **argv)
         if (r >= 0)
                 return r;
         diag_set_level((enum diag_level)config.log_level);
+        /* A node that stalls costs the clients of its host their leases. */
+        memory_lock(MEMORY_CODE);
         r = open_sockets(&config, &clients, &peers) < 0 ? EXIT_FAILURE : daemon_run(&config, arguments.directory, &clients, &peers);
         listen_close(&clients);
         listen_close(&peers);
