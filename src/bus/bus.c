@@ -12,7 +12,7 @@ struct libsystemd libsystemd;
 
 /* Fills the struct libsystemd, unless an earlier call has done so. The array "names" and the struct are both made from
  * the list LIBSYSTEMD, so they have the same order. Returns -ELIBACC if the library or a function is missing. */
-static int load_libsystemd(void)
+int bus_load(void)
 {
 #define NAME(name) #name,
         static const char *const names[] = { LIBSYSTEMD(NAME) };
@@ -42,7 +42,7 @@ uint64_t bus_now_us(void)
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
 {
         sd_bus *bus = NULL;
-        int r = load_libsystemd();
+        int r = bus_load();
 
         if (r < 0)
                 return r;

@@ -32,6 +32,8 @@ struct libsystemd {
 /* The pointers are NULL until bus_open has loaded the library. */
 extern struct libsystemd libsystemd;
 
+/* Loads the library ahead of bus_open, so that memory_lock finds it. Returns 0 or -errno. */
+int bus_load(void);
 uint64_t bus_now_us(void); /* CLOCK_MONOTONIC */
 /* Connects to the system bus. If of_user is true, it connects to the calling user's bus instead, as "systemctl --user"
  * does. It gives up when bus_now_us() reaches end_us. Returns 0 or -errno. */

@@ -14,7 +14,7 @@ from holds import Hold
 from kinds import needs_root, takes_long
 from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster, wait_until
 from outcomes import Skipped
-from runs import CGROUPS, LOST, UNKNOWN, Run, environment_of, keeps, owner
+from runs import CGROUPS, LOST, UNKNOWN, Run, environment_of, keeps, now_ns, owner
 from slow_bus import SlowBus
 
 DEAF = ("sh", "-c", 'trap "" TERM; echo $$ >"$PIDS"; exec sleep 600')
@@ -124,6 +124,9 @@ def test_a_hold_that_has_missed_its_lock_delay_kills_at_once_without_systemd():
     with added_service(*LONG_STOP) as (cluster, _, hold, app):
         stall_through_lock_delay(cluster, hold.process.pid)
         assert app.wait(PATIENCE / 4) == -signal.SIGKILL
+        # The supervisor and the address follow this deadline.
+        deadline_ms = int((cluster.directory / "dlock-hold@job.hold").read_text().split()[3])
+        assert deadline_ms < now_ns() / 1e6 + 1000
 
 
 @needs_root

@@ -1,5 +1,6 @@
 """A holder with a slow bus (V8, V21), and with processes that hang on a disk (V22)."""
 import contextlib
+import re
 import subprocess
 import time
 
@@ -91,3 +92,12 @@ def test_processes_that_hang_on_a_disk_shield_no_other(labs):
             assert a.out("pgrep -cxf 'sleep 999'", check=False) == "0"
         finally:
             a.run("fsfreeze --unfreeze /mnt")
+
+
+def test_the_hold_and_the_supervisor_lock_all_their_code(labs):
+    host = one_host(labs)
+    write_units([host], app=STUBBORN)
+    add([host], APP)
+    for unit in "dlock-hold@app", APP.supervisor:
+        flags = dict(re.findall(r" r-xp .*/([^/.\n]+).*\n(?s:.*?)VmFlags:(.*)", host.read(f"/proc/{host.unit(unit, 'MainPID')}/smaps")))
+        assert "libsystemd" in flags and all("lo" in each.split() for each in flags.values()), (unit, flags)

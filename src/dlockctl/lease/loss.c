@@ -21,11 +21,15 @@ void loss_ask(struct loss *loss, const struct lease *lease, uint64_t token)
         id = dlock_submit(lease->dlock, &request);
         loss->question = id > 0 ? (uint64_t)id : 0;
         loss->token = token;
+        loss->delay_ms = lease->times->lock_delay_ms;
         loss->ask_ms = clock_boottime_ms() + LOSS_ASK_MS;
 }
 
 bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
 {
+        /* A longer delay is that of another holder. */
+        uint32_t left_ms = MIN(answer->free_in_ms, loss->delay_ms);
+
         if (answer->id != loss->question)
                 return false;
         loss->question = 0;
@@ -37,7 +41,7 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         if (answer->count > 0)
                 loss->ask_ms = 0;
         else
-                loss->free_ms = MIN(loss->free_ms ?: UINT64_MAX, clock_boottime_ms() + answer->free_in_ms);
+                loss->free_ms = MIN(loss->free_ms ?: UINT64_MAX, clock_boottime_ms() + left_ms);
         return true;
 }
 

@@ -11,6 +11,7 @@
 /* It begins as all zero. */
 struct loss {
         uint64_t token;
+        uint32_t delay_ms;
         uint64_t question; /* the id of the request that has no answer yet; 0: none */
         uint64_t ask_ms;   /* when the next question is due */
         bool is_gone;      /* the cluster no longer lists the hold */
