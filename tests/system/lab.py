@@ -154,6 +154,14 @@ class Host:
         os.kill(self.leader, signal.SIGKILL)
         self._wait_off()
 
+    def end(self):
+        if self.nspawn is not None and self.nspawn.poll() is None:
+            if self.leader:
+                os.kill(self.leader, signal.SIGKILL)
+            else:
+                self.nspawn.kill()
+            self.nspawn.wait()
+
     def poweroff(self):
         os.kill(self.leader, signal.SIGRTMIN + 4)
         self._wait_off()
@@ -242,7 +250,7 @@ class Host:
 class Lab:
     """The hosts of one test; a context manager that ends them."""
 
-    def __init__(self, directory, ground, names):
+    def __init__(self, directory, ground, names, kinds=None):
         self.directory, self.ground = directory, ground
         self.cgroup = f"{enclosure.cgroup_name(directory.parent)}/{directory.name}"
         self.addresses = {name: f"10.77.0.{number}" for number, name in enumerate(names, 1)}
@@ -250,12 +258,12 @@ class Lab:
         self.cut_off = frozenset()  # hosts that reach no other host
         directory.mkdir()
         for number, name in enumerate(names, 1):
-            self.hosts.append(Host(self, number, name))
+            self.hosts.append((kinds or {}).get(name, Host)(self, number, name))
 
     def boot(self):
         for host in self.hosts:
             host.launch()
-        self.each(Host.wait_booted)
+        self.each(lambda host: host.wait_booted())
 
     def each(self, action):
         """action(host) of all hosts at once."""
@@ -275,12 +283,7 @@ class Lab:
 
     def end(self):
         for host in self.hosts:
-            if host.nspawn is not None and host.nspawn.poll() is None:
-                if host.leader:
-                    os.kill(host.leader, signal.SIGKILL)
-                else:
-                    host.nspawn.kill()
-                host.nspawn.wait()
+            host.end()
         self.heal()
         enclosure.remove_cgroups(self.cgroup)
         shutil.rmtree(self.directory, ignore_errors=True)

@@ -33,6 +33,8 @@ LAYERS = {
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
     "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),
+    "vm": ("linux-image-amd64 initramfs-tools zstd udev apparmor openssh-server e2fsprogs cryptsetup lvm2 drbd-utils"
+           + (" systemd-cryptsetup" if SUITE == "trixie" else ""), "ssh"),
     "containers": ("docker.io docker-compose podman busybox-static" + (" docker-cli" if SUITE == "trixie" else ""),
                    "docker docker.socket containerd podman.socket podman podman-restart podman-auto-update "
                    "podman-auto-update.timer"),
