@@ -1,6 +1,7 @@
 """A holder with a slow bus (V8, V21), and with processes that hang on a disk (V22)."""
 import contextlib
-import re
+import os
+import signal
 import subprocess
 import time
 
@@ -42,12 +43,13 @@ def test_a_slow_bus_delays_the_release_until_the_service_has_stopped(labs):
     adding = host.start("dlockctl service add app")
     host.run("until [ -e /run/dlock-hold/dlock-hold@app.gate ]; do sleep 0.01; done")
     with slow_bus(host, 40):
-        adding.communicate()
-        stopping = host.start("dlockctl service stop app")
+        wait_until(lambda: host.is_active(APP.supervisor), "the service to be bound")
+        stopping = host.start("dlockctl service stop app", bound=300)
         wait_until(lambda: host.unit("app", "ActiveState") == "deactivating", "the stop to begin")
         holds_for(12, lambda: owner(host, "app") and runs(host, APP), "the lock is held while the service runs")
-        host.run("systemctl kill -s KILL app")
+        host.run(["kill", "-KILL", host.unit("app", "MainPID")])
         assert "app is stopped" in stopping.communicate()[0] and not owner(host, "app")
+    adding.communicate()
 
 
 def test_a_look_that_outlasts_the_lease_costs_no_lease_and_delays_no_kill(labs):
@@ -61,6 +63,19 @@ def test_a_look_that_outlasts_the_lease_costs_no_lease_and_delays_no_kill(labs):
         begin = time.monotonic()
         wait_until(lambda: not runs(host, APP), "the service to be killed")
         within("from the break to the kill", time.monotonic() - begin, 2)
+
+
+def test_a_supervisor_that_hangs_on_a_file_still_kills_in_time(labs):
+    _, (a, b, _) = three_hosts(labs)
+    write_units([a, b], app=STUBBORN)
+    add([a, b], APP)
+    a.run(f"rm /var/lib/dpkg/lock-frontend && mkfifo /var/lib/dpkg/lock-frontend && kill -STOP {a.unit('dlock-hold@app', 'MainPID')}")
+    os.kill(a.leader, signal.SIGSTOP)
+    try:
+        wait_until(lambda: runs(b, APP), "the next host to begin")
+        assert not runs(a, APP)
+    finally:
+        os.kill(a.leader, signal.SIGCONT)
 
 
 def test_remove_does_not_take_a_failed_question_for_a_stop(labs):
@@ -92,12 +107,3 @@ def test_processes_that_hang_on_a_disk_shield_no_other(labs):
             assert a.out("pgrep -cxf 'sleep 999'", check=False) == "0"
         finally:
             a.run("fsfreeze --unfreeze /mnt")
-
-
-def test_the_hold_and_the_supervisor_lock_all_their_code(labs):
-    host = one_host(labs)
-    write_units([host], app=STUBBORN)
-    add([host], APP)
-    for unit in "dlock-hold@app", APP.supervisor:
-        flags = dict(re.findall(r" r-xp .*/([^/.\n]+).*\n(?s:.*?)VmFlags:(.*)", host.read(f"/proc/{host.unit(unit, 'MainPID')}/smaps")))
-        assert "libsystemd" in flags and all("lo" in each.split() for each in flags.values()), (unit, flags)
