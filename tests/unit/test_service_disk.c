@@ -29,10 +29,27 @@ static bool is_guarded_with(const char *property, const char *value)
         return is_guarded;
 }
 
+static const char *write_unit(const char *source)
+{
+        int fd = memfd_create("unit", 0);
+
+        ck_assert(dprintf(fd, "[Mount]\n#What=/dev/old\nWhat=%s\n", source) > 0);
+        return phrase("/proc/self/fd/%d", fd);
+}
+
+TEST(a_helper_is_known_by_the_order_that_its_mount_states)
+{
+        const struct group group = { { "app.service", "srv.mount", "helper.service" }, .count = 3 };
+
+        fake_set("srv.mount", "After", "helper.service");
+        ck_assert(!group_is_program(&fake_systemd, &group, "helper.service"));
+        ck_assert(group_is_program(&fake_systemd, &group, "app.service"));
+}
+
 TEST(a_device_that_the_host_mounts_at_boot_is_no_shared_disk)
 {
         const char *device = phrase("/tmp/dlock-device-%d", getpid());
-        bool by_hand, at_boot, from_ours, in_group;
+        bool by_hand, at_boot, from_ours, in_group, as_configured, on_top;
 
         /* No driver has this number. */
         if (mknod(device, S_IFBLK | 0600, makedev(0, 1)) < 0)
@@ -45,8 +62,10 @@ TEST(a_device_that_the_host_mounts_at_boot_is_no_shared_disk)
         fake_set("pool.mount", "WantedBy", "local-fs.target");
         from_ours = is_guarded_with("Requires", "srv.mount");
         in_group = is_guarded_with("StopPropagatedFrom", "dlock-hold@app.service");
+        as_configured = is_guarded_with("FragmentPath", write_unit(device));
+        on_top = is_guarded_with("FragmentPath", write_unit("tmpfs"));
         ck_assert_int_eq(unlink(device), 0);
-        ck_assert(by_hand && !at_boot && from_ours && in_group);
+        ck_assert(by_hand && !at_boot && from_ours && in_group && !as_configured && on_top);
 }
 
 TEST(only_a_mount_that_somebody_has_added_by_hand_ends_with_the_service)
