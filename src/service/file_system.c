@@ -50,6 +50,22 @@ static char *list_mounts(struct file_system *system, pid_t pid, const char *devi
         return ids;
 }
 
+/* Returns the ids of the other mounts that the process sees below those in the list "ids", at any depth. A file that
+ * was opened through one of them keeps it busy, and with it the disk. A mount can be listed before its parent. */
+static char *list_mounts_below(pid_t pid, const char *ids)
+{
+        _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
+        char *all = phrase("%s", ids), id[16], parent[16];
+
+        for (size_t known = 0; file && known < strlen(all) && fseek(file, 0, SEEK_SET) == 0;) {
+                known = strlen(all);
+                while (fscanf(file, "%15s %15s %*[^\n]", id, parent) == 2)
+                        if (strstr(all, phrase(" %s ", parent)) && !strstr(all, phrase(" %s ", id)))
+                                phrase_add(&all, " %s ", id);
+        }
+        return all + strlen(ids);
+}
+
 /* Lists the Unix sockets that are bound to a path on the file system with this device number. Such a socket keeps the
  * file system busy, but its descriptor does not show the path. So this function asks sock_diag(7), which covers only
  * the network namespace of the host.
@@ -147,8 +163,11 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         /* A major number of 0 means a btrfs (list_mounts). Its subvolumes have other device numbers, so their files are
          * recognized by the ids of the mounts instead. Take the ids from two processes, system->mounter and pid. The
          * process pid alone is not enough: after chroot(2), a process does not see the mount that contains its root. */
-        if (major(system->number) == 0)
+        if (major(system->number) == 0 || system->below)
                 mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
+        /* A sandbox has copies of the mounts below, with other ids. */
+        if (system->below)
+                mounts = phrase("%s%s%s", mounts, system->below, list_mounts_below(pid, mounts));
         if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
                 return true;
         (void)glob(phrase("/proc/%d/task/*", pid), GLOB_NOSORT, NULL, &threads);
@@ -175,6 +194,14 @@ static void close_directory(DIR **directory)
                 (void)closedir(*directory);
 }
 
+/* Only the mounts of the host count. In a container, all that it has bound from the host may lie below the disk. */
+static void find_mounts_below(struct file_system *system)
+{
+        const char *below = list_mounts_below(1, system->mounts);
+
+        system->below = *below ? below : NULL;
+}
+
 bool file_system_find(const char *device, struct file_system *ret_system)
 {
         _cleanup_(close_directory) DIR *processes = opendir("/proc");
@@ -192,6 +219,7 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 system->mounts = list_mounts(system, system->mounter, device, &seen);
         } while (system->mounter != 0 && !*system->mounts);
         system->sockets = list_sockets(system->number);
+        find_mounts_below(system);
         /* Return false if process 1 runs from this file system, because the caller would then end the processes of the
          * whole host. Normally the root disk never gets here, because disk_of_mount excludes it. But disk_of_mount does
          * not recognize a root disk that systemd knows only as /dev/root. */
@@ -201,18 +229,19 @@ bool file_system_find(const char *device, struct file_system *ret_system)
 bool file_system_confirm_user(const struct file_system *system, pid_t pid)
 {
         const char *device = system->device;
-        struct file_system fresh = { .number = 0 };
+        struct file_system fresh = { .number = major(system->number) != 0 ? system->number : 0 };
         char *seen = "";
 
         /* The major number is 0 only if list_mounts has found a btrfs. Otherwise system->number is the number of the
          * block device, which stays valid. */
-        if (major(system->number) != 0)
+        if (major(system->number) != 0 && !system->below)
                 return file_system_is_used_by(system, pid);
         /* list_mounts also sets fresh.number. The mounter may have ended since, so the mounts of the process pid are
          * tried next. If neither process sees the btrfs, nothing confirms that pid uses it. */
         fresh.mounts = list_mounts(&fresh, system->mounter, device, &seen);
         if (!*fresh.mounts && !*list_mounts(&fresh, pid, device, &seen))
                 return false;
+        find_mounts_below(&fresh);
         fresh.sockets = list_sockets(fresh.number);
         return file_system_is_used_by(&fresh, pid);
 }

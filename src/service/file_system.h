@@ -7,6 +7,9 @@
  * path can lead to different files in different mount namespaces. But btrfs gives each subvolume a different device
  * number. So on btrfs, a file also counts if it was opened through a mount of that file system.
  *
+ * A file also counts if it was opened through a mount below the disk. That mount may be bound from the host, so its
+ * device number proves nothing.
+ *
  * The caller needs CAP_SYS_PTRACE, which also shows the processes that hidepid= hides. All texts are phrases
  * (base/phrase.h). */
 #pragma once
@@ -21,6 +24,7 @@ struct file_system {
          * file system mounted. It is 0 if no such process was found. */
         pid_t mounter;
         const char *mounts;  /* the ids of its mounts that the mounter sees, such as " 31  58 " */
+        const char *below;   /* the same for the other mounts that the host has below them; NULL: none */
         const char *sockets; /* the Unix sockets that are bound on it (see list_sockets); NULL or "": none */
 };
 
@@ -35,6 +39,6 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
  * sandbox. */
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
 /* Checks again, just before a signal is sent, that a process uses the file system. If a btrfs has been unmounted in the
- * meantime, the kernel may have given its device number and its mount ids to an unrelated mount. So for a btrfs, this
- * function first reads those numbers anew. */
+ * meantime, the kernel may have given its device number and its mount ids to an unrelated mount. The same goes for the
+ * id of a mount below the disk. In both cases, this function first reads those numbers anew. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid);
