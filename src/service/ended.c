@@ -1,0 +1,66 @@
+#include "ended.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/phrase.h"
+#include "base/text.h"
+#include "format/job_unit.h"
+#include "trouble/report.h"
+
+#define UNIT_PREFIX "dlock-ended@"
+#define LOOK_MS 1000
+/* A service that still runs after this time has only lost a child, as cron does. */
+#define SURVIVES_MS 30000
+/* A restart by systemd takes less time, and a crash loop has shorter runs. */
+#define STEADY_MS 3000
+
+/* Nobody starts a session again, and a job has its own problems. */
+static bool is_system_service(const char *unit)
+{
+        return unit_is_kind(unit, ".service") && !text_after(unit, "user@") && !text_after(unit, "ssh@") &&
+               !text_after(unit, "sshd@") && !text_after(unit, JOB_UNIT_PREFIX);
+}
+
+void ended_start_units(struct systemd *systemd, const struct users *users)
+{
+        for (const struct user *user = users->all; user < users->all + users->count; user++)
+                if ((user == users->all || strcmp(user->unit, user[-1].unit) != 0) && is_system_service(user->unit) &&
+                    *unit_get(systemd, user->unit, "FragmentPath") &&
+                    !unit_get_number(systemd, user->unit, "Transient"))
+                        systemd_restart(systemd, phrase(UNIT_PREFIX "%s", user->unit));
+}
+
+void ended_report(struct systemd *systemd, const char *service)
+{
+        uint64_t begin_ms = clock_monotonic_ms(), end_ms = begin_ms + SURVIVES_MS;
+        char command[TROUBLE_COMMAND_BYTES];
+        const struct trouble_report report = {
+                .key = phrase("ended/%s", service),
+                .command = trouble_command("systemctl stop", phrase(UNIT_PREFIX "%s", service), command),
+                .after_ms = STEADY_MS + 3 * LOOK_MS,
+        };
+        struct unit unit = { 0 };
+
+        (void)snprintf(unit.name, sizeof(unit.name), "%s", service);
+        for (;; (void)poll(NULL, 0, LOOK_MS)) {
+                bool runs, has_run;
+
+                systemd_retry(systemd);
+                systemd_get_units(systemd, &unit, 1);
+                runs = unit.phase == UNIT_ACTIVE || unit.phase == UNIT_STARTING;
+                /* A short task can run between two looks. */
+                has_run = unit.phase == UNIT_INACTIVE &&
+                          unit_get_number(systemd, service, "InactiveExitTimestampMonotonic") / 1000 > begin_ms;
+                if (!systemd->error && (has_run || (runs && clock_monotonic_ms() >= end_ms)))
+                        return;
+                if (systemd->error || runs)
+                        continue;
+                end_ms = clock_monotonic_ms() + STEADY_MS;
+                trouble_report(report,
+                               "%s is down: dlock has ended it, because it kept the disk of a stopped service busy. "
+                               "Move its files off that disk and start it, or dismiss this with the command",
+                               service);
+        }
+}

@@ -1,0 +1,96 @@
+/* The order in which dlock-disk ends dlockctl and its command (V23), and which units it reports (V24). */
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "base/os/pidfd.h"
+#include "service/ended.h"
+#include "unit/suite.h"
+#include "unit/systemd_kit.h"
+
+static pid_t dlockctl;
+
+bool __wrap_process_is_dlockctl(pid_t pid);
+bool __wrap_file_system_confirm_user(const struct file_system *system, pid_t pid);
+
+bool __wrap_process_is_dlockctl(pid_t pid)
+{
+        return pid == dlockctl;
+}
+
+bool __wrap_file_system_confirm_user(_unused_ const struct file_system *system, pid_t pid)
+{
+        return pid == dlockctl;
+}
+
+size_t systemd_list_units(_unused_ struct systemd *systemd, _unused_ const char *pattern, struct unit **ret_units)
+{
+        *ret_units = NULL;
+        return 0;
+}
+
+void systemd_retry(struct systemd *systemd)
+{
+        systemd->error = 0;
+}
+
+TEST(dlockctl_is_killed_only_after_its_whole_command_has_ended)
+{
+        struct users users = { "app", &(struct group){ 0 }, &(struct file_system){ .device = "disk" }, SIGKILL,
+                               .must_hurry = true };
+        struct pollfd ended = { .events = POLLIN };
+        pid_t worker;
+        int ends[2];
+
+        ck_assert(pipe(ends) == 0 && freopen("/dev/null", "w", stderr));
+        dlockctl = fork();
+        if (dlockctl == 0) {
+                if (fork() == 0 && (worker = fork()) > 0)
+                        (void)!write(ends[1], &worker, sizeof(worker));
+                _exit((int)sleep(60));
+        }
+        ck_assert(read(ends[0], &worker, sizeof(worker)) > 0);
+        ended.fd = pidfd_open(worker, 0);
+        users_end_one(dlockctl, &users);
+        ck_assert(poll(&ended, 1, -1) == 1 && users.all->pid == dlockctl && users.all->signal == 0);
+        while (waitpid(dlockctl, NULL, WNOHANG) == 0)
+                users_end_one(dlockctl, &users);
+        free(users.all);
+}
+
+TEST(only_a_system_service_gets_a_report)
+{
+        struct user all[] = {
+                { .unit = "nginx.service" },   { .unit = "nginx.service" },  { .unit = "" },
+                { .unit = "session-3.scope" }, { .unit = "user@0.service" }, { .unit = "run-u7.service" }
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+                fake_install(all[i].unit);
+        fake_set("run-u7.service", "Transient", "1");
+        ended_start_units(&fake_systemd, &(struct users){ .all = all, .count = ARRAY_SIZE(all) });
+        ck_assert_str_eq(fake_actions(), "restart dlock-ended@nginx.service");
+}
+
+TEST(a_dlockctl_that_keeps_starting_processes_is_killed_all_the_same)
+{
+        struct users users = { "app", &(struct group){ 0 }, &(struct file_system){ .device = "disk" }, SIGKILL,
+                               .must_hurry = true };
+        int ends[2], status;
+        char sign;
+
+        ck_assert(pipe(ends) == 0 && freopen("/dev/null", "w", stderr));
+        dlockctl = fork();
+        while (dlockctl == 0) {
+                if (fork() == 0)
+                        _exit(write(ends[1], "x", 1) == 1 && close(ends[1]) == 0 && sleep(60) == 0);
+                (void)wait(NULL);
+        }
+        (void)close(ends[1]);
+        while (read(ends[0], &sign, 1) > 0)
+                users_end_one(dlockctl, &users);
+        ck_assert(waitpid(dlockctl, &status, 0) == dlockctl && WTERMSIG(status) == SIGKILL);
+        free(users.all);
+}
