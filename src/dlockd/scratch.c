@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +26,7 @@ int scratch_make(const char *owner, char ret_path[SCRATCH_BYTES])
 
 void scratch_remove(const char *scratch)
 {
-        DIR *stream = opendir(scratch);
+        DIR *stream = fdopendir(open(scratch, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
         const struct dirent *entry;
 
         if (!stream)

@@ -2,13 +2,13 @@
  * record.h. */
 #include "record.h"
 
-#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "base/text.h"
 
 /* A file system counts as full if it has fewer free blocks or inodes than this. The number is higher than what the
@@ -20,12 +20,9 @@
  * pipe there. The caller may be root, so this function follows no symbolic link, and does not block on a pipe. */
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms)
 {
-        int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-        _cleanup_fclose_ FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
+        _cleanup_fclose_ FILE *file = file_open_untrusted(path);
         struct hold_record record;
 
-        if (!file)
-                cleanup_close(&fd);
         *ret_deadline_ms = 0;
         if (!file || !hold_record_read(file, &record))
                 return NULL;

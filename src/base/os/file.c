@@ -110,3 +110,28 @@ bool file_has_text(const char *path, const char *text)
                         return false;
         return getc(file) == EOF;
 }
+
+FILE *file_open_untrusted(const char *path)
+{
+        int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
+
+        if (!file)
+                cleanup_close(&fd);
+        return file;
+}
+
+bool file_is_planted_link(const char *path)
+{
+        struct stat link, target;
+        char part[PATH_MAX];
+
+        for (size_t size = 0; geteuid() == 0 && path[size];) {
+                size += 1 + strcspn(path + size + 1, "/");
+                (void)snprintf(part, sizeof(part), "%.*s", (int)size, path);
+                if (lstat(part, &link) == 0 && link.st_uid != 0 && stat(part, &target) == 0 &&
+                    target.st_uid != link.st_uid)
+                        return true;
+        }
+        return false;
+}

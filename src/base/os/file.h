@@ -2,7 +2,7 @@
 #pragma once
 
 #include <stdbool.h>
-#include <stddef.h>
+#include <stdio.h>
 #include <sys/types.h>
 
 /* 0 or -errno. After a crash the file is the old or the new one, and after a success it is on disk. A file that is
@@ -19,3 +19,9 @@ int file_write(int fd, const void *data, size_t size);
 int file_sync_directory_of(const char *path);
 /* As mkdir -p, and new names are synced. New parents get the mode 0755. The umask does not count. 0 or -errno. */
 int file_make_directory(const char *path, mode_t mode);
+
+/* For root, in a directory that another user can write. Opens the file for reading, but follows no symbolic link in its
+ * place, and does not wait for a named pipe. NULL: errno says why. */
+FILE *file_open_untrusted(const char *path);
+/* The path has a symbolic link with which another user would lead root to a file that this user does not own. */
+bool file_is_planted_link(const char *path);

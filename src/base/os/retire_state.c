@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/os/file.h"
 
 /* The first one says that the others are complete. */
 static const char *const names[] = { "joined",  "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
@@ -45,6 +46,8 @@ int retire_state_files(const char *directory, const char *why, char ret_kept[RET
 
         if (from < 0)
                 return -errno;
+        if (file_is_planted_link(directory))
+                return -ELOOP;
         retire_state_name(directory, "/", why, ret_kept);
         kept = strrchr(ret_kept, '/') + 1;
         if (mkdirat(from, kept, 0700) < 0)

@@ -8,6 +8,7 @@
 #include "base/id128.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/text.h"
 #include "dlockctl/host/program.h"
 #include "dlockctl/host/systemctl.h"
 #include "join.h"
@@ -46,7 +47,9 @@ const char *fields_get(const char *text, const char *name)
 
 const char *node_read_file(const char *name)
 {
-        _cleanup_fclose_ FILE *file = fopen(phrase("%s/%s", host_config_directory(), name), "re");
+        const char *path = phrase("%s/%s", host_config_directory(), name);
+        /* That subdirectory belongs to the user of the nodes. */
+        _cleanup_fclose_ FILE *file = text_after(name, "cluster/") ? file_open_untrusted(path) : fopen(path, "re");
         char text[8192] = "";
 
         if (file)

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/os/file.h"
 #include "config/edit.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/joined.h"
@@ -83,7 +84,7 @@ static int prepare_directories(struct work *work, int *ret_fd)
         (void)umask(0077);
         if (mkdir(work->directory, 0700) < 0 && errno != EEXIST)
                 return fail("cannot create %s: %s; run this command as root", work->directory, strerror(errno));
-        if (work->user && chown(work->directory, work->user->pw_uid, work->user->pw_gid) < 0)
+        if (work->user && lchown(work->directory, work->user->pw_uid, work->user->pw_gid) < 0)
                 return fail("cannot give %s to the user %s: %s", work->directory, work->user->pw_name, strerror(errno));
         return EXIT_SUCCESS;
 }
@@ -354,6 +355,13 @@ int join_become_user(uid_t user, gid_t group)
         if (setgroups(0, NULL) < 0 || setresgid(group, group, group) < 0 || setresuid(user, user, user) < 0)
                 return fail("cannot become the user %u: %s", user, strerror(errno));
         return EXIT_SUCCESS;
+}
+
+int join_become_owner(const char *directory, const struct stat *status)
+{
+        if (file_is_planted_link(directory))
+                return fail("%s is a symbolic link to a directory of another user: remove the link", directory);
+        return join_become_user(status->st_uid, status->st_gid);
 }
 
 /* Runs a step as the user of the nodes, in a child process. The steps that talk to the network or open a database run

@@ -29,6 +29,9 @@ struct join {
 int join_read_code(struct invite_code *ret_code, struct digest *ret_secret);
 /* Changes to this user and group. It does nothing if the process does not run as root, or if "user" is root. */
 int join_become_user(uid_t user, gid_t group);
+/* The same for the owner of a state directory, which has this status. */
+struct stat;
+int join_become_owner(const char *directory, const struct stat *status);
 /* Joins with the code from standard input, and prints the new node's identity. If a member already listens on the
  * address that the new node needs, it makes no node, and prints that member's identity. */
 int join_run(const struct join *join);

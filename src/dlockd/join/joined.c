@@ -67,7 +67,7 @@ static FILE *open_lines(const char *directory)
         char path[CONFIG_PATH_BYTES];
 
         (void)snprintf(path, sizeof(path), "%s/joined", directory);
-        return fopen(path, "re");
+        return file_open_untrusted(path);
 }
 
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES])

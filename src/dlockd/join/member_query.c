@@ -77,7 +77,7 @@ static int read_files(struct node *node)
 
         if (stat(node->config.directory, &status) < 0)
                 return EXIT_SUCCESS;
-        if (join_become_user(status.st_uid, status.st_gid) != EXIT_SUCCESS)
+        if (join_become_owner(node->config.directory, &status) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
         (void)snprintf(path, sizeof(path), "%s/node.key", node->config.directory);
         if (tls_key_load(path, &node->key) < 0)
