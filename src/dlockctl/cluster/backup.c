@@ -111,6 +111,8 @@ static int command_backup(struct tool *tool, char **operands)
 
         if (is_output(operands[0]) && tool->json)
                 return tool_fail(EXIT_USAGE, "--json cannot be used with backup -: standard output is the backup");
+        if (is_output(operands[0]) || *operands[0] == '/')
+                tool_leave_directory();
         if (is_output(operands[0]))
                 code = begin_output(&target, operands[0]);
         else
@@ -127,7 +129,7 @@ static const struct command_option option_table[] = {
 
 const struct command backup_command = {
         COMMAND("backup", "FILE", 1, 1, "Copy the database of a node to a file", command_backup, .opens = true,
-                .complete = { complete_files }, .timeout_ms = BACKUP_TIMEOUT_MS, .takes_dash = true),
+                .complete = { complete_files }, .timeout_ms = BACKUP_TIMEOUT_MS, .takes_dash = true, .has_paths = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Copies the whole database of the node that answers, as of one moment. FILE is an\n"
                  "SQLite database that only you can read, and it appears when it is complete.\n"

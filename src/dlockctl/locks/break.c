@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dlockctl/host/shell.h"
 #include "dlockctl/suggest.h"
 #include "report/requests.h"
 #include "report/services.h"
@@ -135,6 +136,16 @@ static void put_answer(const struct tool *tool, uint64_t token, const char *lock
         tool_put_json(object);
 }
 
+/* The service that would have this lock. */
+static const char *name_service(const char *lock)
+{
+        char *name = phrase("%s", lock);
+
+        for (char *slash = name; (slash = strchr(slash, '/'));)
+                *slash = '-';
+        return name;
+}
+
 static int command_break(struct tool *tool, char **operands)
 {
         const struct options *options = tool->options;
@@ -151,6 +162,7 @@ static int command_break(struct tool *tool, char **operands)
         if (holds.count > 1)
                 tool_die(EXIT_USAGE, "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN",
                          request.lock, holds.count, holds.text);
+        shell_check_disks(name_service(request.lock));
         request.token = holds.first;
         code = request.token != 0 ? tool_request(tool, &request, &answer) : EXIT_NO;
         if (tool_wants_json(tool, code, &answer))

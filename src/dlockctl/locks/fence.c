@@ -290,7 +290,7 @@ static const struct command_option option_table[] = {
 
 const struct command fence_command = {
         COMMAND("fence", "FILE [COMMAND...]", 1, INT_MAX, "Refuse former holders of a lock", command_fence,
-                .changes = true, .complete = { complete_files }, .check = check_line, .name_at = 1, .program_at = 2,
+                .changes = true, .has_paths = true, .complete = { complete_files }, .check = check_line, .name_at = 1, .program_at = 2,
                 .noun = "fence's file", .is_misplaced_program = is_misplaced_program),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Protects a resource from a former lock holder that still writes. FILE, next to\n"

@@ -36,6 +36,7 @@ static int command_watch(struct tool *tool, char **operands)
                 return watch_exec(tool, operands[0]);
         if (options->state)
                 return tool_fail(EXIT_USAGE, "--state works only with --exec");
+        tool_leave_directory();
         return follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .tell = report_change });
 }
 
@@ -68,7 +69,7 @@ static const struct command_option option_table[] = {
 
 const struct command watch_command = {
         COMMAND("watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", command_watch, .opens = true,
-                .complete = { complete_locks }, .check = check_line, .keeps_sigpipe = true),
+                .complete = { complete_locks }, .check = check_line, .keeps_sigpipe = true, .has_paths = true),
         COMMAND_OPTIONS(option_table, struct watch_options, .limits.for_ms = -1),
         .about = "Prints the locks that are held, then a line for each change: granted, released,\n"
                  "expired (the lease has run out), closed (the client ended its session) or\n"
