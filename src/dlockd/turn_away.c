@@ -23,14 +23,14 @@ static bool is_unix_socket(int fd)
         return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
 }
 
-/* Writes the reason for the refusal. If the cause is too long, the reason is cut at the last ": " that fits. The search
- * always finds one, because the fixed words before the cause end in ": ". */
+/* Writes the reason for the refusal. If the cause is too long, the reason is cut at the last ": " or "; " that fits.
+ * The search always finds one, because the fixed words before the cause end in ": ". */
 static void write_reason(const char *cause, char reason[LIMIT_REASON_BYTES + 1])
 {
         char *end = reason + LIMIT_REASON_BYTES;
 
         if (snprintf(reason, LIMIT_REASON_BYTES + 1, "the node waits for a repair: %s", cause) > LIMIT_REASON_BYTES) {
-                while (strncmp(end, ": ", 2) != 0)
+                while (strncmp(end, ": ", 2) != 0 && strncmp(end, "; ", 2) != 0)
                         end--;
                 *end = 0;
         }

@@ -270,6 +270,10 @@ static void show_new_cluster(const struct rescue *rescue)
         else if (*rescue->facts.runs)
                 tool_say("%s still runs, without a majority.", rescue->facts.runs);
         show_silent_hosts(rescue);
+        if (!rescue->backup && rescue->facts.members > 1)
+                tool_say(
+                        "Recover only one host. Two recovered hosts can both grant locks, "
+                        "unless they meet while grants wait.");
         if (rescue->node.database)
                 tool_say("The present database of %s is kept under another name.",
                          units_of(rescue->node.number).service);

@@ -2,6 +2,8 @@
 #include "dlockd/rival/ended.h"
 
 #include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/message.h"
@@ -14,7 +16,12 @@
 #include "store/backup.h"
 
 #define FILE_NAME "replaced"
+#define UNREADABLE                                                               \
+        "a recovery has replaced this cluster, but the node's file \"" FILE_NAME \
+        "\" is damaged or unreadable: see that file in dlockd(8)"
 #define TEXT_BYTES 256
+/* A longer name loses its domain, so that the whole message fits into a refusal. */
+#define HOST_BYTES_MAX 15
 #define TICK_MS 20
 /* After a recovery is undone, all nodes may start at the same moment, so the recovered node may not answer yet.
  * is_undone() therefore keeps dialling it for this long. */
@@ -25,11 +32,14 @@
  * whose size is limited. */
 static const char *explain(const struct successor *successor, char text[TEXT_BYTES])
 {
+        size_t size = strlen(successor->host);
+
         *text = 0;
         return text_add(text, TEXT_BYTES,
-                        "a recovery on %s has replaced this cluster: "
-                        "run \"dlockctl invite\" there, and the printed \"dlockctl join\" here",
-                        successor->host);
+                        "a recovery on %.*s has replaced this cluster: "
+                        "run \"dlockctl invite\" there, and the printed \"dlockctl join\" here; "
+                        "or see \"Undo a recovery\" in dlock-operations(7)",
+                        (int)(size > HOST_BYTES_MAX ? strcspn(successor->host, ".") : size), successor->host);
 }
 
 void ended_end_node(struct daemon *daemon, const struct successor *successor)
@@ -85,24 +95,39 @@ static bool is_undone(const struct daemon *daemon, const struct successor *succe
         return id128_equal(look.call.cluster, successor->old_cluster) && digest_equal(&look.call.key, &successor->key);
 }
 
+/* If the state directory itself is unusable, the database cannot be opened either, and that gives the better message.
+ */
+static bool may_exist(const char *path)
+{
+        return lstat(path, &(struct stat){ 0 }) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != EACCES);
+}
+
+static bool read_successor(const char *path, struct successor *ret_successor)
+{
+        return file_read(path, ret_successor, sizeof(*ret_successor)) && !id128_is_null(ret_successor->old_cluster) &&
+               !ret_successor->address[LIMIT_ADDRESS_BYTES] && !ret_successor->host[LIMIT_HOST_BYTES];
+}
+
 int ended_wait_for_undo(struct daemon *daemon)
 {
         const char *directory = daemon->config.directory;
         char path[CONFIG_PATH_BYTES] = "", text[TEXT_BYTES];
         struct successor successor;
         struct id128 cluster;
+        bool is_read;
         int r;
 
-        /* The node may start if there is no file. It may also start if its database now belongs to another cluster, for
-         * example after "dlockctl recover" on this host. The file is then outdated. */
-        if (!file_read(text_add(path, sizeof(path), "%s/" FILE_NAME, directory), &successor, sizeof(successor)) ||
-            (store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster)))
+        if (!may_exist(text_add(path, sizeof(path), "%s/" FILE_NAME, directory)))
                 return 0;
-        /* The file may be damaged, so make sure that both strings are terminated. */
-        successor.address[LIMIT_ADDRESS_BYTES] = successor.host[LIMIT_HOST_BYTES] = 0;
+        is_read = read_successor(path, &successor);
+        /* The file is outdated if the database now belongs to another cluster, for example after "dlockctl recover" on
+         * this host. */
+        if (is_read && store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster))
+                return 0;
         r = daemon_take_key(daemon);
-        while (r >= 0 && access(path, F_OK) == 0 && !is_undone(daemon, &successor)) {
-                enum failure_next next = failure_try_again(MESSAGE_REPLACED, explain(&successor, text));
+        while (r >= 0 && may_exist(path) && !(is_read && is_undone(daemon, &successor))) {
+                enum failure_next next =
+                        failure_try_again(MESSAGE_REPLACED, is_read ? explain(&successor, text) : UNREADABLE);
 
                 if (next != FAILURE_TRY_AGAIN)
                         return next == FAILURE_STOPPED ? -EINTR : -EPERM;

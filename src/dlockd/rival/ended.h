@@ -16,7 +16,7 @@
 struct daemon;
 
 /* The content of the file "replaced". old_cluster is this node's cluster. The other fields describe the recovered
- * node. */
+ * node. tests/formats/files.txt pins the bytes. */
 struct successor {
         struct id128 old_cluster;
         struct digest key; /* the hash of its public key */

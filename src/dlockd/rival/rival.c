@@ -23,6 +23,8 @@
 /* After a node has got the proof that it was replaced, it waits this long before it stops. A leader does not wait.
  * rival_end_if_replaced gives the reason. */
 #define HEAR_MEMBERS_MS 3000
+/* A twin that has not given way ends this long before its first grant. */
+#define LAST_MOMENT_MS 500
 
 static struct caller caller_of(const struct daemon *daemon)
 {
@@ -71,17 +73,21 @@ static void load_voters(const char *directory, struct id128 cluster, struct form
         char path[CONFIG_PATH_BYTES] = "";
 
         (void)text_add(path, sizeof(path), "%s/" FILE_NAME, directory);
-        if (!file_read(path, ret_former, sizeof(*ret_former)) || !id128_equal(ret_former->new_cluster, cluster))
+        if (!file_read(path, ret_former, sizeof(*ret_former)))
+                memset(ret_former->keys, 0, sizeof(ret_former->keys));
+        if (!file_read(path, ret_former, offsetof(struct former_voters, keys)) ||
+            !id128_equal(ret_former->new_cluster, cluster))
                 *ret_former = (struct former_voters){};
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
                 ret_former->addresses[i][LIMIT_ADDRESS_BYTES] = 0;
 }
 
 /* Adds the address to the list, unless it is there already or the list is full. Adding "" changes nothing. */
-static void add_voter(struct former_voters *former, const char *address)
+static void add_voter(struct former_voters *former, const char *address, struct digest key)
 {
-        for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
-                if (!*former->addresses[i] || strcmp(former->addresses[i], address) == 0) {
+        for (size_t i = 0; i < FORMER_VOTERS_MAX && strcmp(former->addresses[i], address) != 0; i++)
+                if (!*former->addresses[i]) {
+                        former->keys[i] = key;
                         (void)snprintf(former->addresses[i], sizeof(former->addresses[i]), "%s", address);
                         return;
                 }
@@ -96,10 +102,11 @@ int rival_save_voters(const char *directory, struct replica *old, uint64_t own, 
 
         for (const struct raft_member *member = members->members; member < members->members + members->count; member++)
                 if (member->standing == RAFT_VOTER && member->id != own)
-                        add_voter(&former, replica_address(old, member->id) ?: "");
+                        add_voter(&former, replica_address(old, member->id) ?: "",
+                                  own != 0 ? member->key : (struct digest){});
         load_voters(directory, replica_cluster(old), &earlier);
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
-                add_voter(&former, earlier.addresses[i]);
+                add_voter(&former, earlier.addresses[i], (struct digest){});
         return *former.addresses[0] ? file_replace(directory, FILE_NAME, &former, sizeof(former), 0600) : 0;
 }
 
@@ -118,16 +125,56 @@ static bool is_address_of_member(const struct daemon *daemon, const char *addres
         return false;
 }
 
+/* Returns true if this cluster grants no lock within this time, because it waits for earlier leases. */
+static bool waits_to_grant(const struct daemon *daemon, uint64_t ms)
+{
+        return lock_table_quiet_until(replica_table(daemon->replica)) > replica_cluster_ms(daemon->replica) + ms;
+}
+
+static void note_twin(struct daemon *daemon, size_t voter)
+{
+        struct rival *rival = &daemon->rival;
+        const struct call *call = &rival->former_calls[voter];
+        bool is_twin = lineage_replaces(call->cluster, daemon->identity.cluster) && !digest_is_null(&call->key) &&
+                       digest_equal(&call->key, &rival->former.keys[voter]);
+
+        rival->twins[voter] = is_twin && waits_to_grant(daemon, 0) ? call->cluster : (struct id128){};
+}
+
+/* B7: the twin with the lower cluster id ends at once. But it may have begun to grant before the two met. So the other
+ * twin ends too if that one still answers at the end of the wait. */
+static void give_way_to_twin(struct daemon *daemon, size_t voter)
+{
+        const struct rival *rival = &daemon->rival;
+        struct successor twin = { .old_cluster = daemon->identity.cluster, .key = rival->former.keys[voter] };
+        struct address address = { 0 };
+
+        if (memcmp(&rival->twins[voter], &twin.old_cluster, sizeof(twin.old_cluster)) < 0 &&
+            waits_to_grant(daemon, LAST_MOMENT_MS))
+                return;
+        (void)address_parse(strcpy(twin.address, rival->former.addresses[voter]), 0, &address);
+        (void)text_add(twin.host, sizeof(twin.host), "%s", address.host);
+        ended_end_node(daemon, &twin);
+}
+
 /* Connects to a voter of the old cluster about once a second, to find out which cluster answers there. If a rival
  * answers, a second connection tells the rival about this cluster.
  *
  * An address is skipped if it now belongs to a member of this cluster. That member may have been stopped on purpose,
  * and a connection to its socket would make systemd start it. */
-static void call_former_voter(struct daemon *daemon, struct call *call, const char *address)
+static void call_former_voter(struct daemon *daemon, size_t voter)
 {
+        struct call *call = &daemon->rival.former_calls[voter];
+        const char *address = daemon->rival.former.addresses[voter];
         struct caller caller = caller_of(daemon);
+        bool has_ended = call_tick(call, daemon->now);
 
-        if (call_tick(call, daemon->now) && is_rival(daemon, call->cluster)) {
+        /* A node that others have joined never gives way. */
+        if (replica_members(daemon->replica)->count > 1)
+                daemon->rival.twins[voter] = (struct id128){};
+        else if (has_ended && !call->is_of_member)
+                note_twin(daemon, voter);
+        if (has_ended && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
                 /* Call the rival again, now with our ids in the hello, so that it learns of this cluster. The rival
                  * refuses such a call, which leaves call->cluster null. So this branch is not taken after that call,
@@ -221,6 +268,9 @@ void rival_end_if_replaced(struct daemon *daemon)
 {
         struct rival *rival = &daemon->rival;
 
+        for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
+                if (*rival->former.addresses[i] && !id128_is_null(rival->twins[i]))
+                        give_way_to_twin(daemon, i);
         if (rival->proved_at == 0)
                 return;
         if (!find_trusted(daemon, rival->member) || peer_hub_is_linked(daemon->hub, rival->member))
@@ -237,7 +287,7 @@ void rival_tick(struct daemon *daemon)
         struct rival *rival = &daemon->rival;
 
         for (size_t i = 0; i < FORMER_VOTERS_MAX && *rival->former.addresses[i]; i++)
-                call_former_voter(daemon, &rival->former_calls[i], rival->former.addresses[i]);
+                call_former_voter(daemon, i);
         if (call_tick(&rival->member_call, daemon->now))
                 judge_answer(daemon);
         if (rival->seen_at != 0 && daemon->now >= rival->seen_at + GONE_MS) {

@@ -16,7 +16,10 @@
  * key, and is in a cluster that replaces the old one, the old node stops for good (ended.h).
  *
  * This works after "dlockctl recover", because a recovered node keeps its key. A node that was restored from a backup
- * has a new key, so it can give no such proof. */
+ * has a new key, so it can give no such proof.
+ *
+ * If two voters are recovered at once, each calls the other, and gets the same proof. Such "twins" have equal rights,
+ * so a rule decides which of them ends before it grants a lock (B7). */
 #pragma once
 
 #include "dlockd/rival/call.h"
@@ -26,16 +29,21 @@
 /* The replaced cluster may itself come from a rescue. So the list has room for the voters of two old clusters. */
 #define FORMER_VOTERS_MAX ((size_t)2 * LIMIT_VOTERS)
 
-/* The content of the file "former-voters": the voters of the cluster that a rescue has replaced. */
+/* The content of the file "former-voters": the voters of the cluster that a rescue has replaced.
+ * tests/formats/files.txt pins the bytes. */
 struct former_voters {
         struct id128 new_cluster;
         char addresses[FORMER_VOTERS_MAX][LIMIT_ADDRESS_BYTES + 1]; /* "": no voter */
+        /* Null after a restore, and for the voters of an earlier rescue. A file of version 1.5.0 ends before them. */
+        struct digest keys[FORMER_VOTERS_MAX];
 };
 
 struct rival {
         /* For the rescued node: the old voters, and one connection to each of them. */
         struct former_voters former;
         struct call former_calls[FORMER_VOTERS_MAX];
+        /* The cluster of each voter that has answered its last call as a twin while this node waited; else null. */
+        struct id128 twins[FORMER_VOTERS_MAX];
 
         /* For an old node: the connection that asks a member for the proof. */
         struct call member_call;
