@@ -18,6 +18,7 @@ LIVED_IN = "sudo nftables openssh-server nginx curl ca-certificates ansible-core
 # Each layer's packages, and the units that they enable.
 LAYERS = {
     "nginx": ("nginx", "nginx"),
+    "neighbours": ("e2fsprogs cron nginx", "cron nginx e2scrub_all.timer e2scrub_reap"),
     "haproxy": ("haproxy", "haproxy"),
     "keepalived": ("keepalived", "keepalived"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),

@@ -409,6 +409,7 @@ PAGES = (follow_readme, follow_cluster, follow_jobs, follow_alarms, follow_locks
 LEFT_OUT = {
     "THREE HOSTS": "its lines are those of the README",
     "CONTAINERS": "Docker needs hosts that boot in another way",
+    "LUKS, LVM OR DRBD": "these devices need a host with its own kernel",
     "Undo a recovery": "it is only for a cluster that nobody has used",
 }
 

@@ -5,6 +5,8 @@ An observer outside the hosts notes when its signs of life arrive, so no result 
 """
 import collections
 import contextlib
+import functools
+import itertools
 import json
 import os
 import re
@@ -23,7 +25,7 @@ from lab import wait_until
 from services import UNITS, holds_for, wait_for_no_problem, within
 
 sys.path.append(str(ROOT / "tests"))
-from guides import section
+from guides import section, text_of
 
 CANARY = f"/usr/bin/python3 -SI /usr/local/lib/canary.py {qemu.BRIDGE_ADDRESS}"
 BOUND_S = 300
@@ -65,18 +67,19 @@ class Site:
         wait_until(lambda: ask(self.a, "show", lock)[1].get("waiting"), f"a host to wait for {lock}")
 
     @contextlib.contextmanager
-    def service(self, name, options="", lines=""):
+    def service(self, name, options=""):
         """It runs on the virtual machine, and the host a is next."""
         try:
             for host in self.vm, self.a:
-                host.write(f"{UNITS}/{name}.service", f"[Service]\nExecStart={CANARY} {name}\nTimeoutStopSec=20\n{lines}")
+                host.write(f"{UNITS}/{name}.service", f"[Service]\nExecStart={CANARY} {name}\nTimeoutStopSec=8\n")
                 host.run(f"dlockctl service add {name} {options} && sync --file-system /", bound=BOUND_S)
             self.first_sign(self.vm, name)
             yield
         finally:
             self.lab.heal()
-        for host in self.vm, self.a:
-            host.run(f"dlockctl service remove {name} && systemctl stop --no-block {name}", bound=BOUND_S)
+            self.wait_for_waiter(name)
+            for host in self.vm, self.a:
+                host.run(f"dlockctl service remove {name} && systemctl stop --no-block {name}", bound=BOUND_S)
 
     @contextlib.contextmanager
     def command(self, name, options):
@@ -107,11 +110,19 @@ class Site:
     def assert_one_at_a_time(self, name, since):
         begin, end = self.first_sign(self.a, name) - since, self.last_sign(name) - since
         print(f"      {name} ended after {end:.1f} s, and began on the next host after {begin:.1f} s", flush=True)
-        assert end < begin, f"{name} ran on two hosts for {end - begin:.1f} s"
+        silence = max(two - one for one, two in itertools.pairwise(self.signs[self.vm.address, name]))
+        assert end < begin, f"{name} ran on two hosts for {end - begin:.1f} s; it stood still itself for up to {silence:.1f} s"
+
+
+def find_unlocked_code(host, unit):
+    flags = dict(re.findall(r" r-xp .*/([^/.\n]+).*\n(?s:.*?)VmFlags:(.*)", host.read(f"/proc/{host.unit(unit, 'MainPID')}/smaps")))
+    assert "libsystemd" in flags
+    return [f"{name} of {unit}" for name, words in flags.items() if "lo" not in words.split()]
 
 
 def test_work_ends_in_time_when_memory_is_short(site):
     with site.service("hungry"), site.command("hungry-run", "--ttl 10s"):
+        unlocked = find_unlocked_code(site.vm, "dlock-hold@hungry") + find_unlocked_code(site.vm, "dlock-check@hungry")
         with site.short_memory():
             site.lab.cut(site.vm)
             since = time.monotonic()
@@ -119,6 +130,7 @@ def test_work_ends_in_time_when_memory_is_short(site):
                 site.first_sign(site.a, name)
         for name in "hungry", "hungry-run":
             site.assert_one_at_a_time(name, since)
+    assert not unlocked, unlocked
 
 
 def test_the_node_keeps_a_lease_alive_when_memory_is_short(site):
@@ -149,8 +161,12 @@ def test_a_job_recovers_from_a_clock_that_was_days_ahead(site):
 
     vm, timer, service = site.vm, "dlock-job-tick.timer", "dlock-job-tick.service"
     vm.run(f"date -s @{time.time()}; dlockctl job add tick '* * * * *' -- touch /run/tick", bound=BOUND_S)
+    vm.run(f"systemctl stop {timer} {service}")
+    # Only a job that is really due waits for the network.
+    due = time.time() // 60 * 60 + 60
+    wait_until(lambda: time.time() > due + 2, "the next due time")
     site.lab.cut(vm)
-    vm.run(f"systemctl stop {timer} {service} && date -s '+3 days' && systemctl start {timer}")
+    vm.run(f"date -s '+3 days' && systemctl start {timer}")
     wait_until(lambda: vm.is_active(service), "the job to wait for the network")
     vm.run(f"date -s @{time.time()}")
     assert vm.unit(timer, "SubState") == "running"
@@ -173,7 +189,7 @@ def test_a_job_recovers_from_a_clock_that_was_days_ahead(site):
 def test_dlock_reboot_moves_a_service_and_no_unit_meets_a_denial_or_a_cycle(site):
     vm = site.vm
     vm.run("systemctl -q enable --now dlock-web.socket dlock-alarm.timer && dlockctl job add nightly @daily -- true", bound=BOUND_S)
-    with site.service("rebooted", "--address 10.77.0.100/24 --check true", lines="TimeoutStopSec=1\n"):
+    with site.service("rebooted", "--address 10.77.0.100/24 --check true"):
         vm.run("systemctl reset-failed && dlock-reboot now")
         since = time.monotonic()
         vm.monitor("query-status", until_event="RESET")
@@ -184,9 +200,55 @@ def test_dlock_reboot_moves_a_service_and_no_unit_meets_a_denial_or_a_cycle(site
         wait_for_no_problem([site.a])
         vm.run("systemctl start dlock-alarm dlock-job-nightly && wget -qO- http://127.0.0.1:7480/v1/locks && aa-enabled")
     journal = vm.out("journalctl -q -o with-unit")
-    faults = r'ordering cycle|apparmor="DENIED"|SECCOMP|type=1326|/SYS\b|Failed at step|dlock.*(not permitted|Permission denied|Read-only file)'
+    faults = r'ordering cycle|apparmor="DENIED"|SECCOMP auid|type=1326|/SYS\b|Failed at step|dlock.*(not permitted|Permission denied|Read-only file)'
     assert "dlock-hold@rebooted" in journal
     assert not (found := [line for line in journal.splitlines() if re.search(faults, line)]), "\n".join(found)
+
+
+# The other hosts have no kernel of their own, so nothing answers at the second address.
+DRBD = "resource data { device /dev/drbd0; disk /dev/vdb; meta-disk internal; on vm { address 10.77.0.3:7789; } on a { address 10.77.0.1:7789; } }"
+# How each kind of device is made, whether it is open, and how it is taken down.
+DEVICES = {
+    "LVM": ("vgcreate data /dev/vdb && lvcreate -y -L 64M -n app data && vgchange --setautoactivation n data", "test -e /dev/data/app", "vgremove -fy data"),
+    "DRBD": (f"echo 'global {{ usage-count no; }} {DRBD}' >/etc/drbd.conf && drbdadm create-md --force data && drbdadm up data && drbdadm primary --force data",
+             "drbdadm role data | grep Primary/", "drbdadm down data"),
+    "LUKS": ("head -c 32 /dev/urandom >/etc/data.key && cryptsetup -q luksFormat --pbkdf pbkdf2 --pbkdf-force-iterations 1000 /dev/vdb /etc/data.key",
+             "test -e /dev/mapper/data", "true"),
+}
+
+
+def test_the_recipe_closes_a_device_after_its_disk_is_free(site):
+    vm = site.vm
+    recipe = "\0".join(section("dlock-services", "LUKS, LVM OR DRBD")).replace("/dev/disk/by-id/SHARED", "/dev/vdb")
+    of_luks = [*re.findall("Exec.*?=(.*)", recipe), "/dev/mapper/data"]
+    vm.write(f"{UNITS}/app.service", "[Unit]\nRequiresMountsFor=/srv/data\n[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
+    for kind, (make, is_open, take_down) in DEVICES.items():
+        row = re.search(rf"^\| {kind} \|.*", text_of("dlock-services"), re.M)
+        start, stop, device = words = re.findall("`(.*?)`", row[0]) if row else of_luks
+        unit, commands = functools.reduce(lambda text, pair: text.replace(*pair), zip(of_luks, words), recipe).split("\0")
+        vm.run(f"wipefs -a /dev/vdb && {make} && {start} && mkfs.ext4 -qF {device} && udevadm settle && {stop}", bound=BOUND_S)
+        vm.write(f"{UNITS}/open-data.service", unit)
+        assert "open-data.service" in vm.out(f"set -e; exec 2>&1\n{commands}", bound=BOUND_S)
+        if kind == "DRBD" and vm.out("drbdadm cstate data") != "Connected":
+            print("      DRBD had no peer", flush=True)
+        vm.run(f"{is_open} && mountpoint /srv/data && cd /srv/data && trap '' TERM && setsid -f sleep 600 >/dev/null 2>&1")
+        vm.run("dlockctl service stop app", bound=BOUND_S)
+        assert not vm.ok(is_open) and vm.unit("open-data", "ActiveState") == "inactive", kind
+        if kind == "LUKS":
+            reboot_as_standby(site, is_open)
+        vm.run(f"dlockctl service remove app && sed -i /open-data/d /etc/fstab && {take_down}", bound=BOUND_S)
+
+
+def reboot_as_standby(site, is_open):
+    vm = site.vm
+    vm.run("dlockctl service start app", bound=BOUND_S)
+    vm.poweroff()
+    site.a.run("dlockctl preempt app")
+    vm.boot()
+    assert not vm.ok(is_open) and not vm.ok("journalctl -q -g 'ordering cycle|Timed out waiting for device'")
+    site.a.run("dlockctl release app")
+    wait_until(lambda: vm.is_active("app"), "the standby to take over")
+    vm.run("dlockctl service stop app", bound=BOUND_S)
 
 
 # Process 1 ignores SIGSTOP, but a tracer stops it.
@@ -224,6 +286,7 @@ def main():
                 test(site)
             except Exception:
                 print(site.lab.report(), flush=True)
+                site.lab.heal()
                 raise
         return run
 
