@@ -60,7 +60,8 @@ void ended_report(struct systemd *systemd, const char *service)
                 end_ms = clock_monotonic_ms() + STEADY_MS;
                 trouble_report(report,
                                "%s is down: dlock has ended it, because it kept the disk of a stopped service busy. "
-                               "Move its files off that disk and start it, or dismiss this with the command",
+                               "Move its files off that disk and start it. The printed command, on that host, only "
+                               "dismisses this problem",
                                service);
         }
 }

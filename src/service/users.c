@@ -65,7 +65,7 @@ static void send_signal(struct users *users, pid_t pid, int fd, const char *whic
 
 static void signal_descendant(pid_t pid, int fd, void *data)
 {
-        send_signal(data, pid, fd, "whose dlockctl");
+        send_signal(data, pid, fd, "which ran under a dlockctl that");
 }
 
 struct search {
