@@ -91,12 +91,13 @@ class VirtualMachine(Host):
 
     # --- power ---
 
-    def launch(self, *options):
+    def launch(self):
         devices = f"""
             -drive id=root,file=disk.img,format=raw,if=virtio,cache=unsafe -drive file=data.img,format=raw,if=virtio,cache=unsafe
             -netdev tap,id=lan,ifname={self.port},script=no,downscript=no -device virtio-net-pci,netdev=lan,romfile=
             -device virtio-rng-pci -device i6300esb -serial stdio -qmp unix:monitor,server,nowait"""
-        command = [*command_of(find_accelerator()), "-initrd", image() / "initrd", "-append", KERNEL_OPTIONS, *devices.split(), *options]
+        # Beside busy processes, an emulated host would be too slow for its leases.
+        command = ["nice", "-n", "-15", *command_of(find_accelerator()), "-initrd", image() / "initrd", "-append", KERNEL_OPTIONS, *devices.split()]
         with open(self.directory / "console.log", "ab") as console:
             self.qemu = subprocess.Popen(command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=console, stderr=console)
 

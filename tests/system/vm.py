@@ -266,8 +266,13 @@ time.sleep(100)
 def test_the_watchdog_resets_a_frozen_host_before_the_next_one_begins(site):
     vm = site.vm
     (recipe,) = section("dlock-hold", "A WATCHDOG")
-    assert "i6300ESB" in vm.out(f"set -e\n{recipe}")
     with site.service("frozen"):
+        assert "i6300ESB" in vm.out(f"set -e\n{recipe}")
+        # The new hold gets the delay. The next boot has no watchdog, because an emulator can be too slow for it.
+        site.a.run("dlockctl drain")
+        vm.run("rm /etc/systemd/system.conf.d/watchdog.conf && sync && dlockctl service stop frozen && dlockctl service start frozen", bound=BOUND_S)
+        site.a.run("dlockctl undrain")
+        site.wait_for_waiter("frozen")
         freezer = vm.start(["python3", "-c", FREEZE, *(vm.unit(f"dlock-{part}@frozen", "MainPID") for part in ("hold", "check"))])
         assert freezer.stdout.readline() == "frozen\n"
         since = time.monotonic()
