@@ -142,6 +142,27 @@ def test_a_hold_renews_during_a_slow_look_and_releases_only_after_it_has_seen_th
         assert hold.end()[0] == 0 and not owner(cluster)
 
 
+def test_finish_finds_each_kind_of_record_and_releases_only_after_an_answer():
+    """Version 1.0.0 kept the record in a directory of the instance, or in the runtime directory itself."""
+    records = [("dlock-hold@a:b", "dlock-hold@a:b.hold"), (r"dlock-hold@web\x2ddb", r"dlock-hold@web\x2ddb.hold"),
+               (r"dlock-hold@web\x2ddb", r"web\x2ddb/hold"), ("dlock-hold@hold", "hold/hold"), ("app", "hold")]
+    with Cluster(followers=0) as cluster:
+        for number, (unit, record) in enumerate(records):
+            directory = cluster.directory / str(number)
+            token = json.loads(tool(cluster, "--json", "--client", "holder", "preempt", "job")[1])["token"]
+            (directory / record).parent.mkdir(parents=True)
+            (directory / record).write_text(f"job\nholder {token} 99999999999999 1000 0\n")
+            (directory / "dlock-hold@other.hold").write_text("other\nsomebody 6 99999999999999 1000 0\n")
+            environment = environment_of(cluster, DBUS_SYSTEM_BUS_ADDRESS=f"unix:path={directory}/bus", RUNTIME_DIRECTORY=f"{directory}:/nowhere")
+            words = "--finish", "--unit", f"{unit}.service", "job"
+            with Hold(cluster, *words, notifies=True, environment=dict(environment)) as finish:
+                assert "keeps job" in finish.wait_for("STATUS")["STATUS"] and owner(cluster)
+                SlowBus(directory / "bus").properties[f"{unit}.service", "ActiveState"] = "deactivating"
+                assert finish.end()[0] == 0 and not owner(cluster)
+            with Hold(cluster, *words, environment=environment) as again:
+                assert again.end() == (0, "", "")
+
+
 @takes_long
 def test_a_hold_whose_bus_stays_dead_ends_without_a_release():
     with added_service("--ttl", "1h") as (cluster, _, hold, app):
