@@ -114,11 +114,11 @@ def scratch_tree():
 def test_a_second_run_does_only_what_has_not_passed():
     with scratch_tree() as tree:
         tree.write("build/lto.sh", "false")
-        assert "lto" in tree.run(status=1) and "\n20 of 21 steps have passed" in tree.said, tree.said
+        assert "lto" in tree.run(status=1) and "\n21 of 22 steps have passed" in tree.said, tree.said
         assert tree.run(status=1) == ["lto"] and tree.said.count("left out") == 20, tree.said
         tree.write("build/lto.sh", "true")
         assert tree.run() == ["lto"]
-        assert tree.run() == [] and "\n21 of 21 steps have passed" in tree.said, tree.said
+        assert tree.run() == [] and "\n22 of 22 steps have passed" in tree.said, tree.said
 
 
 def test_each_change_of_the_source_counts_although_it_is_not_committed():
@@ -144,11 +144,11 @@ def test_a_step_that_clones_the_last_commit_runs_again_after_a_commit():
 
 
 def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
-    of_manual = {"cluster", "system", "packages"}
+    of_manual = {"cluster", "system", "packages", "vm"}
     with scratch_tree() as tree:
         tree.run()
         for document, targets in (("src/README.md", set()), ("packaging/README.md", set()), ("packaging/man/README.md", set()),
-                                  ("CHANGELOG", {"packages"}), ("README.md", of_manual | {"newcomer"}),
+                                  ("CHANGELOG", {"packages"}), ("README.md", of_manual - {"vm"} | {"newcomer"}),
                                   ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"ten-minutes"}),
                                   ("packaging/man/dlock-operations.7.md", of_manual | {"i386"}),
                                   ("packaging/man/dlock-programming.7.md", of_manual | {"tarball"})):
@@ -185,7 +185,7 @@ def test_an_interrupted_run_resumes_with_the_step_that_was_running():
             assert process.returncode and before[-1] == "lto", before
             (tree.root / "build/waits").unlink()
             tree.write("build/lto.sh", "true")
-            assert tree.run()[0] == "lto" and "\n21 of 21 steps have passed" in tree.said, tree.said
+            assert tree.run()[0] == "lto" and "\n22 of 22 steps have passed" in tree.said, tree.said
 
 
 def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():

@@ -22,7 +22,7 @@ import runner
 import vm_canary
 from dlock import ROOT, ask, debs, wait_for_voters
 from lab import wait_until
-from services import UNITS, holds_for, wait_for_no_problem, within
+from services import UNITS, wait_for_no_problem, within
 
 sys.path.append(str(ROOT / "tests"))
 from guides import section, text_of
@@ -94,7 +94,6 @@ class Site:
 
     @contextlib.contextmanager
     def short_memory(self):
-        self.signs.pop((self.vm.address, "leak"), None)
         self.vm.run("sync")
         self.vm.limit_disk(DISK_OPERATIONS)
         leak = self.vm.start(f"exec choom -n 1000 -- {CANARY} leak", bound=BOUND_S)
@@ -120,37 +119,32 @@ def find_unlocked_code(host, unit):
     return [f"{name} of {unit}" for name, words in flags.items() if "lo" not in words.split()]
 
 
-def test_work_ends_in_time_when_memory_is_short(site):
+def test_short_memory_costs_no_lease_and_delays_no_kill(site):
     with site.service("hungry"), site.command("hungry-run", "--ttl 10s"):
         unlocked = find_unlocked_code(site.vm, "dlock-hold@hungry") + find_unlocked_code(site.vm, "dlock-check@hungry")
         with site.short_memory():
+            wait_until(lambda: time.monotonic() > site.first_sign(site.vm, "leak") + 20, "two leases to pass")
             site.lab.cut(site.vm)
             since = time.monotonic()
             for name in "hungry", "hungry-run":
                 site.first_sign(site.a, name)
         for name in "hungry", "hungry-run":
             site.assert_one_at_a_time(name, since)
+            assert site.last_sign(name) > since, f"{name} has lost its lease before the cut"
     assert not unlocked, unlocked
 
 
-def test_the_node_keeps_a_lease_alive_when_memory_is_short(site):
-    with site.service("kept"), site.short_memory():
-        holds_for(30, lambda: not site.signs[site.a.address, "kept"], "the service stays")
-        assert site.signs[site.vm.address, "kept"][-1] > time.monotonic() - 2
-
-
 def test_work_ends_at_once_after_a_pause(site):
-    on_lost = f"--on-lost 'exec bash -c \"echo -n on-lost >/dev/udp/{qemu.BRIDGE_ADDRESS}/{vm_canary.PORT}\"'"
-    with site.service("paused", "--ttl 40s"), site.command("paused-run", f"--ttl 40s {on_lost}"):
+    with site.service("paused", "--ttl 40s"), site.command("paused-run", "--ttl 40s"):
         site.vm.monitor("stop")
         for name in "paused", "paused-run":
             site.first_sign(site.a, name)
         site.vm.monitor("cont")
         since = time.monotonic()
-        heard = site.first_sign(site.vm, "on-lost")
+        heard = site.first_sign(site.vm, "SIGTERM for paused-run")
         # A command of the test would take the only processor from the holders.
         wait_until(lambda: all(site.signs[site.vm.address, name][-1] < time.monotonic() - 2 for name in ("paused", "paused-run")), "silence")
-        within("from the end of the pause to --on-lost", heard - since, 3)
+        within("from the end of the pause to the news of the loss", heard - since, 3)
         for name in "paused", "paused-run":
             within(f"from the end of the pause to the end of {name}", site.last_sign(name) - since, heard - since + 1)
 

@@ -1,4 +1,4 @@
-"""Runs on a host, and ignores SIGTERM. Its memory is locked, so it works on when memory is short.
+"""Runs on a host, and only reports a SIGTERM. Its memory is locked, so it works on when memory is short.
 
 vm_canary.py ADDRESS NAME   sends NAME to the observer of vm.py, twenty times a second
 vm_canary.py ADDRESS leak   takes memory until the kernel has dropped nearly all code, and then sends "leak"
@@ -13,7 +13,7 @@ import time
 
 PORT = 7999
 MCL_CURRENT_AND_FUTURE = 3
-LEAK_S = 40
+LEAK_S = 45
 # With less, the OOM killer would end the shortage.
 CACHE_KB_MIN = 1500
 
@@ -36,10 +36,11 @@ def leak():
 
 
 def main():
+    # This loads all that the function needs.
     say("begins")
     # A container may not lock so much, and need not.
     assert ctypes.CDLL(None).mlockall(MCL_CURRENT_AND_FUTURE) == 0 or socket.gethostname() != "vm"
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, lambda *_: say(f"SIGTERM for {sys.argv[2]}"))
     if sys.argv[2] == "leak":
         leak()
         return
