@@ -115,7 +115,7 @@ def test_a_second_run_does_only_what_has_not_passed():
     with scratch_tree() as tree:
         tree.write("build/lto.sh", "false")
         assert "lto" in tree.run(status=1) and "\n21 of 22 steps have passed" in tree.said, tree.said
-        assert tree.run(status=1) == ["lto"] and tree.said.count("left out") == 20, tree.said
+        assert tree.run(status=1) == ["lto"] and tree.said.count("left out") == 21, tree.said
         tree.write("build/lto.sh", "true")
         assert tree.run() == ["lto"]
         assert tree.run() == [] and "\n22 of 22 steps have passed" in tree.said, tree.said
