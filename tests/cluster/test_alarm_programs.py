@@ -83,12 +83,15 @@ def test_no_name_adds_a_header_to_a_mail():
 def forms_of(*lines):
     """The ways in which an editor or Ansible writes these lines."""
     return ["\n".join(lines), "\r\n".join(lines) + "\r\n", "\r\n".join(lines),
-            "# Ansible managed, do not edit\n\n" + "".join(f" {line}\t\n\n" for line in lines)]
+            "# Ansible managed, do not edit\n\n" + "".join(f" {line}\t\n\n" for line in lines),
+            *("".join(f"{line}{mark}no text for eve, or http://127.0.0.1:1/old\n" for line in lines)
+              for mark in (" # ", "\t#", "# "))]
 
 
 def test_all_addresses_of_a_file_get_the_mail():
     cases = [(text, "ann") for text in forms_of("ann")] + [(text, "root") for text in forms_of()]
     cases += [(text, "ann bob@example.org cy") for text in forms_of("ann, bob@example.org", "cy")]
+    cases += [("ann,#bob\ncy#EXT#@example.org", "ann cy#EXT#@example.org")]
     with tempfile.TemporaryDirectory() as path:
         sendmail = pathlib.Path(path, "sendmail")
         sendmail.write_text(f'#!/bin/sh\necho "$@" >{path}/words\ncat >{path}/mail\n')
