@@ -61,7 +61,7 @@ class Dlock:
 
 
 class Released(Dlock):
-    name, program = "1.1.0", BUILD / "released-4/build/dlockd"
+    name, program = "1.1.0", BUILD / "released-1.1.0/build/dlockd"
 
 
 class DlockRedis(Dlock):

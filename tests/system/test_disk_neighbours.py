@@ -141,7 +141,7 @@ test_neighbours_of_a_disk.takes_long = True
 @layer.needs("neighbours")
 def test_an_upgrade_lets_a_helper_from_fstab_wait_for_the_guard(labs):
     """The service is neither enabled nor running when 1.5.0 adds it. The helper fails to stop while the disk is in use."""
-    lab, (a, *_) = three_hosts(labs, packages=debs(BUILD / "released-7b/build"))
+    lab, (a, *_) = three_hosts(labs, packages=debs(BUILD / "released-1.5.0/build"))
     with shared_disk(lab):
         a.write("/etc/fstab", f"{DISK} {APP.mount} ext4 noauto,nofail,x-systemd.requires=helper.service 0 0\n")
         write_units([a], app=f"[Unit]\nRequiresMountsFor={APP.mount}\n[Service]\nExecStart=sleep infinity\n",

@@ -48,7 +48,7 @@ def plant_links(host):
 
 @layer.needs("servers")
 def test_hosts_of_version_1_1_are_upgraded_one_at_a_time(labs):
-    lab, hosts = service_hosts(labs, WEB, POSTGRES, packages=debs(BUILD / "released-4/build", WITH_WEB))
+    lab, hosts = service_hosts(labs, WEB, POSTGRES, packages=debs(BUILD / "released-1.1.0/build", WITH_WEB))
     a, b, c = hosts
     nodes = dict(zip(hosts, NODES))
     lab.each(lambda host: need_a_tmpfs(host, WEB))

@@ -175,7 +175,7 @@ def test_services_of_version_1_3_get_the_repairs_without_a_restart(labs):
     def invocations():
         return [hosts[0].unit(unit, "InvocationID") for unit in ("books", "srv-books.mount", "task")]
 
-    with books(labs, "", packages=debs(BUILD / "released-6/build", WITH_WEB)) as (hosts, _):
+    with books(labs, "", packages=debs(BUILD / "released-1.3.0/build", WITH_WEB)) as (hosts, _):
         wait_until(lambda: has_processes(hosts[0], "task.service"), "the task to run")
         before = invocations()
         for host in hosts:

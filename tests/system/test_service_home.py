@@ -154,7 +154,7 @@ def a_stop_ends_with_the_last_removal(_, hosts):
 
 
 def test_services_of_1_3_get_the_repairs_without_a_restart(labs):
-    lab, hosts = service_hosts(labs, packages=debs(BUILD / "released-6/build", WITH_WEB))
+    lab, hosts = service_hosts(labs, packages=debs(BUILD / "released-1.3.0/build", WITH_WEB))
     write_units(hosts, site=f"[Unit]\nWants={'.service '.join(WORKERS)}.service\n{SLEEPS}", wedge=SLEEPS,
                 **dict.fromkeys(WORKERS, WORKER))
     for number, host in enumerate(hosts, 1):

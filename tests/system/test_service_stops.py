@@ -301,7 +301,7 @@ def test_services_of_version_1_2_get_the_new_hold_without_a_restart(labs):
     def invocations():
         return [a.unit(unit, "InvocationID") for unit in ("route", "part", "dlock-address@route", REDIS.name)]
 
-    _, hosts = service_hosts(labs, packages=debs(BUILD / "released-5/build", WITH_WEB))
+    _, hosts = service_hosts(labs, packages=debs(BUILD / "released-1.2.0/build", WITH_WEB))
     a, b, c = hosts
     write_units(hosts, route=f"[Unit]\nWants=part.service\n{ROUTE_UNIT}",
                 part="[Unit]\nPartOf=route.service\n[Service]\nExecStart=sleep infinity\n")

@@ -119,7 +119,7 @@ def upgrade_without_a_question(host, node, packages=None):
 
 
 def test_a_cluster_of_the_second_release_is_upgraded_under_load(labs):
-    _, hosts = three_hosts(labs, packages=debs(BUILD / "released-3/build"))
+    _, hosts = three_hosts(labs, packages=debs(BUILD / "released-1.0.0/build"))
     a, b, c = hosts
     held = preempt(b, "of-before", client="holder")
     with contended(hosts) as recorder, paced(a, AT[LEADER], what="upgrade from level 3, a client of the leader") as first, \
@@ -138,7 +138,7 @@ test_a_cluster_of_the_second_release_is_upgraded_under_load.takes_long = True
 
 
 def test_a_released_cluster_is_upgraded_under_load_and_encrypted_with_its_last_host(labs):
-    lab, hosts = three_hosts(labs, packages=debs(BUILD / "released/build"))
+    lab, hosts = three_hosts(labs, packages=debs(BUILD / "released-1.0.0-early/build"))
     a, b, c = hosts
     lab.each(prepare)
     watch = Watch(lab)

@@ -89,7 +89,7 @@ def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext):
 
 @layer.needs("redis")
 def test_hosts_of_1_1_keep_their_jobs_and_their_service(labs):
-    lab, hosts = service_hosts(labs, REDIS, packages=debs(BUILD / "released-4/build", WITH_WEB))
+    lab, hosts = service_hosts(labs, REDIS, packages=debs(BUILD / "released-1.1.0/build", WITH_WEB))
     a, b, _ = hosts
     lab.each(jobs.set_up)
     report = b.start(f"dlockctl run --once-per 1h report -- {LONG_JOB}", bound=1800)
@@ -154,7 +154,7 @@ def upgrade_with_timers_and_keys(hosts):
 
 @layer.needs("redis")
 def test_hosts_of_1_2_also_keep_their_redis_keys_and_cannot_go_back(labs):
-    old = debs(BUILD / "released-5/build", WITH_REDIS)
+    old = debs(BUILD / "released-1.2.0/build", WITH_REDIS)
     _, hosts = service_hosts(labs, REDIS, packages=old)
     a, _, c = hosts
     begin = upgrade_with_timers_and_keys(hosts)
@@ -192,7 +192,7 @@ def upgrade_with_a_disk(labs, release, holding=lambda _: contextlib.nullcontext(
 
 @layer.needs("redis")
 def test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk(labs):
-    upgrade_with_a_disk(labs, "released-6")
+    upgrade_with_a_disk(labs, "released-1.3.0")
 
 
 test_hosts_of_1_3_also_keep_their_service_on_a_shared_disk.takes_long = True
@@ -215,7 +215,7 @@ def holding_through_ssh(hosts):
 
 @layer.needs("redis")
 def test_hosts_of_1_4_also_keep_a_holder_behind_ssh(labs):
-    upgrade_with_a_disk(labs, "released-7", holding_through_ssh)
+    upgrade_with_a_disk(labs, "released-1.4.0", holding_through_ssh)
 
 
 test_hosts_of_1_4_also_keep_a_holder_behind_ssh.takes_long = True
