@@ -11,16 +11,18 @@ import subprocess
 import sys
 import tempfile
 
-from services import LOAD_PROGRAMS, PEERS, Dlock
+from services import LOAD_PROGRAMS, PEERS, Dlock, repeated_once
 
 HERE = pathlib.Path(__file__).resolve().parent
 
 
+@repeated_once
 def measure_python(service, threads, held, seconds):
     command = ["/usr/bin/python3", HERE / "load_python.py", service.name, service.leader(), threads, held, seconds]
     return float(subprocess.check_output(list(map(str, command))).split()[0])
 
 
+@repeated_once
 def measure_checks(service, clients, kind, seconds):
     command = [LOAD_PROGRAMS / f"load_{service.load}", service.follower(), str(clients), str(seconds), kind]
     return json.loads(subprocess.check_output(command, input=b"\n").splitlines()[-1])["operations"] / seconds

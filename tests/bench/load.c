@@ -178,10 +178,10 @@ static void connect_all(struct load *load, int epoll, const char *server)
         for (unsigned i = 0; i < load->count; i++) {
                 struct runner *runner = &load->runners[i];
                 struct epoll_event event = { .events = EPOLLIN, .data.ptr = runner };
-                char lock[32] = "contended";
+                char lock[32];
 
-                if (!load->is_contended)
-                        (void)snprintf(lock, sizeof(lock), "own-%u", i);
+                /* A load that has failed leaves its locks behind, so each load has its own names. */
+                (void)snprintf(lock, sizeof(lock), "%d-%u", (int)getpid(), load->is_contended ? 0 : i);
                 runner->client = client_new(server, lock, i, load->is_contended);
                 if (epoll_ctl(epoll, EPOLL_CTL_ADD, client_get_fd(runner->client), &event) < 0)
                         load_fail("client %u: %s", i, strerror(errno));

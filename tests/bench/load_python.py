@@ -2,6 +2,7 @@
 
 Meanwhile the process holds HELD other locks. Prints the locks per second, and the processor time of one in us.
 """
+import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -33,13 +34,14 @@ def count_locks(lock, end):
 def main():
     make_lock = connect(*sys.argv[1:3])
     threads, held, seconds = map(int, sys.argv[3:])
-    others = [make_lock(f"held-{number}") for number in range(held)]
+    # A load that has failed leaves its locks behind, so each load has its own names.
+    others = [make_lock(f"held-{os.getpid()}-{number}") for number in range(held)]
     if held and sys.argv[1] == "dlock":
         seconds = max(seconds, RENEWAL_SECONDS + 1)
     with ThreadPoolExecutor(64) as pool:
         list(pool.map(lambda lock: lock.acquire(), others))
         end, before = time.monotonic() + seconds, time.process_time()
-        count = sum(pool.map(lambda number: count_locks(make_lock(f"python-{number}"), end), range(threads)))
+        count = sum(pool.map(lambda number: count_locks(make_lock(f"python-{os.getpid()}-{number}"), end), range(threads)))
         print(count / seconds, 1e6 * (time.process_time() - before) / count)
         list(pool.map(lambda lock: lock.release(), others))
 

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 
-from services import LOAD_PROGRAMS, PEERS, Dlock
+from services import LOAD_PROGRAMS, PEERS, Dlock, LoadFailed, repeated_once
 from usage import SystemCalls, processor_seconds
 
 CLIENTS = (1, 16, 64, 256)
@@ -25,6 +25,7 @@ LOADS = [(f"{clients}", clients, "own") for clients in CLIENTS] + [(f"1 lock, {W
 Result = collections.namedtuple("Result", "rate p50 p99 server leader calls load busy")
 
 
+@repeated_once
 def measure(service, clients: int, kind: str, seconds: int, state: str, counts: bool) -> Result:
     """server, leader, load: processor time of an operation in us. busy: the part of one processor that the load used.
     calls: the leader's system calls for an operation, if counts is true and perf can count them."""
@@ -33,15 +34,15 @@ def measure(service, clients: int, kind: str, seconds: int, state: str, counts: 
     os.sync()
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "XDG_STATE_HOME": state}) as process:
         if process.stdout.readline() != "ready\n":
-            sys.exit(f"{service.name}: the load of {clients} clients did not begin")
+            raise LoadFailed(f"the load of {clients} clients did not begin")
         with SystemCalls(leader, counts) as calls:
             before = {pid: processor_seconds(pid) for pid in service.pids()}
-            process.stdin.write("\n")
-            process.stdin.flush()
+            with contextlib.suppress(BrokenPipeError):
+                os.write(process.stdin.fileno(), b"\n")
             line = process.stdout.readline()
             used = {pid: processor_seconds(pid) - before[pid] for pid in before}
     if process.returncode:
-        sys.exit(f"{service.name}: the load of {clients} clients failed")
+        raise LoadFailed(f"the load of {clients} clients ended with status {process.returncode}")
     told = json.loads(line)
     count = told["operations"]
     return Result(count / seconds, told["p50_us"], told["p99_us"], 1e6 * sum(used.values()) / count,

@@ -3,6 +3,7 @@
 Run as a program, it says which Debian packages are missing for the named peers: services.py PEER...
 """
 import contextlib
+import functools
 import json
 import pathlib
 import shutil
@@ -31,6 +32,26 @@ PACKAGES = {
 }
 
 
+class LoadFailed(Exception):
+    """A load has ended without a result, for example after a timeout of its service."""
+
+
+def repeated_once(measure):
+    """For a function that measures a service. One failure must not cost all results, so it gets a second attempt."""
+    @functools.wraps(measure)
+    def attempts(service, *arguments):
+        try:
+            return measure(service, *arguments)
+        except (LoadFailed, subprocess.CalledProcessError) as error:
+            print(f"{service.name}: a measurement failed, and is repeated once: {error}", file=sys.stderr, flush=True)
+        wait_until(service.leader, f"{service.name} has a leader again")
+        try:
+            return measure(service, *arguments)
+        except (LoadFailed, subprocess.CalledProcessError) as error:
+            sys.exit(f"{service.name}: the measurement failed again: {error}")
+    return attempts
+
+
 class Dlock:
     name = load = "dlock"
     program = DLOCKD
@@ -48,9 +69,9 @@ class Dlock:
     def pids(self) -> list[int]:
         return [node.process.pid for node in self.cluster.nodes]
 
-    def leader(self) -> str:
-        """Where it takes clients."""
-        return next(node.tcp for node in self.cluster.nodes if node.status()["role"] == "leader")
+    def leader(self) -> str | None:
+        """Where it takes clients; None: there is none now."""
+        return next((node.tcp for node in self.cluster.nodes if node.status()["role"] == "leader"), None)
 
     def follower(self) -> str:
         return next(node.tcp for node in self.cluster.nodes if node.tcp != self.leader())
@@ -146,7 +167,7 @@ class Service:
         return None
 
     def leader_pid(self) -> int:
-        return self.processes[self.addresses.index(self.leader())].pid
+        return self.processes[self.addresses.index(wait_until(self.leader, f"{self.name} has a leader"))].pid
 
     def follower(self) -> str:
         return next(address for address in self.addresses if not self.leads(address))
