@@ -70,15 +70,30 @@ def open_files(pid):
     return files
 
 
+class LeaseMissed(AssertionError):
+    """A test has seen that its short lease or timeout ended before the test was ready for that."""
+
+
+@contextlib.contextmanager
+def missed_if(has_ended):
+    """A failure in this context becomes LeaseMissed if has_ended() then says that the short lease is over."""
+    try:
+        yield
+    except AssertionError as error:
+        if has_ended():
+            raise LeaseMissed(error) from error
+        raise
+
+
 def for_seconds(test):
-    """For a test that must see what happens when a lease or a timeout of so many seconds is over. They are few, to be quick. On a busy machine a
-    lease that short may not be renewed in time, so whatever fails gets more of them: what is wrong fails with any."""
+    """For a test that waits for the end of a lease or a timeout. It gets one second, to be quick. A busy machine may miss so short a lease.
+    The test then raises LeaseMissed, and is repeated with more seconds. Any other failure is final, because a repeat could hide a race."""
     @functools.wraps(test)
     def attempts():
         for seconds in (1, 10):
             try:
                 return test(seconds)
-            except Exception as error:
+            except LeaseMissed as error:
                 print(f"      {test.__name__[5:].replace('_', ' ')}: not with {seconds} s: {error!r}", flush=True)
         return test(100)
     return attempts

@@ -1,4 +1,6 @@
 """What tests/steps.py shows of a step, and run.py of a test that failed."""
+import contextlib
+import io
 import os
 import pty
 import shutil
@@ -7,7 +9,7 @@ import sys
 import tempfile
 
 from kinds import needs_root, takes_long
-from nodes import BUILD, PATIENCE, ROOT
+from nodes import BUILD, PATIENCE, ROOT, for_seconds, missed_if
 
 sys.path.append(str(ROOT / "tests"))
 from steps import counted, excerpt
@@ -65,6 +67,25 @@ def test_a_unit_test_that_needs_root_is_skipped_for_another_user():
                                        user=None if os.geteuid() else "nobody")
     assert "skipped  unit_identity: home_of_somebody_else_is_not_used: it needs root\n" in said, said
     assert counted(said.splitlines())[1:] == [0, 2], said
+
+
+def test_a_test_is_repeated_only_if_it_has_missed_its_lease():
+    def attempts(error, is_over):
+        tried = []
+
+        @for_seconds
+        def test_sample(seconds):
+            tried.append(seconds)
+            with missed_if(lambda: is_over):
+                if seconds == 1:
+                    raise error
+        with contextlib.suppress(error), contextlib.redirect_stdout(io.StringIO()):
+            test_sample()
+            tried.append("passed")
+        return tried
+
+    assert attempts(AssertionError, is_over=True) == [1, 10, "passed"]
+    assert attempts(AssertionError, is_over=False) == attempts(KeyError, is_over=True) == [1]
 
 
 def test_a_test_with_two_kinds_is_an_error():

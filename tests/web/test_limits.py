@@ -12,7 +12,7 @@ from asking import wait_for_queue
 from exchanges import NOBODY, begin, info, kind
 from hosts import distant_hosts
 from kinds import takes_long
-from nodes import PATIENCE, STEADY, Cluster, for_seconds, go_on, ms, open_files, pause, wait_until
+from nodes import PATIENCE, STEADY, Cluster, for_seconds, go_on, missed_if, ms, open_files, pause, wait_until
 from serving import Web
 from users import acting_as
 
@@ -61,7 +61,9 @@ def test_holders_share_a_connection_and_their_waits_outlast_their_leases(seconds
         web.take("clock", ttl_ms=1000 * seconds)
         web.take("clock", **WAIT)
         assert web.release("db", token).status == 204
-        assert json.load(waiter.getresponse())["owner"].endswith("-second")
+        answer = json.load(waiter.getresponse())
+        with missed_if(lambda: answer.get("cause") == "ended"):
+            assert (answer.get("owner") or "").endswith("-second"), answer
 
 
 @takes_long

@@ -7,7 +7,7 @@ from dashboard import HOSTILE, OVERPRINTS, opened
 from exchanges import on_its_own_host
 from hosts import Hosts
 from kinds import needs_browser, needs_root
-from nodes import BUILD, Cluster, for_seconds, ms, wait_until
+from nodes import BUILD, Cluster, for_seconds, missed_if, ms, wait_until
 from serving import Web
 from sites import join
 from stand_in_holds import ask_as_hold
@@ -73,9 +73,10 @@ def test_a_node_that_is_cut_off_for_the_time_of_the_lease_does_not_say_here(seco
         ask_as_hold(cluster.leader, "long", "long", "")
         wait_until(lambda: here(web, "long") == "yes", "the follower knows the lock")
         ask_as_hold(cluster.leader, "short", "short", "", ttl_ms=1000 * seconds)
-        wait_until(lambda: here(web, "short") == "yes", "the follower knows the lock", seconds)
-        cluster.leader.kill()
-        wait_until(lambda: "has not heard from the leader" in here(web, "short"), "503", seconds + ms(5) / 1000)
+        with missed_if(lambda: here(web, "short") == "nobody holds the lock"):
+            wait_until(lambda: here(web, "short") == "yes", "the follower knows the lock", seconds + ms(5) / 1000)
+            cluster.leader.kill()
+            wait_until(lambda: "has not heard from the leader" in here(web, "short"), "503", seconds + ms(5) / 1000)
         assert here(web, "long") == "yes"
 
 
