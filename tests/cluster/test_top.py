@@ -199,6 +199,38 @@ def test_top_shows_its_first_lines_in_any_window():
             assert "leads in term" in text[0] and len(text) <= lines, text
 
 
+def test_top_has_the_problems_of_status_and_hides_the_locks_of_the_alarm():
+    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
+        take(cluster, "dlock/alarm/mail/job/backup")
+        begin(terminal)
+        lines = picture(terminal, "No locks are held, except dlock's own.")
+        assert lines[1] == tool(cluster, "status", "--problems")[1].strip() == "No problems." and "dlock/" not in "".join(lines), lines
+
+        for number in range(6):
+            assert tool(cluster, "run", "--every=1d", f"job-{number}-" + "x" * 15 * number, "false")[0] == 1
+        listed = json.loads(tool(cluster, "status", "--problems", "--json")[1])["problems"]
+        lines = picture(terminal, "6 problems: dlockctl status --problems")
+        assert len(lines) <= 24 and all(len(re.sub(r"\x1b\[\d*m", "", line)) <= 80 for line in lines), lines
+        assert [line[:20] for line in lines[3:8]] == [each["text"][:20] for each in listed[:4]] + [""], lines
+
+        printed = tool(cluster, "top", "--once")[1]
+        assert all(re.search(f"^{re.escape(each['text'])} +{re.escape(each['command'])}$", printed, re.M) for each in listed), printed
+        answer = json.loads(tool(cluster, "top", "--once", "--json")[1])
+        assert (answer["problems"], answer["count"], answer["longest_held"]) == (listed, 6, []), answer
+
+        cluster.leader.kill()
+        assert picture(terminal, "no answer: ")[1] == ""
+
+
+@takes_long
+def test_the_requests_of_top_for_the_problems_are_no_load():
+    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
+        begin(terminal)
+        picture(terminal, "NODE")
+        pictures = "".join(terminal.expect(CLEAR) for _ in range(7))
+        assert set(re.findall(r"^leader .* leads +\S+ +\S+ +([\d.]+) ", pictures, re.M)) == {"0.0"}, pictures
+
+
 def test_top_says_how_many_nodes_it_hides():
     with Cluster(followers=4) as cluster, Terminal(cluster) as terminal:
         cluster.followers[2].kill()

@@ -159,8 +159,9 @@ static const struct command_option option_table[] = {
 const struct command top_command = {
         COMMAND("top", "", 0, 0, "Show nodes and busy locks, updated every second", command_top),
         COMMAND_OPTIONS(option_table, struct options, 0),
-        .about = "Shows the nodes, the locks that most clients wait for, and the locks that were\n"
-                 "held for the longest time, and refreshes this every second. q ends it.\n"
+        .about = "Shows the problems, the nodes, the locks that most clients wait for, and the\n"
+                 "locks that were held for the longest time. It leaves out dlock's own locks.\n"
+                 "It refreshes the problems every 5 seconds, and the rest every second. q ends it.\n"
                  "  BEHIND     number of log entries that a node lacks; only the leader knows it\n"
                  "  ANSWER MS  how long the node took to answer\n"
                  "  REQ/S      requests of clients per second\n"
@@ -170,5 +171,6 @@ const struct command top_command = {
                  "and of --server. If there are many locks, each refresh reads only some of them.\n",
         .notes = "--json, with --once: leader, term, locks, changes_per_second, nodes (name, host,\n"
                  "state, behind, answer_ms, requests_per_second, sync_median_ms, sync_p99_ms,\n"
-                 "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list).\n",
+                 "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list),\n"
+                 "problems and their count (as of status --problems).\n",
 };

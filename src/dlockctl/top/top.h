@@ -5,7 +5,7 @@
 #pragma once
 
 #include "dlockctl/tool.h"
-#include "report/links.h"
+#include "report/problems.h"
 #include "samples.h"
 
 #define TOP_HOLDS_MAX 20
@@ -30,7 +30,7 @@ struct top_ranking {
         size_t count;
 };
 
-/* The row is as of this round. */
+/* The row is as of this round. As on the dashboard, dlock's own locks are left out. */
 void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned round);
 /* Drops the holds of this lock, or of all locks (NULL), that were not seen since that round. */
 void top_rank_forget(struct top_ranking *ranking, const char *lock, unsigned round);
@@ -65,7 +65,7 @@ struct top_server {
         struct dlock *dlock;
         char node[TOP_TEXT_BYTES]; /* which node answered last; "": none yet */
         uint64_t asked_ns;         /* 0: it has nothing to answer */
-        uint64_t requests;         /* sent to it so far */
+        uint64_t requests;         /* sent to it so far, which is the id of the last one */
         uint64_t counted;          /* the value of requests at the pending request for metrics; 0: none */
         unsigned too_old;          /* the round in which it said that it has no metrics; 0: none */
         struct top_load load;
@@ -90,9 +90,10 @@ struct top {
         struct top_server servers[TOP_SERVERS_MAX];
         size_t server_count;
 
-        unsigned round;    /* one each second */
-        unsigned pending;  /* number of questions of this round without an answer */
-        char trouble[512]; /* why there are no answers; "": there are */
+        unsigned round;            /* one each second */
+        unsigned pending;          /* number of questions of this round without an answer */
+        char trouble[512];         /* why there are no answers; "": there are */
+        struct problems *problems; /* those of "status --problems"; NULL: not known */
 
         char leader[TOP_TEXT_BYTES]; /* "": there is no majority */
         uint64_t term, locks, commit, commit_ns;

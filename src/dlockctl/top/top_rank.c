@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/cleanup.h"
+#include "format/rule.h"
 #include "top.h"
 
 static bool precedes(const struct top_ranking *ranking, const struct dlock_row *row, const struct dlock_row *other)
@@ -50,7 +50,7 @@ void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned
         size_t at = 0;
 
         drop_known(ranking, row);
-        if (ranking->by_waiters && row->waiting == 0)
+        if (rule_is_reserved(row->lock) || (ranking->by_waiters && row->waiting == 0))
                 return;
         while (at < ranking->count && !precedes(ranking, row, &ranking->holds[at]->row))
                 at++;

@@ -5,6 +5,7 @@
  * terminal is restored first. */
 #include <errno.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
 #include <termios.h>
@@ -123,10 +124,7 @@ static enum top_event hear_keys(void)
 
         if (count <= 0)
                 return count < 0 && (errno == EINTR || errno == EAGAIN) ? TOP_NOTHING : TOP_END;
-        for (ssize_t i = 0; i < count; i++)
-                if (keys[i] == 'q' || keys[i] == 'Q')
-                        return TOP_END;
-        return TOP_NOTHING;
+        return memchr(keys, 'q', (size_t)count) || memchr(keys, 'Q', (size_t)count) ? TOP_END : TOP_NOTHING;
 }
 
 enum top_event top_screen_hear(void)

@@ -49,7 +49,23 @@ static void print_summary(const struct top *top, int columns)
         }
         if (!top->passed && top->read > 0)
                 (void)printf(", %" PRIu64 " read so far", top->read);
-        (void)printf("\n\n");
+        (void)printf("\n");
+}
+
+/* One line says how many there are, and a table has the worst ones. Returns the number of lines after the first. */
+static int print_problems(const struct problems *problems, int columns, size_t most)
+{
+        struct table table = { .titles = (const char *const[]){ "PROBLEM", "TRY", NULL }, .spare = { 2 } };
+        size_t count = problems ? problems->count : 0, shown = MIN(count, most);
+
+        if (count > 0)
+                color_print_bad(phrase("%zu problem%s: dlockctl status --problems", count, count == 1 ? "" : "s"));
+        (void)printf("%s\n", problems && count == 0 ? "No problems." : "");
+        for (size_t i = 0; i < shown; i++)
+                table_add(&table, (const char *const[]){ problems->all[i].sentence, problems->all[i].command });
+        table_print(&table, columns);
+        (void)printf("%s", shown > 0 ? "\n" : "");
+        return shown > 0 ? (int)shown + 2 : 0;
 }
 
 /* "0.25/2.5": the median and 99 %. */
@@ -103,12 +119,13 @@ static void print_nodes(const struct top *top, int columns, size_t most)
 }
 
 /* The holds of a ranking, with the number that they are ranked by in front. */
-static void print_holds(const struct top_ranking *ranking, int columns, size_t most)
+static void print_holds(const struct top_ranking *ranking, int columns, size_t most, const char *none)
 {
         const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
                                  ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 1, .prose = 5, .spare = { 4, 5 } };
 
+        (void)printf("\n");
         if (columns > 0 && columns < COLUMNS_OF_MOST)
                 titles[3] = NULL;
         for (size_t i = 0; i < ranking->count && i < most; i++) {
@@ -120,33 +137,32 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
                                                  ranking->by_waiters ? held : waiting, row->note });
         }
         if (ranking->count == 0)
-                (void)printf(ranking->by_waiters ? "No client waits for a lock.\n" : "No locks are held.\n");
+                (void)printf("%s\n", none);
         table_print(&table, columns);
 }
 
 /* Two lines are around all tables, and each has a title and a line behind it. A lower terminal shows only the first
- * tables, so that each has two rows. */
+ * tables, so that each has two rows. The problems get a third of the lines beyond ten. */
 void top_show(const struct top *top, int columns, int lines)
 {
         PHRASE_SCOPE;
         size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited;
+        size_t problems = lines == 0 ? SIZE_MAX : (size_t)MAX(lines - 10, 0) / 3;
 
-        if (lines != 0) {
+        print_summary(top, columns);
+        lines -= print_problems(*top->trouble ? NULL : top->problems, columns, problems);
+        if (lines > 0) {
                 tables = lines < 10 ? 1 : MIN(tables, ((size_t)lines - 2) / 4);
                 rows = lines > 5 ? (size_t)lines - 2 - 2 * tables : 1;
         }
         nodes = MIN(top->node_count, tables > 1 ? rows / 2 : rows);
         waited = tables < TABLES ? rows - nodes : MIN(top->waited.count, (rows - nodes) / 2);
-        print_summary(top, columns);
         print_nodes(top, columns, nodes);
-        if (tables > 1) {
-                (void)printf("\n");
-                print_holds(&top->waited, columns, waited);
-        }
-        if (tables == TABLES) {
-                (void)printf("\n");
-                print_holds(&top->oldest, columns, rows - nodes - waited);
-        }
+        if (tables > 1)
+                print_holds(&top->waited, columns, waited, "No client waits for a lock.");
+        if (tables == TABLES)
+                print_holds(&top->oldest, columns, rows - nodes - waited,
+                            top->read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
 }
 
 /* --- for programs --- */
@@ -189,8 +205,9 @@ static struct json_object *describe_holds(const struct top_ranking *ranking)
 
 void top_put_json(const struct top *top)
 {
-        tool_put_json(JSON_OBJECT(
-                JSON_TEXT("leader", top->leader), JSON_NUMBER("term", top->term), JSON_NUMBER("locks", top->locks),
-                { "changes_per_second", describe_number(top->changes) }, { "nodes", describe_nodes(top) },
-                { "most_waited", describe_holds(&top->waited) }, { "longest_held", describe_holds(&top->oldest) }));
+        tool_put_json(JSON_ADD(problems_json(top->problems, SIZE_MAX), JSON_TEXT("leader", top->leader),
+                               JSON_NUMBER("term", top->term), JSON_NUMBER("locks", top->locks),
+                               { "changes_per_second", describe_number(top->changes) },
+                               { "nodes", describe_nodes(top) }, { "most_waited", describe_holds(&top->waited) },
+                               { "longest_held", describe_holds(&top->oldest) }));
 }
