@@ -10,7 +10,7 @@ from headline import headline, problems_in_metrics
 from kinds import needs_browser
 from nodes import Cluster, wait_until
 from serving import Web
-from stand_in import problem
+from stand_in import job, problem
 from stand_in_holds import ask_as_hold, set_state
 from written import written
 
@@ -23,6 +23,10 @@ def expect(cluster, web, *expected):
     assert problems_in_metrics(text_of(web)) == list(expected)
     printed = json.loads(tool(cluster, "--problems", "--json", "--timeout=3s", server=cluster.leader.address)[1])
     assert [(each["kind"], each["subject"]) for each in printed["problems"]] == list(expected)
+
+
+def red_jobs(page):
+    return page.run("[...document.querySelectorAll('#jobs tbody tr:has(.bad) a')].map((link) => link.textContent)")
 
 
 def test_http_and_the_metrics_have_the_list_of_the_command_line():
@@ -42,6 +46,46 @@ def test_http_and_the_metrics_have_the_list_of_the_command_line():
         assert web.ask("GET", "/health").status == 200
         cluster.followers[0].kill()
         expect(cluster, web, ("no-majority", "cluster"))
+
+
+@needs_browser
+def test_status_top_and_the_dashboard_name_the_same_jobs_and_locks():
+    with Cluster(followers=0) as cluster, Web(cluster) as web, Browser() as page:
+        # The first page has ten jobs. It shows three that failed, and one whose last run succeeded after many failures.
+        runs = [(f"job{number:02}", "false" if number in (1, 2, 3, 11) else "true") for number in range(12)]
+        for name, command in [("job04", "true"), ("job04", "false")] * 5 + runs:
+            tool(cluster, "reset-period", name)
+            assert tool(cluster, "run", "--every=7d", name, "--", command)[0] == (command == "false")
+        for name in "dlock/alarm/mail/job/job01", "db":
+            assert tool(cluster, "lock", name)[0] == 0
+        listed = json.loads(tool(cluster, "status", "--problems", "--json")[1])["problems"]
+        top = json.loads(tool(cluster, "top", "--once", "--json")[1])
+        assert sorted(each["subject"] for each in listed) == ["job01", "job02", "job03", "job04", "job11"], listed
+        assert [each["text"] for each in top["problems"]] == [each["text"] for each in listed], top
+
+        page.open(f"http://127.0.0.1:{web.port}/")
+        page.wait_for("h1", "5 problems")
+        page.wait_for("#jobs h2", "Jobs 12, 5 in trouble")
+        assert all(each["text"] in page.text("#problems") for each in listed)
+        assert red_jobs(page) == ["job01", "job02", "job03", "job04"] and "ok; see the problems" in page.text("#jobs")
+        assert page.text("#jobs-note") == "Other pages have 1 more job in trouble."
+        page.run("document.querySelector('#jobs-next').click()")
+        page.wait_for("#jobs-note", "4 more jobs")
+        assert red_jobs(page) == ["job11"] and page.text("#jobs h2") == "Jobs 12, 5 in trouble"
+        page.wait_for("#locks-table", "db")
+        assert page.text("#locks-table a").split() == [hold["lock"] for hold in top["longest_held"]] == ["db"]
+
+
+@needs_browser
+def test_each_red_job_is_counted_also_beyond_the_problems_of_the_headline():
+    def change(web):
+        web.jobs = [job(f"job-{number:02}", "failed" if number < 3 or number > 19 else "ok", late=number == 0) for number in range(30)]
+        web.problems = [problem("job-failed", each["job"], f"{each['job']} failed") for each in web.jobs if each["failing"]]
+
+    with opened(change) as (_, page):
+        page.wait_for("#jobs h2", "Jobs 30, 13 in trouble")
+        assert (page.text("h1"), len(red_jobs(page))) == ("13 problems", 3)
+        assert page.text("#jobs-note") == "Other pages have 10 more jobs in trouble."
 
 
 @needs_browser

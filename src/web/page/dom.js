@@ -12,6 +12,11 @@ function element(what, ...content) {
     return made;
 }
 
+/** The first cell of a row, which names it. */
+function rowTitle(...content) {
+    return Object.assign(element('th', ...content), { scope: 'row' });
+}
+
 function drawn(tag, attributes, ...content) {
     const made = document.createElementNS(SVG, tag);
     for (const [name, value] of Object.entries(attributes))

@@ -36,17 +36,14 @@ function mode(row) {
 }
 
 function linkTo(name) {
-    const link = element('a', foreign(name));
-    link.href = `#${encodeURIComponent(name)}`;
-    return link;
+    return Object.assign(element('a', foreign(name)), { href: `#${encodeURIComponent(name)}` });
 }
 
 function lockRow(row, at) {
-    const name = element('th', linkTo(row.lock));
+    const name = rowTitle(linkTo(row.lock));
     const holder = element('td', element('span.who', foreign(who(row))));
     const held = element('td.number', lasting(row.held_ms, at));
     const further = [principal(row), mode(row), row.broken && `told to stop, free ${freeIn(row, at)}`].filter(Boolean).join(', ');
-    name.scope = 'row';
     held.title = `since ${clock(row.since_wall_ms)}`;
     if (row.note)
         name.append(element('span.small.short', foreign(row.note)));

@@ -7,11 +7,8 @@ const rulesLoad = new Repeated(async (signal) => {
 }, 5 * SECOND);
 
 function ruleRow({ locks, who, set_by: setBy, set_wall_ms: since }) {
-    const name = element('th', foreign(locks));
-    const author = element('td', foreign(setBy));
-    name.scope = 'row';
-    author.title = `since ${clock(since)}`;
-    return keyed(locks, element('tr', name, element('td', foreign(who.join(', '))), author));
+    const author = Object.assign(element('td', foreign(setBy)), { title: `since ${clock(since)}` });
+    return keyed(locks, element('tr', rowTitle(foreign(locks)), element('td', foreign(who.join(', '))), author));
 }
 
 function showRules() {

@@ -37,12 +37,9 @@ function remarks({ service, holders, warnings, stopped_by: stop }) {
 
 function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since, stopped_by: stop }) {
     const link = linkTo(lock);
-    const name = element('th', link);
-    const age = element('td', holders.length ? lasting(held, services.at) : '');
+    const age = holders.length ? Object.assign(element('td', lasting(held, services.at)), { title: `since ${clock(since)}` }) : element('td');
     show(link, foreign(service));
-    name.scope = 'row';
-    age.title = holders.length ? `since ${clock(since)}` : '';
-    return keyed(service, element('tr', name,
+    return keyed(service, element('tr', rowTitle(link),
         element('td', holders.length ? hostList(holders) : 'nowhere'),
         stateCell({ holders, state, stop }),
         age,

@@ -53,9 +53,8 @@ function plot(title, list, none) {
     if (!all)
         return element('figure', element('figcaption', none));
     const words = `${plural(all, 'time')}, half of them for up to ${within(list, 0.5)}, and 95\u00a0% for up to ${within(list, 0.95)}`;
-    const figure = element('figure', element('figcaption', element('b', title), ` ${words}`));
-    figure.append(drawn('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT + 18}`, 'aria-hidden': 'true' }, drawn('path', { d: `M0 ${HEIGHT}H${WIDTH}` }), ...bars(list), ...labels(list)));
-    return figure;
+    return element('figure', element('figcaption', element('b', title), ` ${words}`),
+        drawn('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT + 18}`, 'aria-hidden': 'true' }, drawn('path', { d: `M0 ${HEIGHT}H${WIDTH}` }), ...bars(list), ...labels(list)));
 }
 
 function showTimes() {
