@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
@@ -217,6 +218,8 @@ void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BY
                 free(items[i]);
         }
         free(items);
+        if (access(servers->systemd_directory ? servers->systemd_directory : "/run/systemd/system", F_OK) != 0)
+                (void)snprintf(advice, SERVERS_ADVICE_BYTES, "to try dlock here, see \"Without systemd\" in dlockd(8)");
 }
 
 void servers_done(struct servers *servers)

@@ -303,7 +303,7 @@ TEST(host_without_a_node_says_what_to_do)
         struct dlock_answer answer;
 
         make_handle("local");
-        dlock->servers.directory = dlock->servers.state_directory = directory;
+        dlock->servers.directory = dlock->servers.state_directory = dlock->servers.systemd_directory = directory;
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_ptr_nonnull(strstr(answer.reason, "for a node here, run \"dlockctl create ADDRESS\""));
@@ -313,6 +313,18 @@ TEST(host_without_a_node_says_what_to_do)
         ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini; "
                                         "for a node here, install dlock-server, and run \"dlockctl create ADDRESS\" for a new cluster, "
                                         "or \"dlockctl join ADDRESS CODE\" for an existing one");
+}
+
+TEST(host_without_systemd_is_pointed_to_the_manual)
+{
+        struct dlock_answer answer;
+
+        make_handle("local");
+        dlock->servers.directory = dlock->servers.state_directory = directory;
+        dlock->servers.systemd_directory = "/nonexistent";
+        ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
+        ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
+        ck_assert_pstr_eq(strrchr(answer.reason, ';'), "; to try dlock here, see \"Without systemd\" in dlockd(8)");
 }
 
 TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)
@@ -327,7 +339,7 @@ TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)
         }
         (void)snprintf(path, sizeof(path), "%s/leader.sock", directory);
         make_handle(path);
-        dlock->servers.state_directory = directory;
+        dlock->servers.state_directory = dlock->servers.systemd_directory = directory;
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_pstr_eq(strstr(answer.reason, "No such file"),
