@@ -3,11 +3,12 @@ import json
 import re
 
 import layer
-from dlock import LEADER, install, wait_for_voters
+from dlock import LEADER, ROOT, install, wait_for_voters
 from lab import wait_until
 from test_guides import here, section
 
-PLAY, COMMAND = (here(text).strip() for text in section("dlock-cluster", "ANSIBLE"))
+SHIPPED_PLAY = "/usr/share/doc/dlockctl/examples/dlock.yml"
+COMMAND = here(*section("dlock-cluster", "ANSIBLE")).strip()
 CODE = r"([0-9A-Z]{5}-){6}[0-9A-Z]{3}"
 
 
@@ -16,7 +17,7 @@ def admit_alice(lab):
     first = lab.hosts[0]
     first.run("ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && echo 'StrictHostKeyChecking accept-new' >~/.ssh/config", user="alice")
     key = first.read("/home/alice/.ssh/id_ed25519.pub")
-    first.run("cat >~/dlock.yml", user="alice", stdin=PLAY)
+    first.run("cat >~/dlock.yml", user="alice", stdin=here((ROOT / "packaging/examples/dlock.yml").read_text(encoding="utf-8")))
 
     def admit(host):
         host.run("mkdir -p ~/.ssh && cat >~/.ssh/authorized_keys", user="alice", stdin=key)
@@ -29,6 +30,7 @@ def admit_alice(lab):
 def prepare(lab):
     lab.each(install)
     admit_alice(lab)
+    assert here(lab.hosts[0].read(SHIPPED_PLAY)) == lab.hosts[0].read("/home/alice/dlock.yml")
 
 
 def play(host, command=COMMAND):

@@ -133,7 +133,7 @@ def follow_readme(story):
 
 def follow_cluster(story):
     first, second, _ = story.hosts
-    said, changed, failed = ansible.play(first, here(section("dlock-cluster", "ANSIBLE")[1]).strip())
+    said, changed, failed = ansible.play(first, here(*section("dlock-cluster", "ANSIBLE")).strip())
     assert changed == failed == [0, 0, 0], said[-4000:]
     address, restart_leader, restart_follower = section("dlock-cluster", "CHANGE ADDRESSES")
     type_in(second, "sed -i '/^Address=/a Address=10.0.0.12/24' /etc/systemd/network/*.network; ip address add 10.0.0.12/24 dev host0")
