@@ -117,7 +117,7 @@ def follow_readme(story):
     for host in others:
         type_in(host, f"cd /root; {INSTALL_ON_OTHERS}")
     readme.follow_three_hosts(story.lab)
-    assert "repeat the `dlockctl allow` command for Redis" in readme.TEXT
+    assert "Repeat it in each new cluster" in readme.TEXT
     type_in(first, readme.TABLE["Redis"])
 
     story.checks["three hosts vote"] = lambda: all(
