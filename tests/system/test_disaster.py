@@ -6,7 +6,7 @@ from lab import wait_until
 from test_guides import agree, lose, section, three_hosts_as_printed, type_in
 
 (BACK_UP,) = section("dlock-operations", "BACK UP")
-(STOP,) = section("dlock-operations", "DISASTER")
+(STOP,) = section("dlock-operations", "A majority still works")
 (RECOVER,) = section("dlock-operations", "A majority is lost")
 (RESTORE,) = section("dlock-operations", "All nodes are lost")
 (UNDO,) = section("dlock-operations", "Undo a recovery")

@@ -363,7 +363,7 @@ def follow_recovery(story):
 
 def follow_restore(story):
     type_in(story.hosts[1], *section("dlock-operations", "BACK UP"))
-    story.on_each_host(*section("dlock-operations", "DISASTER"))
+    story.on_each_host(*section("dlock-operations", "A majority still works"))
     wait_until(lambda: not any(map(is_in_use, story.hosts)), "the work to stop")
     rescue(story, *section("dlock-operations", "All nodes are lost"))
 
