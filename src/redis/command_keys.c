@@ -1,4 +1,7 @@
-/* command_keys.c - the commands that read and write keys. Their replies and errors are those of Redis 7.0. */
+/* command_keys.c - the commands that read and write keys. Their replies and errors are those of Redis 7.0.
+ * DELEX follows Redis 8, and DELIFEQ and SET IFEQ follow Valkey 9. */
+#include <string.h>
+
 #include "base/os/clock.h"
 #include "redis/command.h"
 
@@ -109,21 +112,28 @@ static bool set_value(struct call *call, struct key *key, size_t word, int64_t l
         return true;
 }
 
+static bool has_value(const struct key *key, struct word value)
+{
+        return key->exists && key->value.size == value.size && memcmp(key->value.data, value.data, value.size) == 0;
+}
+
 void command_set(struct call *call)
 {
         const struct words *words = call->words;
         struct key *key = get_key(call, 1);
         bool if_free = false, if_held = false;
         int64_t left_ms = KEY_NEVER, unit_ms = 0;
-        size_t time = 0;
+        size_t time = 0, expected = 0;
 
         for (size_t i = 3; i < words->count; i++) {
                 const int64_t unit = word_is(words->at[i], "ex") ? 1000 : word_is(words->at[i], "px");
 
-                if (word_is(words->at[i], "nx") && !if_held) {
+                if (word_is(words->at[i], "nx") && !if_held && !expected) {
                         if_free = true;
-                } else if (word_is(words->at[i], "xx") && !if_free) {
+                } else if (word_is(words->at[i], "xx") && !if_free && !expected) {
                         if_held = true;
+                } else if (word_is(words->at[i], "ifeq") && !if_free && !if_held && !expected && i + 1 < words->count) {
+                        expected = ++i;
                 } else if (unit != 0 && (time == 0 || unit == unit_ms) && i + 1 < words->count) {
                         unit_ms = unit;
                         time = ++i;
@@ -134,7 +144,7 @@ void command_set(struct call *call)
         }
         if (time != 0 && !read_time(call, time, unit_ms, false, &left_ms))
                 return;
-        if (key->exists ? if_free : if_held)
+        if ((key->exists ? if_free : if_held) || (expected && !has_value(key, words->at[expected])))
                 reply_nil(call->reply);
         else if (set_value(call, key, 2, left_ms))
                 reply_ok(call->reply);
@@ -208,4 +218,29 @@ void command_del(struct call *call)
                 key->exists = false;
         }
         reply_integer(call->reply, count);
+}
+
+/* In DELEX too, the value is the last word. */
+void command_delifeq(struct call *call)
+{
+        struct key *key = get_key(call, 1);
+        const bool is_equal = has_value(key, call->words->at[call->words->count - 1]);
+
+        reply_integer(call->reply, is_equal);
+        key->exists = key->exists && !is_equal;
+}
+
+/* Redis reads the condition only if the key exists. */
+void command_delex(struct call *call)
+{
+        const struct word *words = call->words->at;
+
+        if (call->words->count == 2)
+                command_del(call);
+        else if (word_is(words[2], "ifeq") || !get_key(call, 1)->exists)
+                command_delifeq(call);
+        else if (word_is(words[2], "ifne") || word_is(words[2], "ifdeq") || word_is(words[2], "ifdne"))
+                reply_fail(call->reply, ERROR_SYNTAX);
+        else
+                reply_fail(call->reply, "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
 }

@@ -154,11 +154,11 @@ def two_gateways(followers=2, settings=STEADY):
 
 
 @contextlib.contextmanager
-def redis_server():
+def redis_server(program="redis-server"):
     """Its port."""
     port = Port()
     with tempfile.TemporaryDirectory(prefix="dlock-redis-") as directory:
-        command = ["redis-server", "--bind", "127.0.0.1", "--port", str(port.number), "--save", ""]
+        command = [program, "--bind", "127.0.0.1", "--port", str(port.number), "--save", ""]
         with subprocess.Popen(command, cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process:
             try:
                 wait_until(lambda: answers(port.number), "redis-server answers")

@@ -171,6 +171,20 @@ TEST(a_lock_that_changes_its_holder_after_the_read_is_not_released)
         ck_assert_str_eq(replied, ":0");
 }
 
+TEST(a_condition_is_compared_again_if_the_holder_changes_after_the_read)
+{
+        SEND("DELEX", "a", "IFEQ", "me");
+        held("show a", "me", 7);
+        answer("release a token=7", DLOCK_NO);
+        held("show a", "you", 8);
+        ck_assert_str_eq(replied, ":0");
+        SEND("SET", "a", "nx", "IFEQ", "nx", "PX", "500");
+        held("show a", "nx", 7);
+        answer("extend a token=7 ms=500", DLOCK_NO);
+        answer("show a", DLOCK_NO);
+        ck_assert_str_eq(replied, "$-1");
+}
+
 /* Z11 */
 TEST(only_a_release_of_a_recent_grant_needs_no_read)
 {
