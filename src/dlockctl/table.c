@@ -126,6 +126,14 @@ void table_mark_bad(struct table *table, int column)
         table->cells[table->count - columns + (size_t)column - 1].is_bad = true;
 }
 
+void table_mark_vital(struct table *table)
+{
+        struct table_cell *note = &table->cells[table->count - column_count(table) + (size_t)table->prose - 1];
+
+        note->is_vital = true;
+        table->vital_width = MAX(table->vital_width, width_of(note->text));
+}
+
 /* A column of width 0 is left out. */
 static int line_width(const int widths[], size_t count, int gap)
 {
@@ -174,6 +182,8 @@ static void narrow_columns(const struct table *table, int widths[], size_t count
 
         *prose = MIN(wanted, NARROWEST_PROSE);
         leave_out_columns(table, widths, count, gap, columns);
+        if (table->vital_width > *prose && line_width(widths, count, gap) - *prose + table->vital_width > columns)
+                widths[table->spare[0] - 1] = 0;
         cut_columns(table, widths, count, gap, columns);
         while (*prose > 0 && *prose < wanted && line_width(widths, count, gap) < columns)
                 (*prose)++;
@@ -182,10 +192,13 @@ static void narrow_columns(const struct table *table, int widths[], size_t count
 /* No line ends with spaces. */
 static void print_row(const struct table_cell cells[], const int widths[], size_t count, int gap)
 {
+        const char *below = NULL;
         int spaces = 0;
 
         for (size_t i = 0; i < count; i++) {
-                if (widths[i] == 0)
+                if (cells[i].is_vital && width_of(cells[i].text) > widths[i])
+                        below = cells[i].text;
+                if (widths[i] == 0 || below == cells[i].text)
                         continue;
                 if (*cells[i].text) {
                         (void)printf("%*s", spaces, "");
@@ -194,6 +207,8 @@ static void print_row(const struct table_cell cells[], const int widths[], size_
                 spaces += widths[i] + gap;
         }
         (void)printf("\n");
+        if (below)
+                table_print_wrapped(phrase("  %s", below));
 }
 
 void table_print(struct table *table, int columns)

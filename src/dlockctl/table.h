@@ -9,7 +9,7 @@
 
 struct table_cell {
         char *text;
-        bool is_bad;
+        bool is_bad, is_vital;
 };
 
 /* Columns are numbered from 1, and 0 is none. */
@@ -20,6 +20,7 @@ struct table {
         int whole;                  /* this column is never cut: a part of a time tells nothing */
         int state;                  /* nor is this one */
         int prose;                  /* this column is cut first, because the beginning of a note still tells much */
+        int vital_width;            /* of the widest vital note */
         int spare[TABLE_SPARE_MAX]; /* these columns are left out, in this order, before any other text is cut */
         int extra_gap;              /* spaces between columns, beyond the usual two */
 };
@@ -32,6 +33,9 @@ int table_terminal_lines(void);
 void table_add(struct table *table, const char *const texts[]);
 /* Shows this column of the last row in the colour of bad states. */
 void table_mark_bad(struct table *table, int column);
+/* The note of the last row is never cut or left out. If it does not fit, the first spare column gives way.
+ * If that is not enough, the note follows below its row. */
+void table_mark_vital(struct table *table);
 /* Prints all rows and frees them. A line must fit into that many columns; 0: it may have any width. */
 void table_print(struct table *table, int columns);
 /* Prints a text for a terminal. It continues on indented lines if it is wider than that, or than 80 columns. */
