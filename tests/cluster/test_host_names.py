@@ -93,6 +93,16 @@ def test_a_rule_takes_the_short_name_of_a_host_unless_several_have_it():
 
 
 @needs_root
+def test_transfer_takes_the_short_name_of_a_host_unless_several_have_it():
+    with Named("app.fra.example.com", "app.ber.example.com", "db1.example.com") as cluster:
+        status, said = cluster.type(cluster.leader, "dlockctl transfer app")
+        assert status != 0 and "app is the short name of several hosts" in said, said
+        status, said = cluster.type(cluster.leader, "dlockctl transfer db1")
+        assert status == 0 and "follower-2 is the leader now, until it stops; its host is db1.example.com" in said, said
+        assert json.loads(tool(cluster, "--json", "status")[1])["role"] == "leader"
+
+
+@needs_root
 def test_a_rule_for_a_host_has_all_its_nodes():
     with Named("web1", "web1", "db1") as cluster:
         assert "web1 is leader and follower-1" in cluster.type(cluster.leader, "dlockctl allow deploy/ www-data@web1")[1]

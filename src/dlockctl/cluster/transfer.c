@@ -1,16 +1,16 @@
 #include "cluster.h"
 #include "dlockctl/host/host.h"
+#include "dlockctl/suggest.h"
 
 static int command_transfer(struct tool *tool, char **operands)
 {
-        _cleanup_members_ struct members *members = NULL;
-        const struct member *member;
-        const char *node = host_ask_for_node(tool, operands[0], true);
+        _cleanup_members_ struct members *members = members_ask(tool->dlock);
+        const char *node =
+                members ? host_name_node(members, suggest_host_name(members, operands[0]), true) : operands[0];
+        const struct member *member = members ? members_find(members, node) : NULL;
         struct dlock_answer answer;
 
         tool_require(tool_ask_node(tool, DLOCK_OP_TRANSFER, node, &answer));
-        members = tool->json ? NULL : members_ask(tool->dlock);
-        member = members ? members_find(members, node) : NULL;
         if (tool->json)
                 tool_put_json(JSON_OBJECT(JSON_STRING("leader", node)));
         else if (member && *member->link.host_name)
