@@ -7,6 +7,7 @@ from asking import shown, take
 from commands import tool, variables_of
 from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster
 from rescues import dlockd
+from runs import Terminal
 
 
 def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_now():
@@ -26,6 +27,31 @@ def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_n
         take(cluster, "--ttl", "1h", "--lock-delay", "5min", "db")
         assert re.match(r"db: free in [45] min", tool(cluster, "break", "--now", "--reason", "dead", "db")[1])
         assert shown(cluster, "db")["free_in_ms"] > 0
+
+
+def test_a_run_that_waits_for_its_own_user_says_what_to_type():
+    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
+        terminal.say(f"PATH={BUILD}:$PATH; dlockctl lock 'the stage'; dlockctl run --wait 'the stage' true\n")
+        terminal.expect("you hold it yourself: type ")
+        release, keep = terminal.expect(" first, or keep it: "), terminal.expect("COMMAND")
+        terminal.say("\x03")
+        terminal.expect("ready> ")
+        terminal.say(f"{keep} echo kept$?; {release} && dlockctl run --wait 'the stage' echo ran$?\n")
+        terminal.expect("kept0")
+        terminal.expect("ran0")
+
+
+def test_a_script_is_told_only_if_it_waits_for_its_own_lock():
+    with Cluster(followers=0) as cluster:
+        assert tool(cluster, "lock", "mine")[0] == tool(cluster, "--client", "ann", "lock", "hers")[0] == 0
+        for lock in "mine", "hers":
+            status, _, error = tool(cluster, "run", lock, "true")
+            assert status == 119 and ("you hold it yourself" in error) == (lock == "mine"), error
+        assert "waiting" not in tool(cluster, "run", "--wait=1500ms", "hers", "true")[2]
+        with subprocess.Popen([DLOCKCTL, "run", f"--wait={PATIENCE}", "mine", "true"], stderr=subprocess.PIPE, text=True,
+                              env=variables_of(cluster, cluster.directory / "home-0")) as run:
+            assert re.match(r"dlockctl: waiting: mine .* type dlockctl unlock mine first", run.stderr.readline())
+            assert tool(cluster, "unlock", "mine")[0] == run.wait(PATIENCE) == 0
 
 
 def test_commands_that_only_read_are_quiet_at_a_closed_pipe():

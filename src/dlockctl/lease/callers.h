@@ -1,4 +1,4 @@
-/* callers.h - the runs that are ancestors of this process. They release their locks only after it has ended. */
+/* callers.h - holds that a wait cannot outlast: those of the runs above this process, and those of the user herself. */
 #pragma once
 
 #include "terms.h"
@@ -6,3 +6,7 @@
 /* For a request that would wait for lock and the extra locks. True: it would wait for one of these runs, and
  * a line on standard error says so. Asks the cluster only below a run. Without an answer it is false. */
 bool callers_block(const struct terms *terms, struct dlock *dlock, const char *lock, uint64_t wait_ms);
+
+/* A phrase for the end of a line about this holder. It says what to type if "dlockctl lock" of this user has acquired
+ * the lock, and is "" otherwise. */
+const char *callers_advise_holder(const struct tool *tool, const struct dlock_row *row);

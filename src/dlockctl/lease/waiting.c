@@ -5,9 +5,11 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "callers.h"
 #include "dlockctl/lost_holder.h"
 #include "dlockctl/user_text.h"
 #include "lease.h"
+#include "tree.h"
 
 #define SILENT_MS 1000
 /* The pause between two looks at the holder, which may change, for a person and for the status of a service. */
@@ -96,11 +98,14 @@ static void ask_for_holder(struct waiting *waiting, size_t number)
 
 static void handle_answer(struct waiting *waiting, const struct dlock_answer *answer)
 {
+        PHRASE_SCOPE;
+        const char *advice = answer->count > 0 ? callers_advise_holder(waiting->tool, answer->rows) : "";
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
         char text[1024], words[80], differ[LEASE_SLOTS_BYTES];
         /* Without a terminal, a wait is silent. But another number of slots is a mistake, which keeps others waiting.
-         */
+         * And a script that waits for its own lock would hang. */
         bool is_told = waiting_is_watched(waiting->tool) || waiting->tells_at_once ||
+                       (*advice && tree_is_below(getpid(), (pid_t)answer->rows->pid)) ||
                        (answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, differ));
 
         /* A request ends by itself if no node is there. A node that starts keeps its clients waiting for some seconds.
@@ -110,14 +115,16 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
         } else if (trouble) {
                 print_reason(waiting, trouble);
         } else if (!waiting->queues || !is_told) {
-                return;
+                /* A script looks only once for its own lock. */
+                if (!is_told && waiting->terms->slots <= 1)
+                        waiting->look_ms = UINT64_MAX;
         } else if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
                 USER_TEXT_LEND(waiting->dlock);
 
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
-                print_reason(waiting, text);
+                print_reason(waiting, phrase("%s%s", text, advice));
                 print_loss(waiting, answer->rows);
         } else if (answer->free_in_ms > 0) {
                 (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,
@@ -158,7 +165,7 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->looked_at = 0;
         waiting->look_ms = UINT64_MAX;
-        if (waiting_is_watched(waiting->tool) || (waiting->queues && waiting->terms->slots > 1))
+        if (waiting_is_watched(waiting->tool) || (waiting->queues && (waiting->runs || waiting->terms->slots > 1)))
                 waiting->look_ms = clock_boottime_ms() + SILENT_MS;
         if (waiting->tells_at_once)
                 waiting->look_ms = 0;

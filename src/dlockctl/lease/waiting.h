@@ -14,6 +14,7 @@ struct waiting {
         struct dlock *dlock;
         const char *lock;   /* the first, of several */
         bool tells_at_once; /* it names the holder without a delay, and also to a service */
+        bool runs;          /* a script is told if it waits for a lock that it has acquired itself */
         /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
         int (*pause)(struct waiting *waiting, int timeout_ms);
         void *data; /* for pause */
