@@ -220,27 +220,20 @@ void command_del(struct call *call)
         reply_integer(call->reply, count);
 }
 
-/* In DELEX too, the value is the last word. */
-void command_delifeq(struct call *call)
-{
-        struct key *key = get_key(call, 1);
-        const bool is_equal = has_value(key, call->words->at[call->words->count - 1]);
-
-        reply_integer(call->reply, is_equal);
-        key->exists = key->exists && !is_equal;
-}
-
-/* Redis reads the condition only if the key exists. */
+/* DELEX KEY, DELEX KEY CONDITION VALUE, and DELIFEQ KEY VALUE. Redis reads the condition only if the key exists. */
 void command_delex(struct call *call)
 {
         const struct word *words = call->words->at;
+        const size_t count = call->words->count;
+        struct key *key = get_key(call, 1);
+        const bool deletes = count == 2 ? key->exists : has_value(key, words[count - 1]);
 
-        if (call->words->count == 2)
-                command_del(call);
-        else if (word_is(words[2], "ifeq") || !get_key(call, 1)->exists)
-                command_delifeq(call);
-        else if (word_is(words[2], "ifne") || word_is(words[2], "ifdeq") || word_is(words[2], "ifdne"))
+        if (count < 4 || !key->exists || word_is(words[2], "ifeq")) {
+                reply_integer(call->reply, deletes);
+                key->exists = key->exists && !deletes;
+        } else if (word_is(words[2], "ifne") || word_is(words[2], "ifdeq") || word_is(words[2], "ifdne")) {
                 reply_fail(call->reply, ERROR_SYNTAX);
-        else
+        } else {
                 reply_fail(call->reply, "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+        }
 }
