@@ -7,6 +7,6 @@
  * a line on standard error says so. Asks the cluster only below a run. Without an answer it is false. */
 bool callers_block(const struct terms *terms, struct dlock *dlock, const char *lock, uint64_t wait_ms);
 
-/* A phrase for the end of a line about this holder. It says what to type if "dlockctl lock" of this user has acquired
- * the lock, and is "" otherwise. */
-const char *callers_advise_holder(const struct tool *tool, const struct dlock_row *row);
+/* A phrase for the end of a line about the first holder. It says what to type if "dlockctl lock" of this user has
+ * acquired the lock, and is "" otherwise. */
+const char *callers_advise_holder(const struct tool *tool, const struct dlock_answer *shown);

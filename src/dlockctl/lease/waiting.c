@@ -99,7 +99,7 @@ static void ask_for_holder(struct waiting *waiting, size_t number)
 static void handle_answer(struct waiting *waiting, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE;
-        const char *advice = answer->count > 0 ? callers_advise_holder(waiting->tool, answer->rows) : "";
+        const char *advice = callers_advise_holder(waiting->tool, answer);
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
         char text[1024], words[80], differ[LEASE_SLOTS_BYTES];
         /* Without a terminal, a wait is silent. But another number of slots is a mistake, which keeps others waiting.

@@ -43,29 +43,20 @@ static int command_watch(struct tool *tool, char **operands)
         return follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .tell = report_change });
 }
 
-/* systemd takes a comment after a value as a part of it. After a closing quote, it also drops the space before "#". */
-static int check_comment(const struct command_line *line, const char *text, const char *pattern, int code)
-{
-        const struct watch_options *options = line->options;
-
-        if (!options->exec || !options->state || !text || fnmatch(pattern, text, FNM_EXTMATCH) != 0)
-                return -1;
-        return tool_fail(
-                code, "%s\"%s\" looks like a value with a comment: in /etc/dlock/watch.d, a comment needs its own line",
-                code < 0 ? "warning: " : "", text);
-}
-
+/* systemd takes a comment after a value as a part of it. After a closing quote, it also drops the space before "#".
+ * The first operand of dlock-watch@ is PREFIX, or a word that is left of OPTIONS. */
 static int check_line(struct command_line *line)
 {
         const struct watch_options *options = line->options;
-        /* The first operand is PREFIX, or a word that is left of OPTIONS. A name such as "issue #5" can be meant. */
-        const char *first = line->operands[0];
-        bool is_certain = getenv("COMMAND") && first && (line->count > 1 || strstr(first, "# "));
-        int code = check_comment(line, first, "@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", is_certain ? EXIT_USAGE : -1);
+        const char *first = line->count > 0 ? line->operands[0] : "", *exec = options->exec ? options->exec : "";
+        bool is_in_first = fnmatch("@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", first, FNM_EXTMATCH) == 0;
 
-        if (code >= 0)
-                return code;
-        (void)check_comment(line, options->exec, "*[![:space:]$#]#[[:blank:]]*", -1);
+        if (options->state && (is_in_first || fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0))
+                tool_warn("\"%s\" seems to end with a comment: in /etc/dlock/watch.d, a comment needs its own line",
+                          is_in_first ? first : exec);
+        /* A prefix such as "issue #5" may be meant, so it gets only the warning. */
+        if (options->state && is_in_first && getenv("COMMAND") && (line->count > 1 || strstr(first, "# ")))
+                return EXIT_USAGE;
         if (options->exec && line->count > 1)
                 return tool_fail(EXIT_USAGE,
                                  "too many arguments for watch: expected quotes around the command of "
