@@ -35,6 +35,26 @@ def test_a_standby_leaves_the_due_time_to_the_other_host():
 
 
 @takes_long
+def test_a_failure_costs_the_usual_host_one_turn_and_three_keep_it_back():
+    def hosts_at(*hours):
+        return "".join(fire_standby_first(site, f"01-01 {hour}:00", usual, standby) for hour in hours).split()
+
+    with Site(2) as site:
+        standby, usual = site.hosts
+        works = ("sh", "-c", "hostname; printenv DLOCK_CONFIG_DIR | xargs -I@ test ! -e @/broken")
+        assert "standby" not in usual.add(at="@hourly", command=works)[1]
+        assert "only if the others are down, drained or failing" in standby.add("--standby", at="@hourly", command=works)[1]
+        (usual.config / "broken").touch()
+        assert hosts_at(13) == ["web2"]
+        (usual.config / "broken").unlink()
+        assert hosts_at(14, 15) == ["web1", "web2"] and site.problems() == []
+        (usual.config / "broken").touch()
+        assert hosts_at(*range(16, 23)) == 3 * ["web2", "web1"] + ["web1"] and site.problems() == ["job-host-failing"]
+        (usual.config / "broken").unlink()
+        assert usual.job("run", "backup")[0] == 0 and hosts_at(23) == ["web2"] and site.problems() == []
+
+
+@takes_long
 def test_a_standby_runs_none_of_20_due_times_until_the_other_host_is_down():
     with Site(3) as site:
         usual, standby = add_job(site)

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/level.h"
 #include "base/os/clock.h"
+#include "report/job_hosts.h"
 #include "report/job_state.h"
 #include "report/json.h"
 #include "report/problems_internal.h"
@@ -259,6 +260,30 @@ static struct job job_of(const char *runs)
                 job.runs[i] = (struct job_run){ .result = isupper(runs[i]) ? JOB_FAILED : JOB_OK,
                                                 .host = { (char)tolower(runs[i]) } };
         return job;
+}
+
+/* L18: host a is broken, and goes first unless it yields to b. */
+TEST(a_host_that_stays_back_is_always_listed)
+{
+        PHRASE_SCOPE;
+        const char *runs = "";
+        size_t failures;
+
+        for (int i = 0; i < 100; i++) {
+                struct job job = job_of(runs);
+
+                ck_assert(i < 5 || job_hosts_find_broken(&job, &failures));
+                runs = phrase("%c%.*s", job_hosts_must_yield(&job, "a") ? 'b' : 'A', LIMIT_JOB_RUNS - 1, runs);
+                if (i == 27)
+                        ck_assert_str_eq(runs, "bbbbbbbbbbbbbbbbbbbbbbbAbAbA");
+        }
+}
+
+TEST(failures_that_all_hosts_shared_keep_none_back)
+{
+        struct job job = job_of("bABABAB");
+
+        ck_assert(!job_hosts_must_yield(&job, "a"));
 }
 
 TEST(a_job_has_no_problem_that_the_alarm_of_an_older_member_would_call_over)
