@@ -81,13 +81,14 @@ uint64_t times_takeover_ms(const struct lease_times *times)
         return ((uint64_t)ELECTION_MS + times->ttl_ms + times->lock_delay_ms + 999) / 1000 * 1000;
 }
 
-void times_tell(const struct lease_times *times, const char *subject)
+void times_tell(const struct lease_times *times, const char *subject, bool is_taken_over)
 {
         PHRASE_SCOPE;
         uint64_t silence_ms = times_silence_ms(times);
         const char *survives = silence_ms > 0 ? phrase("survives a silence of %s", words_duration(silence_ms))
                                               : "may stop at any silence of the cluster";
 
-        tool_warn("with a lease of %s, %s %s; if its host fails, another can take over within %s",
-                  words_duration(times->ttl_ms), subject, survives, words_duration(times_takeover_ms(times)));
+        tool_warn("with a lease of %s, %s %s; if its host fails, %s", words_duration(times->ttl_ms), subject, survives,
+                  is_taken_over ? phrase("another can take over within %s", words_duration(times_takeover_ms(times)))
+                                : "nobody repeats it");
 }

@@ -21,5 +21,5 @@ void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uin
 uint64_t times_silence_ms(const struct lease_times *times);
 /* From the loss of the holder's host until another host gets the lock. Whole seconds. */
 uint64_t times_takeover_ms(const struct lease_times *times);
-/* Says both on standard error. subject: such as "a run". */
-void times_tell(const struct lease_times *times, const char *subject);
+/* Says both on standard error. subject: such as "a run". Without is_taken_over, it promises no take-over. */
+void times_tell(const struct lease_times *times, const char *subject, bool is_taken_over);
