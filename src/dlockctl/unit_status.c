@@ -17,6 +17,11 @@ void unit_status_begin(void)
         (void)unsetenv(JOB_UNIT_VARIABLE);
 }
 
+bool unit_status_is_job(void)
+{
+        return is_job_unit;
+}
+
 void unit_status_note_run(void)
 {
         has_run = true;

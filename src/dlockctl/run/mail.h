@@ -1,0 +1,18 @@
+/* mail.h - mails the end of a failed run's output to $MAILTO, for a job of "dlockctl job add" (L19).
+ *
+ * The script job-mail copies the output to the journal, and keeps its end. Like dlockctl, it runs as the job's user.
+ * A program of root could read the journal instead, but would get the job's variables, such as LD_LIBRARY_PATH. */
+#pragma once
+
+/* Both are -1 if no mail is wanted, or the script cannot be started. */
+struct mail {
+        int output; /* the pipe to the script */
+        int socket; /* takes the subject, and closes when the script ends */
+};
+
+/* Call it before this process adopts orphans, so that the script does not count as a part of the command. */
+struct mail mail_open(void);
+/* In the guardian: its output, and so that of the command, goes to the script from now on. */
+void mail_take_output(const struct mail *mail);
+/* Waits some seconds at most for the script. status: of the run; 0: it has succeeded, or there was none. */
+void mail_close(const struct mail *mail, const char *job, int status);

@@ -1,0 +1,75 @@
+"""L19: which starts of a job mail their output. tests/system/test_failures.py has systemd and exim4."""
+import os
+import shutil
+import signal
+import subprocess
+import time
+
+from commands import tool
+from kinds import takes_long
+from nodes import DLOCKCTL, PATIENCE, ROOT, Cluster
+from runs import environment_of
+
+RECORD = 'printf "%s\\n" "$(cat)" "$DLOCK_SUBJECT" "$DLOCK_TEXT" >>"${0%/*}/sent"'
+
+
+class Host:
+    """dlockctl and job-mail are installed in a directory, beside a stand-in for alarm-mail."""
+
+    def __init__(self, cluster, mailer=RECORD):
+        self.cluster, self.program, self.helpers = cluster, cluster.directory / "bin/dlockctl", cluster.directory / "libexec/dlock"
+        self.program.parent.mkdir()
+        self.helpers.mkdir(parents=True)
+        shutil.copy(DLOCKCTL, self.program)
+        shutil.copy(ROOT / "src/dlockctl/run/job-mail", self.helpers)
+        (self.helpers / "alarm-mail").write_text(f"#!/bin/sh\n{mailer}\n")
+        (self.helpers / "alarm-mail").chmod(0o755)
+
+    def start(self, name, line, *options, **variables):
+        """As systemd does it."""
+        variables = {"DLOCK_JOB_UNIT": "1", "MAILTO": "ann", "MUTATION": os.environ.get("MUTATION", "")} | variables
+        return subprocess.Popen(["sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh", self.program, "run", "--at=@yearly", *options, name, "sh", "-c", line],
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment_of(self.cluster, **variables))
+
+    def run(self, *words, **variables):
+        """The status, the journal, and the lines of the mail."""
+        return self.finish(self.start(*words, **variables))
+
+    def finish(self, process):
+        journal, sent = process.communicate(timeout=PATIENCE)[0], self.helpers / "sent"
+        mail = sent.read_text().splitlines() if sent.exists() else []
+        sent.unlink(missing_ok=True)
+        return process.returncode, journal, mail
+
+
+def test_only_a_failed_run_mails_the_end_of_its_output():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        status, journal, (to, subject, *lines) = host.run("backup", "seq 99; echo no space >&2; exit 119")
+        assert (status, to, subject) == (119, "ann", f"backup failed on {os.uname().nodename} with status 119")
+        assert lines == [*map(str, range(51, 100)), "no space"] and journal.decode().splitlines() == [*map(str, range(1, 100)), "no space"]
+        assert host.run("backup", "false")[::2] == (0, [])
+        assert host.run("fine", "echo done") == (0, b"done\n", [])
+        assert host.run("unwanted", "false", MAILTO="")[::2] == host.run("cron", "false", DLOCK_JOB_UNIT=None)[::2] == (1, [])
+        assert tool(cluster, "lock", "held")[0] == 0 and host.run("held", "false", "--try")[::2] == (119, [])
+        assert host.run("binary", r"printf 'a\0b\377c\033[31md\302\233\r\n\303\244\re'; false")[2][2:] == ["abcd", "\u00e4", "e"]
+        assert 15000 < len("".join(host.run("wide", "seq -s , 100000; false")[2])) < 16384
+
+        stopped = host.start("stopped", "echo begun; exec sleep 600")
+        assert stopped.stdout.readline() == b"begun\n"
+        stopped.terminate()
+        status, _, mail = host.finish(stopped)
+        assert status == 128 + signal.SIGTERM and mail[2:] == ["begun"], mail
+        (host.helpers / "job-mail").unlink()
+        assert b"no output is mailed\nran\n" in host.run("alone", "echo ran")[1]
+
+
+@takes_long
+def test_a_mailer_that_hangs_changes_no_result_and_keeps_no_lock():
+    with Cluster(followers=0) as cluster:
+        start = Host(cluster, "echo hangs; trap '' TERM; exec sleep 600").start("backup", "exit 3")
+        assert start.stdout.readline() == b"hangs\n"
+        begin = time.monotonic()
+        assert tool(cluster, "check", "backup")[0] == 1 and "failed, status 3" in tool(cluster, "jobs")[1]
+        assert b"was not mailed to ann" in start.communicate(timeout=PATIENCE)[0] and start.returncode == 3
+        assert time.monotonic() - begin < 15
