@@ -20,6 +20,7 @@ struct service_warning service_describe_fault(const char *service, const struct 
 
 /* A phrase: the command that takes the lock away from this holder. reason is one word. */
 const char *service_break_command(const struct service *service, const struct service_host *holder, const char *reason);
-/* The holder waits for a unit to stop, and a break is a safe way to go on. A mount would stay, and be on two hosts. */
+/* The holder waits for a unit whose stop is not known to be timely, and a break is a safe way to go on. A mount would
+ * stay, and be on two hosts. */
 bool service_stop_can_break(const struct service_host *holder);
 #define SERVICE_BREAK_COSTS "A break kills its daemon, and unsaved data is lost"

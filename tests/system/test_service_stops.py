@@ -183,6 +183,7 @@ def redis_with_a_full_disk_waits_for_a_person(watcher, hosts):
     with watching(watcher, REDIS):
         fill_disk(a)
         move = c.start("dlockctl service move redis-server b")
+        assert "break" not in move.stderr.readline() and not problems(c)
         said = move.stderr.readline()
         problem = wait_for_problem(c, "service-nowhere", "it waits for redis-server.service")
         assert quoted(said, "it waits for redis-server.service") == [problem["command"]] and runs(a, REDIS)

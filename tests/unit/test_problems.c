@@ -393,6 +393,8 @@ static uint64_t count_outage_s(const char *history, uint64_t held_s)
         for (char *rest = phrase("%s", history), *word; (word = strsep(&rest, " "));) {
                 char *entry = strsep(&word, "@"), *kind = strsep(&entry, ":");
 
+                if (entry && strchr(entry, '_'))
+                        *strchr(entry, '_') = ' ';
                 problems_follow_outage(&outage,
                                        &(struct dlock_event){ .kind = kind,
                                                               .detail = entry ? entry : "",
@@ -415,6 +417,9 @@ TEST(the_five_minutes_of_a_service_count_from_the_time_at_which_it_last_ran)
         /* It has run in between, or its host has died. */
         ck_assert_uint_eq(count_outage_s("state:starting@400 state:running@30 state:stopping@20 release@19", 19), 20);
         ck_assert_uint_eq(count_outage_s("state:running@9000 wait@8000", 5), 5);
+        /* Its stop was slow, but timely. That counts only if it had run. */
+        ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping;_stop=timely@400 release@10", 10), 10);
+        ck_assert_uint_eq(count_outage_s("state:starting@500 state:stopping;_stop=timely@400 release@10", 10), 500);
         /* It was stopped on purpose, or ran on a host that tells no states. */
         ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping@8000 release@7999 wait@5", 5), 5);
         ck_assert_uint_eq(count_outage_s("state:stopping@8000 release@7999 state:stopping@9 release@8", 8), 9);
@@ -445,6 +450,51 @@ TEST(a_break_is_advised_for_a_slow_daemon_but_not_for_a_busy_mount)
         problems_find_service(problems, &service, (struct service_outage){ 0 });
         ck_assert_str_eq(problems->all[0].command, "dlockctl break --token 4 --reason hangs my/app");
         ck_assert_str_eq(problems->all[1].command, "dlockctl service");
+}
+
+/* The advice after a stop has lasted so long. "": it is no problem. */
+static const char *advise_on_stop(const char *unit, uint64_t limit_us, uint64_t seconds)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host holder = { .token = 4 };
+        const struct service service = { .name = "db", .lock = "db", .holders = { &holder, 1, 1 } };
+        char text[SERVICE_STATE_BYTES];
+
+        service_state_await_stop(&holder.state, unit, limit_us, 1000);
+        service_state_await_stop(&holder.state, unit, limit_us, 1000 + 1000 * seconds);
+        service_state_parse(service_state_format(&holder.state, text), &holder.state);
+        problems_find_service(problems, &service, (struct service_outage){ .since_wall_ms = clock_wall_ms() });
+        ck_assert_int_ne(problems_judge(problems, TOPIC_SERVICE, "db"), VERDICT_WELL);
+        return phrase("%s", problems->count > 0 ? problems->all->command : "");
+}
+
+/* O17 */
+TEST(a_stop_is_a_problem_only_when_it_takes_longer_than_its_unit_allows)
+{
+        PHRASE_SCOPE;
+
+        ck_assert_str_eq(advise_on_stop("db.service", 3600000000, 3600), "");
+        ck_assert_str_eq(advise_on_stop("db.service", 3600000000, 3603), "dlockctl break --token 4 --reason hangs db");
+        ck_assert_str_eq(advise_on_stop("db.service", UINT64_MAX, 90), "");
+        ck_assert_str_eq(advise_on_stop("db.service", UINT64_MAX, 93), "dlockctl break --token 4 --reason hangs db");
+        ck_assert_str_eq(advise_on_stop("srv.mount", 0, 10), "");
+        ck_assert_str_eq(advise_on_stop("srv.mount", 0, 11), "dlockctl service");
+}
+
+TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_root)
+{
+        PHRASE_SCOPE;
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host holder = { .token = 4 }, standby = { .name = "b" };
+        struct service service = { .name = "db", .lock = "db", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 } };
+
+        service_state_parse("stopping; unit=db.service", &holder.state);
+        problems_find_service(problems, &service, (struct service_outage){ .since_wall_ms = clock_wall_ms() });
+        service.holders.count = 0;
+        service.foreign = (struct service_host){ .token = 5, .is_work_of_root = true };
+        problems_find_service(problems, &service, (struct service_outage){ 0 });
+        ck_assert_str_eq(problems->all[0].command, "dlockctl service");
+        ck_assert_str_eq(problems->all[1].command, "dlockctl show db");
 }
 
 static enum problem_verdict judge_usage(const char *field, const char *sentence)

@@ -217,7 +217,7 @@ TEST(an_umbrella_does_not_run_without_its_part)
         change(PART, UNIT_ACTIVE);
         ck_assert_str_eq(look_after(100), "running");
         change(PART, UNIT_STOPPING);
-        ck_assert_str_eq(look_after(60000), "stopping; unit=" PART "; reason=it waits for " PART);
+        ck_assert_str_eq(look_after(60000), "stopping; stop=timely; unit=" PART "; reason=it waits for " PART);
         change(PART, UNIT_FAILED);
         ck_assert_str_eq(look_after(100), "stopped; reason=" PART " has failed");
         /* A oneshot may end. */
