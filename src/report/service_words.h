@@ -12,6 +12,8 @@ struct service_warning {
         bool is_advice;   /* it needs no alarm */
 };
 
+/* The holders, then the waiters. NULL: there are no more. */
+const struct service_host *service_host_at(const struct service *service, size_t at);
 /* Finds the next warning, worst first. *at begins with 0. False: there are no more. */
 bool service_next_warning(const struct service *service, size_t *at, struct service_warning *ret_warning);
 /* Describes one fault of a host. */

@@ -497,6 +497,36 @@ TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_ro
         ck_assert_str_eq(problems->all[1].command, "dlockctl show db");
 }
 
+/* The first word is the state of the holder a, and the second that of the standby b. */
+static const char *describe_crashes(const char *of_holder, const char *of_standby)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host holder = { .name = "a" }, standby = { .name = "b" };
+        const struct service service = { .name = "app", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 } };
+
+        service_state_parse(of_holder, &holder.state);
+        service_state_parse(of_standby, &standby.state);
+        problems_find_service(problems, &service, (struct service_outage){ .since_wall_ms = clock_wall_ms() });
+        if (problems->count == 0)
+                return problems_judge(problems, TOPIC_SERVICE, "app") == VERDICT_WELL ? "well" : "not over";
+        ck_assert(problems->all->kind != PROBLEM_SERVICE_CRASHING || problems->all->since_wall_ms == 7);
+        return problems->all->may_heal ? "no alarm" : phrase("%s", problems->all->sentence);
+}
+
+/* O18 */
+TEST(a_crash_loop_lasts_across_restarts_and_moves_and_one_crash_is_no_alarm)
+{
+        PHRASE_SCOPE;
+        const char *loop = "The service app keeps crashing: 4 crashes (1 on a, 3 on b)";
+
+        ck_assert_str_eq(describe_crashes("stopped; crashes=1; since=7", "starting"), "no alarm");
+        ck_assert_str_eq(describe_crashes("running; crashes=2; since=7", "starting"), "not over");
+        ck_assert_str_eq(describe_crashes("running", "starting; crashes=3; since=7"), "no alarm");
+        ck_assert_str_eq(describe_crashes("running; crashes=1; since=9", "starting; crashes=3; since=7"), loop);
+        ck_assert_str_eq(describe_crashes("starting; crashes=1; since=9", "starting; crashes=3; since=7"), loop);
+        ck_assert_str_eq(describe_crashes("running", "starting"), "well");
+}
+
 static enum problem_verdict judge_usage(const char *field, const char *sentence)
 {
         _cleanup_problems_ struct problems *problems = problems_new();

@@ -191,7 +191,7 @@ TEST(a_stopped_service_starts_again_after_five_seconds_and_the_journal_names_the
         ck_assert_str_eq(look_after(4999), "stopped; reason=app.service is inactive");
         ck_assert_str_eq(fake_actions(), "");
         ck_assert_uint_eq(supervisor.due_ms, facts.now_ms + 1);
-        ck_assert_str_eq(look_after(1), "starting");
+        ck_assert_str_eq(look_after(1), "starting; crashes=1; since=0");
         ck_assert_str_eq(fake_actions(), START);
         ck_assert_ptr_nonnull(strstr(journal, "dlockctl service stop app"));
 }
@@ -219,11 +219,11 @@ TEST(an_umbrella_does_not_run_without_its_part)
         change(PART, UNIT_STOPPING);
         ck_assert_str_eq(look_after(60000), "stopping; stop=timely; unit=" PART "; reason=it waits for " PART);
         change(PART, UNIT_FAILED);
-        ck_assert_str_eq(look_after(100), "stopped; reason=" PART " has failed");
+        ck_assert_str_eq(look_after(100), "stopped; crashes=1; since=0; reason=" PART " has failed");
         /* A oneshot may end. */
         fake_set(PART, "Service.Type", "oneshot");
         change(PART, UNIT_INACTIVE);
-        ck_assert_str_eq(look_after(100), "running");
+        ck_assert_str_eq(look_after(100), "running; crashes=1; since=0");
 }
 
 TEST(three_failures_in_ten_minutes_make_the_host_unhealthy_and_it_keeps_trying)
@@ -255,6 +255,41 @@ TEST(the_third_restart_by_systemd_makes_the_host_unhealthy)
         fake_set(APP, "Service.NRestarts", "3");
         (void)look_after(1000);
         ck_assert_int_eq(supervisor.mark, MARK_DOWN);
+}
+
+/* The service runs for six seconds, fails, and is started again. */
+static void crash(void)
+{
+        facts.wall_ms += 6000;
+        (void)look_after(6000);
+        change(APP, UNIT_FAILED);
+        (void)look_after(0);
+        (void)look_after(4000);
+        change(APP, UNIT_ACTIVE);
+}
+
+/* O18 */
+TEST(crashes_count_across_a_move_until_the_service_has_run_steadily)
+{
+        get_lock_and_start();
+        for (int i = 0; i < 3; i++)
+                crash();
+        change(HOLD, UNIT_STARTING);
+        change(APP, UNIT_INACTIVE);
+        ck_assert_str_eq(look_after(30000), "starting; crashes=3; since=6000");
+        change(HOLD, UNIT_ACTIVE);
+        (void)look_after(0);
+        change(APP, UNIT_ACTIVE);
+        crash();
+        ck_assert_str_eq(look_after(79999), "running; crashes=4; since=6000");
+        ck_assert_str_eq(look_after(1), "running");
+}
+
+TEST(a_start_that_fails_is_no_crash)
+{
+        get_lock_and_start();
+        change(APP, UNIT_FAILED);
+        ck_assert_str_eq(look_after(100), "stopped; reason=" APP " has failed");
 }
 
 static const char *const workers[] = { APP, "w1.service", "w2.service" };
