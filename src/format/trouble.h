@@ -13,8 +13,6 @@
 #define TROUBLES_BYTES_MAX 8192
 /* The key of the last trouble in a list that was cut. */
 #define TROUBLE_KEY_MORE "more-troubles"
-/* The key of a gateway that reaches no node begins so. */
-#define TROUBLE_KEY_NO_NODE "nodes/"
 
 struct trouble {
         char kind[32]; /* a word of problem_kind_name. "", or a word that the reader does not know: "host-trouble" */
