@@ -38,9 +38,12 @@ int told_read(const struct tool *tool, const char *lock, const struct members *m
 /* Makes the cluster remember the problems that began, and forget those that ended. */
 int told_write(const struct tool *tool, const char *lock, const struct changes *changes);
 int told_forget_all(const struct tool *tool, const char *lock);
-/* When this host last told of the present outage; 0: it has not. Setting 0 forgets the outage. */
-uint64_t told_get_outage(const char *program);
-int told_set_outage(const char *program, uint64_t wall_ms);
+/* The files that say when a program last told of the lost majority, and of the failed node. */
+#define TOLD_OUTAGE "outage-%s"
+#define TOLD_NODE "node-%s"
+/* A time that this host keeps in the file of this name; 0: none. */
+uint64_t told_get_time(const char *name);
+int told_set_time(const char *name, uint64_t wall_ms);
 
 /* --- deliver.c --- */
 

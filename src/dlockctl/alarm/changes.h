@@ -52,9 +52,9 @@ struct message {
         const char *subject, *text; /* phrases */
 };
 
-/* Fills in the items from changes->problems and changes->told. With of_outage it looks only at the majority, and
- * otherwise at all other topics. */
-void changes_find(struct changes *changes, bool of_outage);
+/* Fills in the items from changes->problems and changes->told. With the outage TOPIC_MAJORITY or TOPIC_READING, it
+ * looks only at that topic. With TOPICS, it looks at all others. */
+void changes_find(struct changes *changes, enum problem_topic outage);
 /* A problem has begun or ended. */
 bool changes_exist(const struct changes *changes);
 /* The time from a message to its reminder. told_for_ms: for how long its newest problem had been told by then. */
