@@ -15,8 +15,17 @@ bool no_leader_is_member(const struct dlock_status *status)
         return strcmp(status->role, "joining") != 0 && strcmp(status->role, "removed") != 0;
 }
 
-const char *no_leader_describe_outsider(const struct dlock_status *status)
+/* A node that names no unit may be too old to answer. */
+bool no_leader_may_need_invite(const struct dlock_status *status)
 {
+        return strcmp(status->role, "joining") == 0 && *status->unit;
+}
+
+const char *no_leader_describe_outsider(const struct dlock_status *status, const struct members *members)
+{
+        if (members->needs_invite)
+                return phrase("The node %1$s is idle, because its state directory is empty: run \"dlockctl invite %1$s\" on a member, "
+                              "and the printed \"dlockctl join\" on this host", status->node);
         if (strcmp(status->role, "removed") == 0)
                 return phrase("The node %s was removed from its cluster", status->node);
         return phrase("The node %s is idle: it has not joined a cluster, and its journal says why", status->node);
@@ -33,10 +42,10 @@ const char *no_leader_find_end_command(const struct dlock_status *status)
                       unit);
 }
 
-static const char *explain_outsider(const struct dlock_status *status)
+static const char *explain_outsider(const struct dlock_status *status, const struct members *members)
 {
-        const char *command = no_leader_find_end_command(status);
-        char *text = phrase("%s.", no_leader_describe_outsider(status));
+        const char *command = members->needs_invite ? NULL : no_leader_find_end_command(status);
+        char *text = phrase("%s.", no_leader_describe_outsider(status, members));
 
         return command ? phrase_add(&text, " To end it, run this on its host: %s", command) : text;
 }
@@ -73,7 +82,7 @@ const char *no_leader_explain(const struct dlock_status *status, const struct me
         if (*status->leader)
                 return NULL;
         if (!no_leader_is_member(status))
-                return explain_outsider(status);
+                return explain_outsider(status, members);
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 voters += member->voter != 0;
                 linked += member->voter && member->linked;

@@ -5,8 +5,10 @@
 
 /* False: the node is idle, or was removed. */
 bool no_leader_is_member(const struct dlock_status *status);
+/* The node is idle, and its links tell whether it needs an invite. */
+bool no_leader_may_need_invite(const struct dlock_status *status);
 /* Describes a node that is no member, in a phrase such as "The node follower-1 was removed from its cluster". */
-const char *no_leader_describe_outsider(const struct dlock_status *status);
+const char *no_leader_describe_outsider(const struct dlock_status *status, const struct members *members);
 /* A phrase with the command that ends this node for good. NULL: the node is too old to name its unit. */
 const char *no_leader_find_end_command(const struct dlock_status *status);
 
