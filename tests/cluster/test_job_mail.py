@@ -29,7 +29,7 @@ class Host:
         """As systemd does it."""
         variables = {"DLOCK_JOB_UNIT": "1", "MAILTO": "ann", "MUTATION": os.environ.get("MUTATION", "")} | variables
         return subprocess.Popen(["sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh", self.program, "run", "--at=@yearly", *options, name, "sh", "-c", line],
-                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment_of(self.cluster, **variables))
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={name: value for name, value in environment_of(self.cluster, **variables).items() if value is not None})
 
     def run(self, *words, **variables):
         """The status, the journal, and the lines of the mail."""

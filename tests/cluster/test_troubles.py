@@ -2,11 +2,13 @@
 import contextlib
 import fcntl
 import json
+import os
 
+from alarm_hosts import SEND, Alarms, finish
 from commands import tool
 from hosts import Hosts
-from kinds import needs_root
-from nodes import Cluster, wait_until
+from kinds import needs_root, takes_long
+from nodes import PATIENCE, Cluster, wait_until
 from sites import join
 
 
@@ -49,6 +51,28 @@ def test_a_trouble_reaches_all_nodes_and_its_own_host_without_a_node():
             expect(cluster, [learner], "three")
             learner.kill()
             assert keys(cluster, learner, DLOCK_TROUBLE_DIRECTORY=str(learner.config)) == ["three"]
+
+
+@takes_long
+def test_a_trouble_that_ends_during_the_look_is_not_announced():
+    def look():
+        return alarms.start(0, MUTATION=os.environ.get("MUTATION", ""))
+
+    def has_waited():
+        return (json.loads(tool(cluster, "--json", "show", "dlock/alarm/mail")[1]).get("held_ms") or 0) > 5000
+
+    cluster = Cluster(followers=0)
+    give_directory(cluster.leader)
+    with cluster:
+        alarms = Alarms(cluster, SEND)
+        with reported(cluster.leader, "lasting"):
+            with reported(cluster.leader, "standby"):
+                expect(cluster, cluster.nodes, "lasting", "standby")
+                process = look()
+                wait_until(lambda: process.poll() is not None or has_waited(), "the alarm to wait")
+            assert finish(process, 35 + PATIENCE)[0] == 0
+            ((subject, text),) = alarms.take()
+            assert subject.endswith(", lasting") and "standby" not in text, text
 
 
 @needs_root
