@@ -24,8 +24,10 @@ bool no_leader_may_need_invite(const struct dlock_status *status)
 const char *no_leader_describe_outsider(const struct dlock_status *status, const struct members *members)
 {
         if (members->needs_invite)
-                return phrase("The node %1$s is idle, because its state directory is empty: run \"dlockctl invite %1$s\" on a member, "
-                              "and the printed \"dlockctl join\" on this host", status->node);
+                return phrase(
+                        "The node %1$s is idle, because its state directory is empty: run \"dlockctl invite %1$s\" on a member, "
+                        "and the printed \"dlockctl join\" on this host",
+                        status->node);
         if (strcmp(status->role, "removed") == 0)
                 return phrase("The node %s was removed from its cluster", status->node);
         return phrase("The node %s is idle: it has not joined a cluster, and its journal says why", status->node);

@@ -486,7 +486,9 @@ TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_ro
         PHRASE_SCOPE;
         _cleanup_problems_ struct problems *problems = problems_new();
         struct service_host holder = { .token = 4 }, standby = { .name = "b" };
-        struct service service = { .name = "db", .lock = "db", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 } };
+        struct service service = {
+                .name = "db", .lock = "db", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 }
+        };
 
         service_state_parse("stopping; unit=db.service", &holder.state);
         problems_find_service(problems, &service, (struct service_outage){ .since_wall_ms = clock_wall_ms() });
