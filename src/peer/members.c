@@ -131,7 +131,7 @@ static void review_links(struct peer_hub *hub)
 
                 if (!member)
                         continue;
-                member->was_exposed = member->was_exposed || hub_link_rank(link) == 0;
+                member->was_exposed = member->was_exposed || hub_link_rank(link) == RANK_EXPOSED;
                 hub_limit_exposure(link);
                 hub_review_link(link, member);
         }

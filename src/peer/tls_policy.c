@@ -149,33 +149,31 @@ bool hub_dial_encrypted(struct peer_link *link, const char *reason)
 
 /* --- links that are up --- */
 
-int hub_link_rank(const struct peer_link *link)
+enum link_rank hub_link_rank(const struct peer_link *link)
 {
         const struct peer_hub *hub = link->hub;
         const struct member *member = hub_member_of(link);
         bool is_encrypted = !digest_is_null(&link->proof.key);
 
         if (!hub->key || !member || digest_is_null(&member->key))
-                return is_encrypted ? 2 : 1;
+                return is_encrypted ? RANK_ENCRYPTED : RANK_TOLERATED;
         if (digest_equal(&link->proof.key, &member->key))
-                return 2;
-        return link->proof.is_local && !hub->encrypts_all ? 1 : 0;
+                return RANK_ENCRYPTED;
+        return link->proof.is_local && !hub->encrypts_all ? RANK_TOLERATED : RANK_EXPOSED;
 }
 
 bool hub_is_exposed(struct peer_hub *hub, const struct member *member)
 {
         const struct peer_link *link = hub_link_to(hub, member->node);
 
-        return link && hub_link_rank(link) == 0;
+        return link && hub_link_rank(link) == RANK_EXPOSED;
 }
 
 void hub_limit_exposure(struct peer_link *link)
 {
-        const struct peer_link *best;
-
-        if (link->state != LINK_UP || hub_link_rank(link) > 0)
+        if (link->state != LINK_UP || hub_link_rank(link) != RANK_EXPOSED)
                 return;
-        best = hub_link_to(link->hub, link->node);
-        link->give_up_ms =
-                MIN(link->give_up_ms, link->hub->now + (best && hub_link_rank(best) > 0 ? REPLACED_MS : EXPOSED_MS));
+        const struct peer_link *best = hub_link_to(link->hub, link->node);
+        const uint64_t left_ms = best && hub_link_rank(best) != RANK_EXPOSED ? REPLACED_MS : EXPOSED_MS;
+        link->give_up_ms = MIN(link->give_up_ms, link->hub->now + left_ms);
 }
