@@ -5,6 +5,8 @@
 #include <string.h>
 
 #define SERVICE_GRACE_MS_MAX 10000u
+/* A job that runs every 10 minutes gets a lease of 1 minute. */
+#define LEASES_PER_INTERVAL 10
 #define JOB_TTL_MS_MAX UINT64_C(300000)
 /* With the default election timeout. */
 #define ELECTION_MS 1500
@@ -13,7 +15,9 @@
 
 static uint32_t times_service_grace_ms(uint32_t ttl_ms)
 {
-        return MIN(ttl_ms / 20 * 3, SERVICE_GRACE_MS_MAX);
+        const uint32_t fifteen_percent_ms = ttl_ms / 20 * 3;
+
+        return MIN(fifteen_percent_ms, SERVICE_GRACE_MS_MAX);
 }
 
 const char *times_write_ttl(uint32_t ttl_ms)
@@ -58,20 +62,20 @@ int times_plan_service(const struct terms *terms, const char *service, struct le
 
 void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uint64_t late_after_ms)
 {
-        uint64_t ttl_ms = MIN(interval_ms / 10, JOB_TTL_MS_MAX);
+        uint64_t shortest_ms = late_after_ms != 0 ? MIN(interval_ms, late_after_ms) : interval_ms;
+        uint64_t ttl_ms = MIN(shortest_ms / LEASES_PER_INTERVAL, JOB_TTL_MS_MAX);
 
-        if (late_after_ms != 0)
-                ttl_ms = MIN(ttl_ms, late_after_ms / 10);
         times->ttl_ms = MAX(times->ttl_ms, (uint32_t)ttl_ms);
 }
 
 uint64_t times_silence_ms(const struct lease_times *times)
 {
-        uint64_t ttl_ms = times->ttl_ms;
+        uint64_t ttl_ms = times->ttl_ms, clock_drift_ms = ttl_ms / 100, retry_ms = MAX(ttl_ms / 20, RECONNECT_MS);
+        uint64_t renewal_ms = limit_renewal_ms(ttl_ms), renewal_jitter_ms = renewal_ms / 10;
         /* A floating address goes a little more than an eighth before the deadline. */
-        uint64_t stop_ms = MAX((uint64_t)times->grace_ms + times->margin_ms, ttl_ms / 7);
-        uint64_t age_ms = limit_renewal_ms(ttl_ms) * 11 / 10;
-        uint64_t needed_ms = ttl_ms / 100 + stop_ms + age_ms + MAX(ttl_ms / 20, RECONNECT_MS);
+        uint64_t address_reserve_ms = ttl_ms / 7;
+        uint64_t stop_ms = MAX((uint64_t)times->grace_ms + times->margin_ms, address_reserve_ms);
+        uint64_t needed_ms = renewal_ms + renewal_jitter_ms + retry_ms + stop_ms + clock_drift_ms;
 
         return (ttl_ms - MIN(needed_ms, ttl_ms)) / 1000 * 1000;
 }
