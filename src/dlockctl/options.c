@@ -39,18 +39,20 @@ static int take_information(struct command_line *line, const struct command_opti
         return EXIT_YES;
 }
 
+#define IN(member) VALUE_IN(struct tool, member)
 static const struct command_option common_options[] = {
-        OPTION({ "server", VALUE_POINTER, VALUE_IN(struct tool, servers),
+        OPTION({ "server", VALUE_POINTER, IN(servers),
                  .expected = "the path of a socket, ssh://user@host, host:port or local" },
                "ADDRESS[,ADDRESS...]",
                "servers to try in turn: a socket's path, ssh://user@host, host:port, or local for the sockets in "
                "/run/dlock (default: $DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
                .letter = 's', .is_in_tool = true, .complete = complete_servers),
-        OPTION(TOOL_VALUE("client", VALUE_POINTER, client), .letter = 'c', .word = "ID",
+        OPTION({ "client", VALUE_POINTER, IN(client) }, .is_in_tool = true, .letter = 'c', .word = "ID",
                "act as this client; '' gets a new id from the leader (default: "
                "$DLOCK_CLIENT, else an id kept for you)"),
-        OPTION(TOOL_TIMEOUT, .help = "how long to wait for an answer (default: 10s)"),
-        OPTION(TOOL_VALUE("json", VALUE_FLAG, json), .letter = 'j', .help = "print JSON, one object on a line"),
+        TIMEOUT_OPTION("how long to wait for an answer (default: 10s)"),
+        OPTION({ "json", VALUE_FLAG, IN(json) }, .is_in_tool = true, .letter = 'j',
+               .help = "print JSON, one object on a line"),
         OPTION({ "help", .kind = VALUE_FLAG }, .help = "show this help, or that of a command", 'h',
                .take = take_information),
         OPTION({ "version", .kind = VALUE_FLAG }, .help = "show the version", 'V', .take = take_information),
