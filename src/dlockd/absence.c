@@ -7,15 +7,11 @@
 #define LOOK_MS 2000
 /* After this time without a leader, this node assumes that it is cut off. An election takes less time. */
 #define CUT_OFF_MS 30000
-/* A learner counts as silent after this many election timeouts without an answer. replica/reach.c has its own
- * SILENT_TIMEOUTS for voters, with the same value. A working learner never reaches the limit, because it answers at
- * least twice in each timeout, even when it is idle (C7). */
-#define SILENT_TIMEOUTS 10
 
 bool absence_is_silent(const struct daemon *daemon, uint64_t node)
 {
         return !raft_configuration_votes(replica_members(daemon->replica), node) &&
-               raft_silent_ms(replica_raft(daemon->replica), node) >= SILENT_TIMEOUTS * daemon->config.timeout_ms;
+               raft_silent_ms(replica_raft(daemon->replica), node) >= REACH_SILENT_TIMEOUTS * daemon->config.timeout_ms;
 }
 
 /* A learner can serve its clients only if it has a link to the leader (O14). The leader's gossip (gossip.h) lists the

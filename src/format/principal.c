@@ -41,7 +41,7 @@ struct principal principal_on_host(uint32_t uid, const char *host, const char *t
 
 struct principal principal_with_tag(const char *principal, const char *tag)
 {
-        return principal_format("%.*s%s.%s", (int)principal_said_size(principal), principal,
+        return principal_format("%.*s%s.%s", (int)principal_untagged_size(principal), principal,
                                 strchr(principal, '@') ? "" : "@", tag);
 }
 
@@ -120,7 +120,7 @@ bool principal_is_of_machine(const char *principal, uint32_t machine)
         return tag && strcmp(tag, expected) == 0;
 }
 
-size_t principal_said_size(const char *principal)
+size_t principal_untagged_size(const char *principal)
 {
         const char *tag = host_tag(principal);
 
@@ -202,7 +202,7 @@ bool principal_is_same_user(const char *a, const char *b)
                 return strcmp(host_tag(a), host_tag(b)) == 0;
         if ((is_relayed(a) || is_relayed(b)) && !is_anywhere)
                 return !principal_is_guest(a) && !principal_is_guest(b) &&
-                       strncmp(a, b, principal_said_size(a) + 1) == 0 && strlen(a) == strlen(b);
+                       strncmp(a, b, principal_untagged_size(a) + 1) == 0 && strlen(a) == strlen(b);
         return principal_has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));
 }
 
@@ -211,12 +211,12 @@ bool principal_is_root(const char *principal)
         return principal_has_same_number(principal, PRINCIPAL_ROOT);
 }
 
-bool principal_is_meant(const char *said, const char *principal)
+bool principal_pattern_matches(const char *pattern, const char *principal)
 {
-        size_t size = strlen(said);
+        size_t size = strlen(pattern);
 
-        if (said[principal_user_size(said)] == '\0')
-                return principal_has_same_number(said, principal);
-        return strncmp(said, principal, size) == 0 &&
+        if (pattern[principal_user_size(pattern)] == '\0')
+                return principal_has_same_number(pattern, principal);
+        return strncmp(pattern, principal, size) == 0 &&
                (principal[size] == '\0' || strlen(principal + size) == HOST_TAG_BYTES);
 }

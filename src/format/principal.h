@@ -34,7 +34,7 @@ uint32_t principal_uid(const char *principal);
 const char *principal_host(const char *principal);
 /* The size without the host, and the size without the tag. */
 size_t principal_user_size(const char *principal);
-size_t principal_said_size(const char *principal);
+size_t principal_untagged_size(const char *principal);
 
 /* A local user is a user of any node's host. The same holds for root. */
 bool principal_is_local(const char *principal);
@@ -50,5 +50,9 @@ bool principal_has_same_number(const char *a, const char *b);
 bool principal_is_same_user(const char *a, const char *b);
 /* An operator on a guest may act only for the users of that guest. Other operators reach all users. */
 bool principal_reaches(const char *principal, const char *user);
-/* said is what a person typed: "uid:1000" for all hosts, or "uid:1000@web1". */
-bool principal_is_meant(const char *said, const char *principal);
+/* A person types the pattern: "uid:1000" for all hosts, or "uid:1000@web1". */
+bool principal_pattern_matches(const char *pattern, const char *principal);
+
+/* Only the files in .ci/exempt.txt use these older names. */
+#define principal_said_size principal_untagged_size
+#define principal_is_meant principal_pattern_matches

@@ -66,7 +66,8 @@ static void propose_eviction(struct replica *replica, struct eviction *eviction,
  * log ended when their stage began. */
 static bool is_evicted(const struct eviction *eviction, const char *principal, uint64_t id)
 {
-        return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
+        return principal && id <= eviction->until &&
+               principal_pattern_matches(eviction->change.evicted.text, principal);
 }
 
 /* True if this session of a waiter or hold is ending. The leader then frees the session's locks with entries of its

@@ -17,6 +17,9 @@
 
 #include "base/limits.h"
 
+/* A member is silent if it has not answered the leader for this many election timeouts. A working member answers
+ * at least twice in each timeout, even an idle learner (C7). */
+#define REACH_SILENT_TIMEOUTS 10
 /* The number of pairs of voters, and so the largest number of gaps. */
 #define REACH_GAPS (LIMIT_VOTERS * (LIMIT_VOTERS - 1) / 2)
 

@@ -194,5 +194,5 @@ TEST(user_behind_a_relay_is_known_by_name_on_all_members)
         ck_assert(is_same(ci, "uid:1000@web1.0000000a") && is_same(ci, "uid:1000"));
         ck_assert(!is_same(ci, "uid:1000@web2.0000000b") && !is_same(ci, "uid:1001@web1.0000000a"));
         ck_assert(!is_same(ci, "uid:1000@web1.x.0000000b") && !is_same(ci, "uid:1000@web1.g0000001"));
-        ck_assert(principal_is_meant("uid:1000@web1", ci.text) && !principal_is_guest(ci.text));
+        ck_assert(principal_pattern_matches("uid:1000@web1", ci.text) && !principal_is_guest(ci.text));
 }

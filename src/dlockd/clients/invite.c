@@ -158,7 +158,7 @@ static void write_open_invite(const struct raft_invite *invite, uint64_t now_ms,
         else
                 line_printf(text, " %s", *invite->name ? invite->name : "-");
         if (invite->by.size > 0)
-                line_printf(text, " %.*s\n", (int)principal_said_size(invite->by.text), invite->by.text);
+                line_printf(text, " %.*s\n", (int)principal_untagged_size(invite->by.text), invite->by.text);
         else
                 line_printf(text, " -\n");
 }
