@@ -152,8 +152,7 @@ class Events:
             assert line, "the stream ended"
             if line == "\n" and fields:
                 data = json.loads(fields["data"])
-                if fields["event"] != "skipped":
-                    described.compare_with("Change", data)
+                described.compare_with("Skipped" if fields["event"] == "skipped" else "Change", data)
                 return fields["event"], fields.get("id"), data
             name, colon, value = line.rstrip("\n").partition(": ")
             if colon:
