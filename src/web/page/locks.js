@@ -2,12 +2,16 @@
 
 const PAGE = 25;
 
-let locks = null;                   // { rows, next, at, search, skipped, internal } as last answered
+/** @type {FoundLocks & { search: string } | null} */
+let locks = null;                   // as last answered
+/** @type {string[]} */
 let before = [];                    // where the earlier pages began
 let start = '';                     // where this one begins
 
-/** One answer may have few rows although more follow, because the server looks at a limited number of locks for each. */
+/** One answer may have few rows although more follow, because the server looks at a limited number of locks for each.
+ * @type {(query: LocksQuery & { after?: string }, limit: number, signal: AbortSignal) => Promise<FoundLocks>} */
 async function findLocks(query, limit, signal) {
+    /** @type {Api.Row[]} */
     const rows = [];
     let next = query.after, answers = 0, skipped = '', internal = '';
     do {
@@ -28,23 +32,25 @@ const locksLoad = new Repeated(async (signal) => {
     return locks.wasMuch;
 }, 2 * SECOND);
 
-/** "shared", "one of 4 slots", or nothing. */
+/** "shared", "one of 4 slots", or nothing.
+ * @type {(row: Api.Row) => string} */
 function mode(row) {
     if (row.slots === 'shared')
         return `shared by\u00a0${row.holders}`;
     return row.slots > 1 ? `one of ${row.slots} slots` : '';
 }
 
+/** @type {(name: string) => HTMLElement} */
 function linkTo(name) {
     return Object.assign(element('a', foreign(name)), { href: `#${encodeURIComponent(name)}` });
 }
 
+/** @type {(row: Api.Row, at: number) => HTMLElement} */
 function lockRow(row, at) {
     const name = rowTitle(linkTo(row.lock));
     const holder = element('td', element('span.who', foreign(who(row))));
-    const held = element('td.number', lasting(row.held_ms, at));
+    const held = Object.assign(element('td.number', lasting(row.held_ms, at)), { title: `since ${clock(row.since_wall_ms)}` });
     const further = [principal(row), mode(row), row.broken && `told to stop, free ${freeIn(row, at)}`].filter(Boolean).join(', ');
-    held.title = `since ${clock(row.since_wall_ms)}`;
     if (row.note)
         name.append(element('span.small.short', foreign(row.note)));
     if (further)
@@ -89,11 +95,12 @@ function showLocks() {
     show(by('locks-hint'), ...isEmpty ? firstLock() : []);
     by('locks-table').hidden = !locks.rows.length;
     by('pages').hidden = isFirst && !locks.next;
-    by('previous').ariaDisabled = isFirst;
-    by('next').ariaDisabled = !locks.next;
+    by('previous').ariaDisabled = String(isFirst);
+    by('next').ariaDisabled = String(!locks.next);
     show(by('page'), `Page ${before.length + 1}${locks.search || !cluster ? '' : `, ${plural(cluster.locks, 'lock')} in all`}`);
 }
 
+/** @type {(place: string) => void} */
 function turnTo(place) {
     start = place;
     locks.next = null;

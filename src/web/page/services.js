@@ -2,6 +2,7 @@
 
 const NEXT_SHOWN = 4;
 
+/** @type {Timed<Api.Services> | null} */
 let services = null;                // the last answer, and when it came
 
 // The server reads through the held locks for each answer, so this load always rests.
@@ -10,13 +11,15 @@ const servicesLoad = new Repeated(async (signal) => {
     return true;
 }, 2 * SECOND);
 
-/** "web2, web3 (unhealthy) and 5 more" */
+/** "web2, web3 (unhealthy) and 5 more"
+ * @type {(hosts: Api.ServiceHost[]) => HTMLElement} */
 function hostList(hosts) {
     const names = hosts.slice(0, NEXT_SHOWN)
         .map((each) => `${hostOf(each) || 'unknown'}${each.ill ? '\u00a0(unhealthy)' : ''}`);
     return foreign(`${names.join(', ')}${hosts.length > NEXT_SHOWN ? ` and ${hosts.length - NEXT_SHOWN} more` : ''}`);
 }
 
+/** @type {(service: Pick<Api.Service, 'holders' | 'state'> & { stop: Api.Service['stopped_by'] }) => HTMLElement} */
 function stateCell({ holders, state, stop }) {
     const states = [...new Set(holders.length ? holders.map((each) => each.state) : [state ?? 'stopped'])];
     const isBad = !stop && states.some((each) => ['stopped', 'failing', 'unknown'].includes(each));
@@ -24,7 +27,8 @@ function stateCell({ holders, state, stop }) {
     return element(isBad ? 'td.state.bad' : usual, states.join(', '));
 }
 
-/** The reasons of the states, and what is wrong with the setup. */
+/** The reasons of the states, and what is wrong with the setup.
+ * @type {(service: Api.Service) => HTMLElement[]} */
 function remarks({ service, holders, warnings, stopped_by: stop }) {
     const reasons = holders.filter((each) => each.reason && each.state !== 'unknown')
         .map((each) => `${service} is ${each.state} on ${hostOf(each)}: ${each.reason}`);
@@ -35,6 +39,7 @@ function remarks({ service, holders, warnings, stopped_by: stop }) {
     return [...reasons, ...warnings].map((text) => element('p.small', foreign(text)));
 }
 
+/** @type {(service: Api.Service) => HTMLElement} */
 function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since, stopped_by: stop }) {
     const link = linkTo(lock);
     const age = holders.length ? Object.assign(element('td', lasting(held, services.at)), { title: `since ${clock(since)}` }) : element('td');
@@ -47,6 +52,7 @@ function serviceRow({ service, lock, holders, state, next, blocked, held_ms: hel
             blocked ? element('span.small', 'Another client is first in the queue.') : null)));
 }
 
+/** @type {(drain: Api.ServiceHost) => HTMLElement} */
 function drainedLine(drain) {
     return element('p.small', hostList([drain]), ` is drained for ${lasting(drain.held_ms, services.at)}`,
         ...drain.reason ? [': ', foreign(drain.reason)] : []);

@@ -4,34 +4,39 @@ const WIDTH = 320;
 const HEIGHT = 80;
 const NAMED = [SECOND, MINUTE, HOUR, DAY];
 
-let times = null;                   // { holds, waits }: each has the ranges { limit, count }, the last one without an end
+/** @type {{ holds: TimeRange[], waits: TimeRange[] } | null} */
+let times = null;                   // the last range of each has no end
 
 const timesLoad = new Repeated(async (signal) => {
     const text = await read('metrics', {}, signal);
     times = { holds: ranges(text, 'dlock_hold_seconds'), waits: ranges(text, 'dlock_wait_seconds') };
 }, 15 * SECOND);
 
-/** Reads a histogram of Prometheus, whose buckets are cumulative. Each node counts all locks, so the first one is enough. */
+/** Reads a histogram of Prometheus, whose buckets are cumulative. Each node counts all locks, so the first one is enough.
+ * @type {(text: string, name: string) => TimeRange[]} */
 function ranges(text, name) {
     const samples = [...text.matchAll(new RegExp(`^${name}_bucket\\{node="([^"]+)",le="([^"]+)"\\} (\\d+)$`, 'gm'))];
     let shorter = 0;
     return samples.filter(([, node]) => node === samples[0][1]).map(([, , limit, sum]) => {
-        const range = { limit: limit === '+Inf' ? Infinity : limit * SECOND, count: sum - shorter };
+        const range = { limit: limit === '+Inf' ? Infinity : Number(limit) * SECOND, count: Number(sum) - shorter };
         shorter = Number(sum);
         return range;
     });
 }
 
+/** @type {(list: TimeRange[]) => number} */
 function total(list) {
     return list.reduce((sum, range) => sum + range.count, 0);
 }
 
-/** "30 s": the quantile for this part. */
+/** "30 s": the quantile for this part.
+ * @type {(list: TimeRange[], part: number) => string} */
 function within(list, part) {
     const place = list.findIndex((_, last) => total(list.slice(0, last + 1)) >= part * total(list));
     return place < list.length - 1 ? duration(list[place].limit) : `more than ${duration(list.at(-2).limit)}`;
 }
 
+/** @type {(list: TimeRange[]) => SVGElement[]} */
 function bars(list) {
     const most = Math.max(...list.map((range) => range.count));
     const step = WIDTH / list.length;
@@ -41,13 +46,15 @@ function bars(list) {
     });
 }
 
-/** Below the end of its range. */
+/** Below the end of its range.
+ * @type {(list: TimeRange[]) => SVGElement[]} */
 function labels(list) {
     const step = WIDTH / list.length;
     return list.flatMap((range, place) => NAMED.includes(range.limit)
         ? [drawn('text', { x: (place + 1) * step, y: HEIGHT + 14 }, duration(range.limit)), drawn('path', { d: `M${(place + 1) * step} ${HEIGHT}v3` })] : []);
 }
 
+/** @type {(title: string, list: TimeRange[], none: string) => HTMLElement} */
 function plot(title, list, none) {
     const all = total(list);
     if (!all)

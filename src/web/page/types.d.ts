@@ -1,0 +1,29 @@
+// types.d.ts - the types of the page, for "make lint". It derives Api from openapi.json, and ElementsById from index.html.
+
+/** What an element may contain. null and '' are left out. */
+type Content = Node | string | null;
+/** 'td.number' makes an HTMLTableCellElement. */
+type Made<What> = What extends keyof HTMLElementTagNameMap ? HTMLElementTagNameMap[What] : HTMLElement;
+/** A node of any kind. Only an element has a dataset. */
+type Keyed = ChildNode & { dataset?: DOMStringMap };
+/** A line of a list of facts. It is left out without a value. */
+type Fact = [title: string, value: Node | string | number | false];
+
+/** The TypeScript of Debian 12 does not know these functions of AbortSignal. */
+type NewAbortSignal = typeof AbortSignal & { any(signals: AbortSignal[]): AbortSignal, timeout(ms: number): AbortSignal };
+
+/** An answer, and when it came. */
+type Timed<Answer> = Answer & { at: number };
+type LocksQuery = Api.Endpoints['v1/locks']['query'];
+type FoundLocks = Timed<{ rows: Api.Row[], next: string, skipped: string, internal: string, wasMuch: boolean }>;
+type ShownLock = Pick<Api.Lock, 'lock' | 'holders' | 'queue'> & Partial<Api.Lock>;
+type ShownJobs = Timed<{ rows: Api.Job[], next: string, count: number, lateCount: number }>;
+/** A run, or a due time without one. */
+type ShownRun = Partial<Omit<Api.Run, 'result'>> & { result: Api.Run['result'] | 'missed' };
+/** A change, or a note that some were skipped or missed. since: when its lock was granted. */
+type ShownChange = Partial<Api.Change> & { key: string, since?: number, skipped?: number, missed?: boolean };
+/** So many times were up to this limit, and above that of the range before it. */
+type TimeRange = { limit: number, count: number };
+
+type Level = 'good' | 'warning' | 'bad' | 'unknown';
+type Headline = { level: Level, title: string, reason?: string, listed?: Api.ClusterProblem[] };
