@@ -16,7 +16,7 @@ static const char *name_in_holds(const struct member *member)
 struct lost_host lost_host_find(const struct members *members, const struct dlock_row *hold)
 {
         bool knows_all = members->count > 0;
-        int64_t absent_ms = INT64_MAX;
+        uint64_t absent_ms = UINT64_MAX;
 
         /* Y9: a node verifies the host of each local user, except behind a relay. That holder is on another machine. */
         if (hold->session != 0 || !*hold->host || (!hold->host_verified && principal_is_local(hold->user)))
@@ -27,19 +27,19 @@ struct lost_host lost_host_find(const struct members *members, const struct dloc
                 knows_all = knows_all && *name_in_holds(member);
                 if (strcmp(name_in_holds(member), hold->host) != 0)
                         continue;
-                if (member->linked && member->link.absent_ms <= 0)
+                if (member_answers(member))
                         return (struct lost_host){ .presence = PRESENCE_HERE };
                 absent_ms = MIN(absent_ms, member->link.absent_ms);
         }
-        if (absent_ms == INT64_MAX)
+        if (absent_ms == UINT64_MAX)
                 return (struct lost_host){ .presence = knows_all && hold->host_verified ? PRESENCE_REMOVED
                                                                                         : PRESENCE_HERE };
         /* A client that got the lock through another host's node has shown that its own host was up then. */
         if (!hold->host_verified)
-                absent_ms = MIN(absent_ms, (int64_t)hold->held_ms);
+                absent_ms = MIN(absent_ms, hold->held_ms);
         if (absent_ms < LIMIT_AWAY_MS)
                 return (struct lost_host){ .presence = PRESENCE_MISSING };
-        return (struct lost_host){ PRESENCE_AWAY, (uint64_t)absent_ms };
+        return (struct lost_host){ PRESENCE_AWAY, absent_ms };
 }
 
 const char *lost_host_describe(struct lost_host lost, const struct dlock_row *hold)

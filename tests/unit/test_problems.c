@@ -81,7 +81,7 @@ static int count_spare(struct member_link link)
 TEST(only_a_voter_that_works_counts_for_may_fail)
 {
         ck_assert_int_eq(count_spare((struct member_link){ .writes = "ok" }), 1);
-        ck_assert_int_eq(count_spare((struct member_link){ .absent_ms = -1 }), 1);
+        ck_assert_int_eq(count_spare((struct member_link){ .knows_absence = false }), 1);
         ck_assert_int_eq(count_spare((struct member_link){ .writes = "hung" }), 0);
         ck_assert_int_eq(count_spare((struct member_link){ .map_fault = "damaged" }), 0);
         ck_assert_int_eq(count_spare((struct member_link){ .absent_ms = 1 }), 0);
@@ -90,7 +90,8 @@ TEST(only_a_voter_that_works_counts_for_may_fail)
 static enum problem_verdict judge_voter(bool linked, int64_t absent_ms)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
-        struct member member = { .link.absent_ms = absent_ms };
+        struct member member = { .link = { .knows_absence = absent_ms >= 0,
+                                           .absent_ms = absent_ms < 0 ? 0 : (uint64_t)absent_ms } };
 
         member.name = "web2";
         member.voter = true;
@@ -327,7 +328,7 @@ TEST(a_job_that_keeps_failing_between_successes_is_one_lasting_problem)
 }
 
 /* The host "b" has a second node, which has been absent for an hour. */
-static enum problem_verdict judge_hold(struct dlock_row hold, int64_t absent_ms, const char *first_host)
+static enum problem_verdict judge_hold(struct dlock_row hold, uint64_t absent_ms, const char *first_host)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
         struct members *members = calloc(1, sizeof(*members) + 3 * sizeof(struct member));
