@@ -557,7 +557,7 @@ def test_many_waits_do_not_keep_a_program_from_releasing():
     with Cluster(followers=0, settings=STEADY) as cluster:
         run(cluster, f"""
             import dlock, os, signal
-            from concurrent.futures import Future
+            from dlock._future import Future
             held = dlock.lock("a").acquire()
             # The library takes no more requests until the node has some of them.
             os.kill({cluster.leader.process.pid}, signal.SIGSTOP)
@@ -576,7 +576,7 @@ def test_many_waits_do_not_keep_a_program_from_releasing():
 def test_any_number_of_locks_is_acquired_and_released_at_once():
     run_alone("""
         import dlock
-        from concurrent.futures import Future
+        from dlock._future import Future
         futures = [Future() for _ in range(3000)]
         for number, future in enumerate(futures):
             dlock.lock(f"n/{number}", ttl=3600)._ask(future)

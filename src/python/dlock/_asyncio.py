@@ -1,18 +1,25 @@
 """What `async with` and `async for` need. Importing asyncio takes longer than all else, so programs without them do not load this."""
 import asyncio
-from concurrent.futures import Future
 from functools import partial
 from typing import TypeVar
 
 from ._engine import Hold, abandon
+from ._errors import Lost
+from ._future import Future
 
 T = TypeVar("T")
-CancelledError = asyncio.CancelledError
+
+
+async def wait_for(future: Future[T]) -> T:
+    loop, is_done = asyncio.get_running_loop(), asyncio.Event()
+    future.add_done_callback(lambda _: loop.is_closed() or loop.call_soon_threadsafe(is_done.set))
+    await is_done.wait()
+    return future.result()
 
 
 async def result_of(future: Future[T]) -> T:
     try:
-        return await asyncio.wrap_future(future)
+        return await wait_for(future)
     except BaseException:
         abandon(future)
         raise
@@ -39,11 +46,14 @@ class Guard:
             self.has_cancelled = True
             self.task.cancel()
 
-    def end(self, error: BaseException | None) -> bool:
-        """Whether the block ended because of the loss, and nobody else cancelled the task."""
+    async def release(self, error: BaseException | None) -> None:
+        """Ends the block. The release goes on if this is cancelled."""
         self.is_over = True
-        return self.has_cancelled and self.task.uncancel() <= self.cancelling and isinstance(error, asyncio.CancelledError)
-
-    async def release(self) -> None:
-        """The release goes on if this is cancelled."""
-        await asyncio.wrap_future(self.hold._begin_release())
+        # The block ended because of the loss, and nobody else cancelled the task.
+        was_cancelled = self.has_cancelled and self.task.uncancel() <= self.cancelling and isinstance(error, asyncio.CancelledError)
+        try:
+            await wait_for(self.hold._begin_release())
+        except Lost as lost:
+            if not error or was_cancelled:
+                raise
+            error.add_note(f"lock lost: {lost}")

@@ -1,11 +1,11 @@
 """The details of a refusal: the user behind the client that holds the lock, and the end of its period."""
 import ctypes
 import time
-from collections.abc import Generator
 
 from . import _library
+from ._engine import Steps
 from ._errors import Held
-from ._library import Answer, Request, text
+from ._library import Request, text
 
 # The refusal has come already, so its details are not worth a long wait.
 TIMEOUT_MS = 1000
@@ -13,7 +13,7 @@ TIMEOUT_MS = 1000
 names: dict[str, str] = {}
 
 
-def find_name(user: str, host: str) -> Generator[Request, Answer, str]:
+def find_name(user: str, host: str) -> Steps[str]:
     key = f"{user}@{host}"
     if user == "uid:0":
         return "root"
@@ -33,8 +33,8 @@ def compare_slots(asked: int, held: int) -> str:
     return f"; the {what} differ: you ask with {mine}, and it is held with {theirs}"
 
 
-def describe_holder(error: Held, locks: tuple[str, ...], slots: int) -> Generator[Request, Answer, None]:
-    """Adds the holder's user, host and note to the error. It yields requests, and is sent their answers."""
+def describe_holder(error: Held, locks: tuple[str, ...], slots: int) -> Steps[None]:
+    """Adds the holder's user, host and note to the error."""
     for lock in locks:
         answer = yield Request(operation=_library.SHOW, lock=lock.encode(), limit=1,
                                after_token=error.token - 1 if error.token else 0, timeout_ms=TIMEOUT_MS)
@@ -52,7 +52,7 @@ def describe_holder(error: Held, locks: tuple[str, ...], slots: int) -> Generato
     error.args = (f"{error} ({what}){differ}" if error.owner else f"{error}; held by {what}{differ}",)
 
 
-def describe_refusal(error: Held, locks: tuple[str, ...], slots: int, period_ms: int) -> Generator[Request, Answer, None]:
+def describe_refusal(error: Held, locks: tuple[str, ...], slots: int, period_ms: int) -> Steps[None]:
     """Like describe_holder, and it adds when the period ends."""
     yield from describe_holder(error, locks, slots)
     if not period_ms:

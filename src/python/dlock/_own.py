@@ -61,7 +61,7 @@ def is_of_caller(name: str) -> bool:
         return False
     try:
         return any(f"{row.token} {name}" in lines and row.lock == name and is_caller(row) for row in locks(name))
-    except (Error, OSError):
+    except (Error, FileNotFoundError, PermissionError, ProcessLookupError):
         return False
 
 
