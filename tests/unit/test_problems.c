@@ -549,6 +549,14 @@ static enum problem_verdict judge_usage(const char *field, const char *sentence)
         return problems_judge(problems, TOPIC_LIMIT, "jobs");
 }
 
+TEST(the_advice_at_the_limit_of_periods_shows_locks_that_are_no_jobs)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        problems_find_limit(problems, &(struct limit_usage){ .name = "periods", .account = "", .used = 9, .most = 9 });
+        ck_assert_str_eq(problems->all->command, "dlockctl history");
+}
+
 TEST(a_limit_is_a_problem_from_nine_tenths_on_and_well_below_eight)
 {
         ck_assert(judge_usage("new,-,1,1,jobs,-,90,100", "The cluster has 90 jobs, and gets no more than 100") ==
