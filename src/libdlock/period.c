@@ -52,7 +52,7 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
         /* A preempt sends its flag as a part of period_ms. A begin sends its flags in the field "run". */
         request->period_ms = begins ? period_ms : asked->period_ms;
         if (begins)
-                request->run = kind_of(asked->period_ms);
+                request->run = kind_of(asked->period_ms) | (asked->unrecorded ? RUN_UNRECORDED : 0);
         return 0;
 }
 

@@ -489,7 +489,9 @@ static void accept_begin(const struct lock_table *table, const struct lock_fligh
         } else {
                 struct lock_request begin = *request;
 
-                begin.run = (uint16_t)((request->run & ~RUN_UNRECORDED) | (limit != 0 ? RUN_UNRECORDED : 0));
+                /* L11: a client may ask for no record, but only for a run that has no other flag. */
+                if (request->run != RUN_UNRECORDED)
+                        begin.run = (uint16_t)((request->run & ~RUN_UNRECORDED) | (limit != 0 ? RUN_UNRECORDED : 0));
                 accept_if_there_is_room(table, flight, &begin, request->kind, request->token, decision);
         }
 }

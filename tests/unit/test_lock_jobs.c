@@ -257,6 +257,16 @@ TEST_LOOP(plain_names_leave_capacity_for_watched_jobs, 0, 2)
         expect_capacity_for_watched_jobs();
 }
 
+TEST(a_client_may_begin_a_period_without_a_job_unless_the_job_is_watched)
+{
+        uint64_t token = acquire("plain");
+
+        ck_assert_int_eq(begin("plain", token, DAY_MS, RUN_UNRECORDED).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(begin("plain", token, DAY_MS, RUN_UNRECORDED).outcome, LOCK_TOO_SOON);
+        run("watched", DAY_MS, RUN_EVERY | RUN_UNRECORDED, RUN_EXITED);
+        ck_assert(!is_job("plain") && is_job("watched"));
+}
+
 TEST(limit_of_periods_refuses_no_watched_job)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "c", "event");
