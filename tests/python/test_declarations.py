@@ -27,7 +27,7 @@ print(json.dumps([structures, functions, constants]))
 """
 # Of the numbers that functions take and return.
 NUMBERS = {"int": [4, True], "int64_t": [8, True], "uint32_t": [4, False], "uint64_t": [8, False], "size_t": [8, False]}
-OPERATIONS = ("PREEMPT", "RELEASE", "LIST", "STATUS", "SHOW", "CLOSE", "NOTE", "LAST_GRANT", "USER_NAME")
+OPERATIONS = ("PREEMPT", "RELEASE", "LIST", "STATUS", "SHOW", "CLOSE", "NOTE", "LAST_GRANT", "BEGIN", "JOBS", "USER_NAME")
 
 
 def describe():
@@ -46,9 +46,7 @@ def test_structures_and_constants_are_those_of_the_header():
     claims = [f"{constant(name)} == {value}U" if value < 2**32 else f"{constant(name)} == UINT64_C({value})" for name, value in constants.items()]
     for name, fields in structures.items():
         structure = f"struct dlock_{name.lower()}"
-        # The module calls dlock_submit, which reads the fields of 1.1.0.
-        end = f"offsetof({structure}, state)" if name == "Request" else f"sizeof({structure})"
-        claims.append(f"{end} == {fields.pop('')[1]}")
+        claims.append(f"sizeof({structure}) == {fields.pop('')[1]}")
         for field, (offset, size, sign) in fields.items():
             claims += [f"offsetof({structure}, {field}) == {offset}", f"sizeof((({structure} *)0)->{field}) == {size}"]
             if sign is not None:

@@ -1,14 +1,22 @@
 """dlock.lock(once_per=...), alone and in the example of dlock-python(7) with Debian's Celery."""
 import contextlib
 import datetime
+import json
+import os
 import re
+import shlex
 import subprocess
 
+import wire
+from builds import last_dlockd, released
 from commands import tool
 from guides import PROGRAMMER, examples
 from kinds import takes_long
-from nodes import STEADY, Cluster, wait_until
+from nodes import STEADY, Cluster, go_on, pause, wait_until
 from programs import Program, run, run_alone
+from users import acting_as
+
+NOBODY = 65534
 
 
 def test_a_lock_is_granted_once_in_a_period_and_a_refusal_tells_its_end():
@@ -82,6 +90,128 @@ def test_a_grant_that_a_cancelled_task_never_gets_leaves_the_period_unused():
             await work()
         asyncio.run(main())
     """) == ["work"]
+
+
+def test_a_lock_above_an_ordinary_decorator_runs_an_async_function_once():
+    assert run_alone("""
+        import asyncio, dlock, functools
+
+        async def work(name):
+            print(name)
+
+        def bare(name):
+            return work(name)
+
+        async def inside(call, name):
+            await call(name)
+
+        for name, wrapper in {"bare": bare, "wraps": functools.wraps(work)(lambda name: work(name))}.items():
+            for where, make in {"outside": lambda call, name: call(name), "inside": inside}.items():
+                call = dlock.lock(f"{name}/{where}", once_per=3600)(wrapper)
+                for _ in range(2):
+                    try:
+                        asyncio.run(make(call, f"{name} {where}"))
+                    except dlock.Held as error:
+                        print(error.cause)
+    """) == [line for name in ("bare outside", "bare inside", "wraps outside", "wraps inside") for line in (name, "too-soon")]
+
+
+def expect_no_job(cluster):
+    assert tool(cluster, "--json", "jobs")[1] == "" and "report" not in tool(cluster, "status", "--problems")[1]
+
+
+def test_a_grant_that_ended_with_unknown_uses_no_period():
+    with Cluster(followers=1, settings=STEADY) as cluster, Program(cluster, """
+            import dlock
+            dlock.lock("first").acquire().release()
+            print("ready")
+            input()
+            try:
+                dlock.lock("report", once_per=3600, ttl=3600, timeout=1).acquire()
+            except dlock.Unknown:
+                print("unknown")
+            input()
+            for _ in range(2):
+                try:
+                    with dlock.lock("report", once_per=3600, wait=True):
+                        print("run")
+                except dlock.Held as error:
+                    print(error.cause)
+        """, nodes=[cluster.leader]) as program:
+        assert program.line() == "ready"
+        pause(cluster.followers)
+        program.tell()
+        assert program.line() == "unknown"
+        go_on(cluster.followers)
+        wait_until(lambda: tool(cluster, "check", "report")[0] == 0, "the late grant")
+        # This stands for the end of its ttl.
+        assert tool(cluster, "break", "--now", "--reason", "test", "report")[0] == 0
+        program.tell()
+        assert program.finish() == ["run", "too-soon"]
+        expect_no_job(cluster)
+
+
+def test_a_grant_to_a_waiter_that_is_then_killed_uses_no_period():
+    task = 'import dlock; dlock.lock("report", once_per=3600, ttl=3600, wait=True).acquire().release()'
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        assert tool(cluster, "lock", "report")[0] == 0
+        with Program(cluster, task) as program:
+            wait_until(lambda: json.loads(tool(cluster, "--json", "show", "report")[1].splitlines()[0])["waiting"], "it waits")
+            pause([program])
+            assert tool(cluster, "unlock", "report")[0] == 0
+        tool(cluster, "break", "--now", "--reason", "test", "report")
+        run(cluster, task)
+
+
+def check_one_run_and_no_job(cluster):
+    assert run(cluster, """
+        import dlock
+        for _ in range(2):
+            try:
+                with dlock.lock("report", once_per=3600):
+                    raise KeyError
+            except KeyError:
+                print("failed")
+            except dlock.Held as error:
+                print(error.cause)
+    """) == ["failed", "too-soon"]
+    expect_no_job(cluster)
+
+
+def test_help_warns_of_the_period_and_a_failed_block_is_no_job_and_no_problem():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        text = " ".join(run(cluster, "import dlock; help(dlock.lock)"))
+        assert "ends before the task is due again" in text and "equals the schedule skips" in text and "A failed block is no listed problem" in text
+        check_one_run_and_no_job(cluster)
+        assert [json.loads(line)["kind"] for line in tool(cluster, "--json", "history", "report")[1].splitlines()] == ["preempt", "begin", "release"]
+
+
+@takes_long
+def test_a_period_makes_no_job_on_nodes_of_earlier_releases():
+    for program in last_dlockd(), released():
+        cluster = Cluster(followers=0, settings=STEADY)
+        cluster.leader.program = program
+        with cluster:
+            check_one_run_and_no_job(cluster)
+
+
+@takes_long
+def test_the_advice_at_the_limit_of_periods_shows_them():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        cluster.directory.chmod(0o755)
+        with acting_as(NOBODY), cluster.leader.client("many") as client:
+            for first in range(0, 225_000, 500):
+                for number in range(first, first + 500):
+                    client.send(wire.PREEMPT, wire.request_body(wire.PREEMPT, 60_000, f"event/{number}", os.urandom(16), 1, period_ms=3_600_000))
+                for _ in range(500):
+                    client.receive()
+
+        def advice():
+            problems = json.loads(tool(cluster, "--json", "status", "--problems")[1])["problems"]
+            return next((problem["command"] for problem in problems if problem["subject"] == "periods"), None)
+
+        wait_until(advice, lambda: tool(cluster, "--json", "status", "--problems"))
+        assert "event/224999" in tool(cluster, *shlex.split(advice())[1:])[1]
 
 
 @takes_long

@@ -6,10 +6,9 @@ locked, and the engine would wait for it forever. Here each change is one operat
 import sys
 import threading
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar, cast
+from typing import Generic, TypeVar, cast
 
 T = TypeVar("T")
-Callback = Callable[["Future[Any]"], object]
 
 
 class Future(Generic[T]):
@@ -17,7 +16,7 @@ class Future(Generic[T]):
 
     def __init__(self) -> None:
         self.outcome: dict[str, tuple[T | None, Exception | None]] = {}
-        self.callbacks: dict[Callback, bool] = {}
+        self.callbacks: dict[Callable[[Future[T]], object], bool] = {}
 
     def done(self) -> bool:
         return bool(self.outcome)
@@ -30,12 +29,12 @@ class Future(Generic[T]):
             self.call(callback)
         return is_first
 
-    def add_done_callback(self, callback: Callback) -> None:
+    def add_done_callback(self, callback: Callable[["Future[T]"], object]) -> None:
         self.callbacks[callback] = True
         if self.outcome:
             self.call(callback)
 
-    def call(self, callback: Callback) -> None:
+    def call(self, callback: Callable[["Future[T]"], object]) -> None:
         """Two threads may try this, and one of them calls it."""
         try:
             if self.callbacks.pop(callback, False):

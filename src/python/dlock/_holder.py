@@ -3,12 +3,10 @@ import ctypes
 import time
 
 from . import _library
-from ._engine import Steps
+from ._engine import LOOK_MS, Steps
 from ._errors import Held
 from ._library import Request, text
 
-# The refusal has come already, so its details are not worth a long wait.
-TIMEOUT_MS = 1000
 # By texts such as "uid:1000@web1".
 names: dict[str, str] = {}
 
@@ -18,7 +16,7 @@ def find_name(user: str, host: str) -> Steps[str]:
     if user == "uid:0":
         return "root"
     if key not in names and user.startswith("uid:") and host:
-        answer = yield Request(operation=_library.USER_NAME, lock=key.encode(), timeout_ms=TIMEOUT_MS)
+        answer = yield Request(operation=_library.USER_NAME, lock=key.encode(), timeout_ms=LOOK_MS)
         if answer.outcome == _library.YES and answer.data:
             names[key] = text(ctypes.string_at(answer.data)).rstrip("\n")
     return names.get(key, user)
@@ -37,7 +35,7 @@ def describe_holder(error: Held, locks: tuple[str, ...], slots: int) -> Steps[No
     """Adds the holder's user, host and note to the error."""
     for lock in locks:
         answer = yield Request(operation=_library.SHOW, lock=lock.encode(), limit=1,
-                               after_token=error.token - 1 if error.token else 0, timeout_ms=TIMEOUT_MS)
+                               after_token=error.token - 1 if error.token else 0, timeout_ms=LOOK_MS)
         if answer.outcome == _library.YES and answer.count > 0 and error.token in (None, answer.rows[0].token):
             break
     else:
@@ -57,7 +55,7 @@ def describe_refusal(error: Held, locks: tuple[str, ...], slots: int, period_ms:
     yield from describe_holder(error, locks, slots)
     if not period_ms:
         return
-    answer = yield Request(operation=_library.LAST_GRANT, lock=locks[0].encode(), consistent=True, timeout_ms=TIMEOUT_MS)
+    answer = yield Request(operation=_library.LAST_GRANT, lock=locks[0].encode(), consistent=True, timeout_ms=LOOK_MS)
     if answer.outcome != _library.YES or answer.count == 0:
         return
     # The shorter period counts: that of this request, or that of the grant.
