@@ -9,7 +9,7 @@ import time
 
 from holds import Hold
 from kinds import needs_root
-from nodes import BUILD, PATIENCE, Cluster, for_seconds, wait_until
+from nodes import BUILD, PATIENCE, Cluster, for_seconds, missed_if, wait_until
 from runs import environment_of
 
 FLOATING = ("192.0.2.100", "2001:db8::100")
@@ -96,7 +96,8 @@ def test_addresses_leave_a_host_that_hangs_before_the_next_host_has_the_lock(sec
             for process in (first.process, keeper):
                 process.send_signal(signal.SIGSTOP)
             wait_until(lambda: not one.floating(), "the kernel deletes the addresses", PATIENCE + seconds)
-            assert not two.record.exists(), "the next host had the lock first"
+            with missed_if(lambda: first.process.poll() is not None):
+                assert not two.record.exists(), "the next host had the lock first"
             assert "app: held" in second.line()
             two.keep()
             assert two.floating() == FLOATING

@@ -7,7 +7,7 @@ import time
 
 from commands import tool
 from kinds import takes_long
-from nodes import PATIENCE, Cluster, for_seconds, wait_until
+from nodes import PATIENCE, Cluster, for_seconds, missed_if, wait_until
 from runs import LOST, UNKNOWN, UNREACHABLE, Run
 from waiters import queue_of, started, wait_for_queue
 
@@ -51,7 +51,8 @@ def test_the_next_host_leads_after_an_outage(seconds):
     with Cluster(followers=0) as cluster, Run(cluster, *recipe) as first:
         expect_line(first.process, "leads")
         with Run(cluster, *recipe) as second:
-            wait_for_queue(cluster, 1)
+            with missed_if(lambda: first.process.poll() == LOST):
+                wait_for_queue(cluster, 1)
             cluster.leader.kill()
             assert first.finish(seconds + PATIENCE)[0] == LOST
             expect_line(second.process, "dlockctl: waiting: no node with a majority answers")

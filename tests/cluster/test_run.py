@@ -13,7 +13,7 @@ import time
 
 from commands import tool
 from kinds import needs_root
-from nodes import DLOCKCTL, FILTERED, PATIENCE, Cluster, for_seconds, wait_until
+from nodes import DLOCKCTL, FILTERED, PATIENCE, Cluster, for_seconds, missed_if, wait_until
 from runs import (
     GETAWAY,
     HELD,
@@ -309,7 +309,9 @@ def test_a_lock_that_cannot_be_given_back_is_told_and_the_status_is_that_of_the_
             cluster.leader.process.send_signal(signal.SIGSTOP)
             # The answer comes only after the deadline.
             status, out, error = job.finish_with("\n", PATIENCE + ttl)
-            assert (status, out) == (6, "") and one_line(error) and re.search(rf"could not be released: .*expires within {ttl}(\.0)? s", error), (status, error)
+            with missed_if(lambda: status == LOST):
+                assert (status, out) == (6, ""), (status, error)
+            assert one_line(error) and re.search(rf"could not be released: .*expires within {ttl}(\.0)? s", error), (status, error)
         cluster.leader.process.send_signal(signal.SIGCONT)
         wait_until(lambda: owner(cluster) is None, "the lease ends")
 

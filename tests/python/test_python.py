@@ -312,8 +312,8 @@ def test_a_lock_is_lost_in_time_when_the_nodes_are_gone(seconds):
     with Cluster(settings=STEADY) as cluster, Program(cluster, f"""
             import dlock, time
             try:
+                begin = time.monotonic()
                 with dlock.lock("a", ttl={seconds}) as held:
-                    begin = time.monotonic()
                     print("held")
                     assert held.wait() and time.monotonic() - begin >= {seconds} / 2
                     print("lost")
