@@ -23,6 +23,8 @@ BOOT_S = 600
 # With random addresses, the emulator would translate each library again for each process.
 KERNEL_OPTIONS = ("root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 norandmaps mitigations=off cryptomgr.notests "
                   "systemd.getty_auto=no systemd.mask=getty.target systemd.condition_needs_update=no")
+# Where the kernel shares its processors among sessions, a nice value counts only within a session. So the session gets one too.
+HURRIED = ("setsid", "sh", "-c", 'test ! -e /proc/self/autogroup || echo -15 >/proc/self/autogroup; exec nice -n -15 "$@"', "sh")
 
 # Debian's usual initramfs has most drivers, and takes long to unpack in an emulator.
 MAKE = """
@@ -97,7 +99,7 @@ class VirtualMachine(Host):
             -netdev tap,id=lan,ifname={self.port},script=no,downscript=no -device virtio-net-pci,netdev=lan,romfile=
             -device virtio-rng-pci -device i6300esb -serial stdio -qmp unix:monitor,server,nowait"""
         # Beside busy processes, an emulated host would be too slow for its leases.
-        command = ["nice", "-n", "-15", *command_of(find_accelerator()), "-initrd", image() / "initrd", "-append", KERNEL_OPTIONS, *devices.split()]
+        command = [*HURRIED, *command_of(find_accelerator()), "-initrd", image() / "initrd", "-append", KERNEL_OPTIONS, *devices.split()]
         with open(self.directory / "console.log", "ab") as console:
             self.qemu = subprocess.Popen(command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=console, stderr=console)
 
