@@ -1,0 +1,97 @@
+/* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry (L3 to L7, L13).
+ *
+ * Nothing here changes the table. A run begins in one of two ways:
+ *
+ * - With BEGIN, if the client's command line has no schedule. The leader accepts it when the period is over, or as a
+ *   retry after a failure.
+ * - With DUE, if it has a schedule. The client sends the due time that it has computed, and the leader accepts one run
+ *   for each due time, plus retries and repeats. */
+#include <string.h>
+
+#include "lock/job_users.h"
+
+static bool has_same_note(struct holder_view one, struct holder_view other)
+{
+        struct holder a, b;
+
+        return holder_get(one, &a) && holder_get(other, &b) && strcmp(a.note, b.note) == 0;
+}
+
+/* True if this BEGIN comes while the period of an earlier run still lasts. Only a retry may begin then. With --once-for
+ * KEY, the earlier run must also have had the same KEY, which is stored as the note of the holder. A reset ends the
+ * period, so the result is false for the first run after a reset. */
+bool lock_job_is_repeated(const struct lock_table *table, const struct period_record *period,
+                          const struct lock_job *job, const struct lock_record *lock, const struct lock_fields *begin,
+                          uint64_t cluster_ms)
+{
+        if (begin->run & RUN_ONCE_FOR)
+                return (job->state.kind & RUN_ONCE_FOR) && lock_table_age_ms(table, cluster_ms) < period->end_ms &&
+                       has_same_note(job->state.holder, lock_record_holder(lock));
+        return lock_record_is_in_vain(table, period, run_period_ms(begin->run, begin->period_ms), cluster_ms);
+}
+
+/* After several failures in a row, the next retry has to wait (L6). Returns the age at which that wait ends, or 0. */
+uint64_t lock_job_backoff_end_ms(const struct lock_job *job)
+{
+        return job->state.failures >= LIMIT_JOB_FAILURES ? job->state.changed_ms + LIMIT_JOB_PAUSE_MS : 0;
+}
+
+bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields *begin, uint64_t cluster_ms)
+{
+        const struct period_record *period = lock_table_get_period(table, &begin->name);
+        const struct lock_record *lock = lock_table_get_hold(table, &begin->name, begin->token);
+        struct lock_job job;
+
+        (void)lock_job_read(period, &job);
+        if (job.pause_id != 0 && !lock_job_is_gone(&job))
+                return false;
+        if (!lock_job_is_repeated(table, period, &job, lock, begin, cluster_ms))
+                return true;
+        /* The lock was already used in this period. So only a retry after a failure may begin, and the client must ask
+         * for that with RUN_UNTIL_SUCCESS (L4).
+         *
+         * If the period's token is not that of the last run, the period began with a plain grant and no BEGIN. No
+         * result was recorded then, so no retry is allowed. */
+        if (!(begin->run & RUN_UNTIL_SUCCESS) || job.runs->token != period->token)
+                return false;
+        /* A retry must not overlap the last run. The last run is surely over if this hold is a new one, and is
+         * exclusive. lock->crowd is set if the lock can have several holders. */
+        if (lock->crowd || lock->token == period->token)
+                return false;
+        return job.state.failures > 0 && lock_table_age_ms(table, cluster_ms) >= lock_job_backoff_end_ms(&job);
+}
+
+/* Decides whether this DUE may begin a run, and whether that is a first run, a retry or a repeat. */
+enum due_verdict lock_job_judge(const struct lock_table *table, const struct lock_fields *due, uint64_t cluster_ms)
+{
+        const struct period_record *period = lock_table_get_period(table, &due->name);
+        struct lock_job job;
+        const struct lock_schedule *schedule = &job.state.schedule;
+
+        /* Each hold gets only one run. The hold is exclusive, so no run of another hold can be in progress. */
+        if (lock_job_read(period, &job) && job.runs->token == due->token)
+                return DUE_SKIP;
+        return due_judge(&(struct due_record){ .done_wall_ms = schedule->done_wall_ms,
+                                               .next_wall_ms = schedule->next_wall_ms,
+                                               .next_age_ms = schedule->next_age_ms,
+                                               .tries = schedule->tries,
+                                               .period_end_age_ms = period ? period->end_ms : 0,
+                                               .may_repeat = job.state.may_repeat,
+                                               .is_paused = job.pause_id != 0 },
+                         &due->due.start, lock_table_age_ms(table, cluster_ms));
+}
+
+/* Returns false if this REMOVE_JOB, or this DUE without a token, needs no entry. asked->due.kind is 0 in a REMOVE_JOB.
+ * A DUE that declares a job always gets an entry, even if it will change nothing. Removing a job that is already
+ * removed needs an entry only if the asking host is still in the job's list. */
+bool lock_job_would_change(const struct lock_table *table, const struct lock_fields *asked)
+{
+        struct lock_job job;
+
+        if (lock_due_amends(asked->due.kind))
+                return lock_job_amend_copy(table, asked, &job);
+        if (asked->due.kind != 0)
+                return true;
+        return lock_job_read(lock_table_get_period(table, &asked->name), &job) &&
+               (!job.state.is_removed || lock_job_hosts_find(&job.hosts, asked->holder) != 0);
+}
