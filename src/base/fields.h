@@ -72,7 +72,7 @@ enum {
         RUN_EVERY = 1,         /* period_ms is the time in which a success is expected */
         RUN_UNTIL_SUCCESS = 2, /* it may begin within the period if no run has succeeded */
         RUN_ONCE_FOR = 4,      /* the period counts only for runs with the same note */
-        RUN_UNRECORDED = 8,    /* set by the leader: there is no capacity for another job */
+        RUN_UNRECORDED = 8,    /* the client wants no job, or the leader has no capacity for one */
 };
 
 /* The values of run in a RELEASE. 0 says nothing, and others are ignored. */

@@ -1,6 +1,6 @@
 /* holder.h - who holds a lock and what for, so that people know whom to call.
  *
- * The lock table decides two things by its note, both in lock/job.c. In a run with
+ * The lock table decides two things by its note, both for jobs (lock/job.h). In a run with
  * --once-for, the note is the key. In a DUE, it is the schedule.
  *
  * The client reports the holder, and its node writes the name of its own host into
