@@ -276,12 +276,11 @@ static void on_remote(const struct dlock_answer *answer, void *context)
         read_locks(NULL);
 }
 
-static void on_nodes(void *context)
+static void on_nodes(void)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
         struct node_metrics_answer first;
 
-        (void)context;
         if (node_metrics_get(look.reports, 0, &first) ||
             cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
                 read_locks(NULL);
@@ -307,7 +306,7 @@ void metrics_answer(struct server_request *request)
         if (LIST_EMPTY(&look.askers)) {
                 look.cluster = request->cluster;
                 look.settings = request->settings;
-                if (node_metrics_query(&look.reports, request->loop, on_nodes, NULL) < 0) {
+                if (node_metrics_query(&look.reports, request->loop, on_nodes) < 0) {
                         server_problem(request, 503, "busy",
                                        "This program has no memory or descriptor left to ask the nodes.");
                         return;

@@ -27,7 +27,6 @@ struct node_metrics {
         struct loop *loop;
         struct loop_source *timer;
         node_metrics_handler handler;
-        void *context;
         struct node items[NODE_METRICS_MAX];
         size_t count, waiting;
         bool is_over; /* the handler was called */
@@ -63,7 +62,7 @@ static void finish_or_set_timer(struct node_metrics *reports)
                 return;
         if (reports->waiting == 0) {
                 reports->is_over = true;
-                reports->handler(reports->context);
+                reports->handler();
                 return;
         }
         for (size_t i = 0; i < reports->count; i++) {
@@ -130,14 +129,13 @@ static void ask_all(struct node_metrics *reports)
         globfree(&found);
 }
 
-int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler,
-                       void *context)
+int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler)
 {
         struct node_metrics *reports = alloc_zeroed(1, sizeof(*reports));
         const char *servers = getenv("DLOCK_SERVER");
         int r;
 
-        *reports = (struct node_metrics){ .loop = loop, .handler = handler, .context = context };
+        *reports = (struct node_metrics){ .loop = loop, .handler = handler };
         r = loop_add_timer(loop, on_time, reports, &reports->timer);
         if (r < 0) {
                 free(reports);

@@ -21,12 +21,11 @@ struct node_metrics_answer {
 };
 
 /* Called from the event loop when all nodes have answered, or their time is over. It may free the question. */
-typedef void (*node_metrics_handler)(void *context);
+typedef void (*node_metrics_handler)(void);
 
 /* Asks the nodes whose sockets $DLOCK_SERVER names, or else those with a socket in /run/dlock. Without such a node,
  * handler is called all the same. 0 or -errno. */
-int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler,
-                       void *context);
+int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler);
 /* The answer of the node with this number, from 0 on. False: there are no more. */
 bool node_metrics_get(const struct node_metrics *reports, size_t number, struct node_metrics_answer *ret_report);
 /* The handler is not called any more. Accepts NULL; returns NULL. */
