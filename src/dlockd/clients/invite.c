@@ -163,11 +163,10 @@ static void write_open_invite(const struct raft_invite *invite, uint64_t now_ms,
                 line_printf(text, " -\n");
 }
 
-void invite_write_list(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
+void invite_write_list(const struct daemon *daemon, _unused_ const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
 
-        (void)request;
         for (size_t i = 0; i < configuration->invite_count; i++)
                 if (is_usable(daemon, &configuration->invites[i]))
                         write_open_invite(&configuration->invites[i], replica_cluster_ms(daemon->replica), text);

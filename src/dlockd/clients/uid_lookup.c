@@ -76,12 +76,11 @@ static struct known *find_user(const struct uid_lookup *names, uid_t uid)
         return NULL;
 }
 
-static void on_found(void *context, uint32_t events)
+static void on_found(void *context, _unused_ uint32_t events)
 {
         struct uid_lookup *names = context;
         struct lookup lookup;
 
-        (void)events;
         while (recv(names->fds[0], &lookup, sizeof(lookup), MSG_DONTWAIT) == sizeof(lookup)) {
                 /* The user is still in the cache, because add_user never replaces a user whose lookup is running. */
                 struct known *known = find_user(names, lookup.uid);

@@ -51,12 +51,11 @@ static void send_object(struct listener *listener, const char *event, uint64_t a
         (void)json_object_put(object);
 }
 
-static void tell_skipped(void *context, uint32_t events)
+static void tell_skipped(void *context, _unused_ uint32_t events)
 {
         struct listener *listener = context;
         struct json_object *object;
 
-        (void)events;
         if (listener->skipped == 0)
                 return;
         object = JSON_OBJECT(JSON_NUMBER("changes", listener->skipped));

@@ -253,9 +253,8 @@ static void read_locks(const char *after)
         }
 }
 
-static void on_locks(const struct dlock_answer *answer, void *context)
+static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
 {
-        (void)context;
         look.call = NULL;
         look.locks.lacks_some = look.locks.lacks_some || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO);
         for (size_t i = 0; i < answer->count; i++)
@@ -267,9 +266,8 @@ static void on_locks(const struct dlock_answer *answer, void *context)
 
 /* --- nodes --- */
 
-static void on_remote(const struct dlock_answer *answer, void *context)
+static void on_remote(const struct dlock_answer *answer, _unused_ void *context)
 {
-        (void)context;
         look.call = NULL;
         if (answer->outcome == DLOCK_YES && answer->data)
                 look.remote = alloc_text(answer->data, answer->size);
@@ -288,11 +286,10 @@ static void on_nodes(void)
 
 /* --- requests --- */
 
-static void on_gone(struct server_request *request, void *context)
+static void on_gone(_unused_ struct server_request *request, void *context)
 {
         struct asker *asker = context;
 
-        (void)request;
         LIST_REMOVE(asker, link);
         free(asker);
         if (LIST_EMPTY(&look.askers))

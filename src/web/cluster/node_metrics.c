@@ -73,20 +73,18 @@ static void finish_or_set_timer(struct node_metrics *reports)
         loop_timer_set(reports->timer, clock_monotonic_ms() + (uint64_t)least);
 }
 
-static void on_ready(void *context, uint32_t events)
+static void on_ready(void *context, _unused_ uint32_t events)
 {
         struct node *node = context;
 
-        (void)events;
         read_answer(node);
         finish_or_set_timer(node->reports);
 }
 
-static void on_time(void *context, uint32_t events)
+static void on_time(void *context, _unused_ uint32_t events)
 {
         struct node_metrics *reports = context;
 
-        (void)events;
         for (size_t i = 0; i < reports->count; i++)
                 read_answer(&reports->items[i]);
         finish_or_set_timer(reports);
