@@ -10,18 +10,11 @@
 #include "base/cleanup.h"
 #include "base/name.h"
 #include "net/listen.h"
+#include "net/stream.h"
 #include "wire/wire.h"
 
 /* How long to wait for the hello, which is a client's first message. */
 #define HELLO_MS 100
-
-static bool is_unix_socket(int fd)
-{
-        int domain = 0;
-        socklen_t size = sizeof(domain);
-
-        return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
-}
 
 /* Writes the reason for the refusal. If the cause is too long, the reason is cut at the last ": " or "; " that fits.
  * The search always finds one, because the fixed words before the cause end in ": ". */
@@ -46,7 +39,7 @@ static void refuse_client(int fd, const char *cause)
         struct bytes out = { 0 };
         char hello[1024];
 
-        write_reason(is_unix_socket(fd) ? cause : "the journal of its host says why", refusal.reason);
+        write_reason(stream_is_unix(fd) ? cause : "the journal of its host says why", refusal.reason);
         /* Wait for the hello first. If the socket closed before the client had sent it, the client would see a failed
          * write, and never read the refusal. The content of the hello does not matter. The "!" silences gcc's warning
          * about the unused result of recv. */

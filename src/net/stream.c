@@ -218,6 +218,14 @@ int stream_connect_result(int fd)
         return -error;
 }
 
+bool stream_is_unix(int fd)
+{
+        int family = AF_UNSPEC;
+        socklen_t size = sizeof(family);
+
+        return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &size) == 0 && family == AF_UNIX;
+}
+
 bool stream_has_ended(int fd)
 {
         struct pollfd end = { .fd = fd, .events = POLLRDHUP };

@@ -49,6 +49,7 @@ int stream_connect(struct resolver *resolver, const struct address *address, int
 int stream_connect_result(int fd);
 /* The peer has closed the connection, or sends no more. */
 bool stream_has_ended(int fd);
+bool stream_is_unix(int fd);
 /* A peer's address as "host:port", numeric; "" when there is none. */
 void stream_peer_host(int fd, char *buffer, size_t size);
 void stream_local_host(int fd, char *buffer, size_t size);

@@ -14,6 +14,7 @@
 #include "base/diag.h"
 #include "base/os/pidfd.h"
 #include "base/os/random.h"
+#include "net/stream.h"
 
 /* A process that dies closes its files a moment before it has ended. One that lives for longer only closed a connection. */
 #define LOOK_MS 5000
@@ -64,10 +65,8 @@ pid_t departed_process_of(int fd)
 {
         struct ucred credentials;
         socklen_t size = sizeof(credentials);
-        int family;
-        socklen_t family_size = sizeof(family);
 
-        if (getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &family_size) < 0 || family != AF_UNIX)
+        if (!stream_is_unix(fd))
                 return 0;
         return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) < 0 ? 0 : credentials.pid;
 }
