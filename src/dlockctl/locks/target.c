@@ -75,17 +75,9 @@ int target_begin(struct target *target, const char *path, enum target_kind kind)
 
 int target_write(struct target *target, const char *data, size_t size)
 {
-        while (size > 0) {
-                ssize_t n = write(target->fd, data, size);
-
-                if (n < 0 && errno != EINTR)
-                        return cannot("write", target->unfinished);
-                if (n > 0) {
-                        data += n;
-                        size -= (size_t)n;
-                        target->written += (uint64_t)n;
-                }
-        }
+        if (file_write(target->fd, data, size) < 0)
+                return cannot("write", target->unfinished);
+        target->written += size;
         return 0;
 }
 
