@@ -1,20 +1,14 @@
 #include "web/api/lock_info.h"
 
-#include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include "base/cleanup.h"
 #include "base/name.h"
+#include "web/http/body.h"
 
 /* The fields in the note, by importance. Created is the time of the grant, and Path is the name of the state. */
 static const char *const fields[] = { "ID", "Who", "Operation", "Version", "Info" };
-
-static void put_object(struct json_object **object)
-{
-        (void)json_object_put(*object);
-}
 
 static const char *text_of(struct json_object *info, const char *field)
 {
@@ -26,7 +20,7 @@ static const char *text_of(struct json_object *info, const char *field)
 
 bool lock_info_write(const char *body, char note[DLOCK_NOTE_MAX + 1])
 {
-        _cleanup_(put_object) struct json_object *info = json_tokener_parse(body), *kept = json_object_new_object();
+        _cleanup_json_ struct json_object *info = json_tokener_parse(body), *kept = json_object_new_object();
 
         for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
                 const char *value = text_of(info, fields[i]), *text;
@@ -45,14 +39,14 @@ bool lock_info_write(const char *body, char note[DLOCK_NOTE_MAX + 1])
 
 bool lock_info_is_same(const char *note, const char *other)
 {
-        _cleanup_(put_object) struct json_object *a = json_tokener_parse(note), *b = json_tokener_parse(other);
+        _cleanup_json_ struct json_object *a = json_tokener_parse(note), *b = json_tokener_parse(other);
 
         return *text_of(a, "ID") && strcmp(text_of(a, "ID"), text_of(b, "ID")) == 0;
 }
 
 struct json_object *lock_info_read(const struct dlock_row *row, const char *state)
 {
-        _cleanup_(put_object) struct json_object *note = json_tokener_parse(row->note);
+        _cleanup_json_ struct json_object *note = json_tokener_parse(row->note);
         struct json_object *info = json_object_new_object();
         time_t since = (time_t)(row->since_wall_ms / 1000);
         char created[32], token[24];

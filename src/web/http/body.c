@@ -1,11 +1,9 @@
 #include "web/http/body.h"
 
-#include <json-c/json.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/name.h"
 #include "base/parse.h"
 #include "web/http/url.h"
@@ -13,11 +11,6 @@
 #define DEPTH_MAX 8
 /* Up to here, a double is exact. */
 #define EXACT_MAX 0x1p53
-
-static void put_object(struct json_object **object)
-{
-        (void)json_object_put(*object);
-}
 
 /* NULL: it is no JSON object. ret_error says what is wrong with the text. */
 static struct json_object *parse(const char *text, size_t size, int flags, enum json_tokener_error *ret_error)
@@ -143,10 +136,10 @@ static bool read_query(struct server_request *request, const struct value *field
 bool body_read(struct server_request *request, const struct value *fields, void *target)
 {
         enum json_tokener_error error = json_tokener_success;
-        _cleanup_(put_object) struct json_object *object =
+        _cleanup_json_ struct json_object *object =
                 request->body_size > 0 ? parse(request->body, request->body_size, JSON_TOKENER_STRICT, &error)
                                        : json_object_new_object();
-        _cleanup_(put_object) struct json_object *lenient = NULL;
+        _cleanup_json_ struct json_object *lenient = NULL;
 
         if (object)
                 return read_query(request, fields, object, target) && read_members(request, fields, object, target);

@@ -1,8 +1,17 @@
 /* body.h - the JSON object in the body of a request, read strictly. */
 #pragma once
 
+#include <json-c/json.h>
+
+#include "base/cleanup.h"
 #include "base/value.h"
 #include "web/http/server.h"
+
+static inline void cleanup_json(struct json_object **object)
+{
+        (void)json_object_put(*object);
+}
+#define _cleanup_json_ _cleanup_(cleanup_json)
 
 /* Reads the fields of the query, and then those of the object, into target. Other keys of the query are ignored.
  * A member keeps its value if its field is absent or null. An empty body is an empty object.
