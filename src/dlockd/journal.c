@@ -8,7 +8,6 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
-#include "base/missing_link.h"
 #include "base/message.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"

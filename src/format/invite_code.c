@@ -2,7 +2,6 @@
 
 #include <ctype.h>
 #include <stddef.h>
-#include <string.h>
 
 /* Crockford's base32 (crockford.com/base32.html): no letter looks like a digit, and none makes a word. */
 static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";

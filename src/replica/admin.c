@@ -3,13 +3,10 @@
  *
  * A wish names a state and is done when a leader sees that state, so it may be asked of any node and of one
  * leader after another; asking twice does no harm. */
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
-#include "base/cleanup.h"
 #include "format/rule.h"
 #include "lock/job.h"
 #include "replica/internal.h"

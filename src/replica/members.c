@@ -1,8 +1,6 @@
 /* members.c - members that stop, and where all members are reached. */
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "replica/internal.h"

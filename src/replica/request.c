@@ -1,6 +1,4 @@
 /* request.c - requests on their way to an answer. */
-#include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/alloc.h"

@@ -2,7 +2,6 @@
 #include "store/history.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "store/internal.h"

@@ -1,6 +1,5 @@
 /* A batch is copied once, into one piece of memory: the caller's arrays are free
  * again when store_write returns, and the writer frees one pointer. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/alloc.h"

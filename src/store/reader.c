@@ -1,5 +1,4 @@
 /* The reader thread: old log entries and snapshots, for followers that are behind. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "store/internal.h"

@@ -1,6 +1,5 @@
 /* A snapshot being received: its records wait in tables of their own until the
  * last one is there; a crash on the way leaves the old state in force (S2). */
-#include <assert.h>
 #include <stdio.h>
 
 #include "store/internal.h"

@@ -1,7 +1,6 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "base/id128.h"
 #include "base/os/random.h"
 
 uint64_t random_u64(void)

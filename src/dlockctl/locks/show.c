@@ -4,7 +4,6 @@
 
 #include "allow.h"
 #include "base/cleanup.h"
-#include "locks.h"
 #include "dlockctl/lost_holder.h"
 #include "dlockctl/user_text.h"
 #include "last_hold.h"

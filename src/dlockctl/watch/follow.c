@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio_ext.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>

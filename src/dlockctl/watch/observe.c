@@ -1,6 +1,5 @@
 /* observe.c - the leader among the clients of a lock: its holder, whose note tells its address. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/os/clock.h"
 #include "dlockctl/lease/waiting.h"

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/random.h"
 #include "dlock.h"

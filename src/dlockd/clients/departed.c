@@ -1,7 +1,6 @@
 #include "dlockd/clients/departed.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -9,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/diag.h"
 #include "base/os/pidfd.h"
