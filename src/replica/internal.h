@@ -152,7 +152,6 @@ struct replica {
         struct directory staged_directory;
         struct stored_rows staged_rows;
         const struct raft_base *staged_base; /* complete with the last chunk */
-        uint64_t installed;
 
 #ifdef RAFT_NEXT_LEVEL
         uint64_t next_term;                  /* the last term in which this leader made use of the next level */
