@@ -24,7 +24,6 @@ const char *units_settings_file(unsigned number);
 bool units_may_run(unsigned number);
 /* These ask about the service and its sockets. One of them is enough. */
 bool units_is_enabled(unsigned number);
-bool units_is_active(unsigned number);
 bool units_is_in_use(unsigned number); /* enabled or active */
 /* The enabled units of dlock that are no nodes, such as timers and holds, with a space between them. */
 char *units_list_others(void);
