@@ -482,6 +482,15 @@ TEST(a_stop_is_a_problem_only_when_it_takes_longer_than_its_unit_allows)
         ck_assert_str_eq(advise_on_stop("srv.mount", 0, 11), "dlockctl service");
 }
 
+TEST(busy_mounts_that_take_turns_are_overdue)
+{
+        struct service_state state = { 0 };
+
+        for (uint64_t second = 1; second <= 12; second++)
+                service_state_await_stop(&state, second % 2 ? "srv.mount" : "opt.mount", 0, 1000 * second);
+        ck_assert_int_eq(state.pace, PACE_OVERDUE);
+}
+
 TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_root)
 {
         PHRASE_SCOPE;

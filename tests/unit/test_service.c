@@ -217,6 +217,7 @@ TEST(an_umbrella_does_not_run_without_its_part)
         change(PART, UNIT_ACTIVE);
         ck_assert_str_eq(look_after(100), "running");
         change(PART, UNIT_STOPPING);
+        fake_set_time(PART, "Service.TimeoutStopUSec", 90000);
         ck_assert_str_eq(look_after(60000), "stopping; stop=timely; unit=" PART "; reason=it waits for " PART);
         change(PART, UNIT_FAILED);
         ck_assert_str_eq(look_after(100), "stopped; crashes=1; since=0; reason=" PART " has failed");
