@@ -1,5 +1,7 @@
 """L19: which starts of a job mail their output. tests/system/test_failures.py has systemd and exim4."""
+import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -60,6 +62,9 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         stopped.terminate()
         status, _, mail = host.finish(stopped)
         assert status == 128 + signal.SIGTERM and mail[2:] == ["begun"], mail
+        broken = host.start("broken", "echo begun; exec sleep 600")
+        assert broken.stdout.readline() == b"begun\n" and tool(cluster, "break", "--now", "--reason=test", "broken")[0] == 0
+        assert "lost" in host.finish(broken)[2][-1]
         (host.helpers / "job-mail").unlink()
         assert b"no output is mailed\nran\n" in host.run("alone", "echo ran")[1]
 
@@ -73,3 +78,23 @@ def test_a_mailer_that_hangs_changes_no_result_and_keeps_no_lock():
         assert tool(cluster, "check", "backup")[0] == 1 and "failed, status 3" in tool(cluster, "jobs")[1]
         assert b"was not mailed to ann" in start.communicate(timeout=PATIENCE)[0] and start.returncode == 3
         assert time.monotonic() - begin < 15
+
+
+@takes_long
+def test_neither_a_signal_to_the_whole_unit_nor_an_open_output_keeps_the_mail_back():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        start = host.start("backup", 'trap "echo signalled; exit 3" USR1; echo $$; while :; do sleep 0.05; done')
+        command = int(start.stdout.readline())
+        with open(f"/proc/{command}/fd/1", "wb"):
+            (tee,) = (int(each.parent.name) for each in pathlib.Path("/proc").glob("[0-9]*/comm") if is_tee_of(each, cluster))
+            os.killpg(os.getpgid(tee), signal.SIGUSR1)
+            os.kill(command, signal.SIGUSR1)
+            status, _, mail = host.finish(start)
+        assert status == 3 and mail[2:] == [str(command), "signalled"], (status, mail)
+
+
+def is_tee_of(comm, cluster):
+    with contextlib.suppress(OSError):
+        return comm.read_text() == "tee\n" and os.fsencode(cluster.directory) in comm.with_name("environ").read_bytes()
+    return False

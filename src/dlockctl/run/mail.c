@@ -11,7 +11,7 @@
 #include "dlockctl/host/host.h"
 #include "dlockctl/unit_status.h"
 
-/* The script gives sendmail 11 seconds. */
+/* The script waits 2 seconds for the end of the output, and 9 for sendmail. */
 #define SCRIPT_MS 12000
 
 struct mail mail_open(void)
