@@ -539,6 +539,22 @@ TEST(a_crash_loop_lasts_across_restarts_and_moves_and_one_crash_is_no_alarm)
         ck_assert_str_eq(describe_crashes("running", "starting"), "well");
 }
 
+TEST_LOOP(a_crash_loop_lasts_while_its_old_holder_is_in_no_queue, 0, 2)
+{
+        PHRASE_SCOPE;
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host holder = { .state.phase = SERVICE_RUNNING };
+        struct service_outage outage = { 0 };
+        bool is_long_ago = _i == 1;
+
+        problems_follow_outage(&outage,
+                               &(struct dlock_event){ .kind = "state",
+                                                      .detail = "stopping; crashes=3; since=7",
+                                                      .wall_ms = clock_wall_ms() - (is_long_ago ? 60000 : 0) });
+        problems_find_service(problems, &(struct service){ .name = "app", .holders = { &holder, 1, 1 } }, outage);
+        ck_assert_int_eq(problems_judge(problems, TOPIC_SERVICE, "app"), is_long_ago ? VERDICT_WELL : VERDICT_LASTS);
+}
+
 static enum problem_verdict judge_usage(const char *field, const char *sentence)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
