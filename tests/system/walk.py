@@ -1,12 +1,16 @@
-"""A walk through an operator's life: each ordered pair of steps that is possible, on hosts as people keep them.
+"""A walk through an operator's life: ordered pairs of steps, on hosts as people keep them.
 
-walk_model.py knows which steps are possible, and walk_plan.py draws the walks from SEED. walk_steps.py types their
-commands. After each step, walk_site.py waits until the hosts are as the model says.
+walk_model.py knows which steps are possible, and walk_plan.py draws the walks from a seed. walk_steps.py types their
+commands. After each step, walk_site.py waits until the hosts are as the model says. walk_problems.py and walk_alarm.py
+compare what dlock says about them.
 
+The seed comes from the source, unless SEED=n names one. ONLY=2,7 runs only the walks with these numbers.
 SHARDS=n runs n walks side by side, each in a process with hosts and a network of its own.
 WALK='join:0 reboot:1' runs only these steps. A failure prints such a line, which repeats its last steps.
 """
 import concurrent.futures
+import contextlib
+import hashlib
 import os
 import subprocess
 import sys
@@ -17,15 +21,23 @@ import layer
 import lived_in
 import runner
 import walk_plan
+import walk_problems
 import walk_steps
+from dlock import ROOT
 from shared_disk import shared_disk
-from walk_model import MEMBER, REFUSED, Model, Step
+from walk_model import MEMBER, REFUSED, UNPLANNED, Model, Step
 from walk_site import WalkSite, install
 
-SEED = int(os.environ.get("SEED") or 1)
+SOURCE = ("etc/*", "include/**/*.h", "src/**/*.[ch]", "systemd/*")
 # A failure is repeated with so many of its last steps.
 LAST = 3
 SETTINGS = "cd /etc && find dlock systemd/system -type f -exec md5sum {} + -o -type l -print | sort; ls /var/lib/dlock"
+
+
+def find_seed():
+    """Each change of the product draws other walks. A change of a page draws the same, so that `make long` can resume."""
+    files = sorted(file for pattern in SOURCE for file in ROOT.glob(pattern) if file.is_file())
+    return int(hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest(), 16) % 1000000
 
 
 def may_restart_service(turn, name, holder):
@@ -43,24 +55,36 @@ def sync(host):
         host.run("sync --file-system /")
 
 
+def watch_advice(turn, name):
+    """A command on a host would disturb its reboot, and would start a node that the step has stopped."""
+    if name in UNPLANNED:
+        return contextlib.nullcontext()
+    staying = [each for each in turn.before.present if each in turn.after.present and (name, each) != ("reboot", turn.number)]
+    return walk_problems.forbidding_risky_advice(turn.site, next(iter(turn.hosts(staying)), None))
+
+
 def take(site, model, step):
-    """Takes one step, and makes the four checks. Returns the model after it."""
+    """Takes one step, and makes the five checks. Returns the model after it."""
     site.renumber(model)
     site.typed.clear()
     turn = walk_steps.Turn(site, step.number, model, step.after(model), step.outcome(model) is REFUSED)
     begin, processes, holders = time.monotonic(), site.processes(), [site.hosts.index(host) for host in site.where(walk_steps.APP)]
     settings = turn.is_refused and [host.out(SETTINGS) for host in site.up()]
-    getattr(walk_steps, step.name)(turn)
-    assert not settings or settings == [host.out(SETTINGS) for host in site.up()], "the refused command has changed files"
-    if (turn.after.is_paused, turn.after.find(turn.after.working, has_job=True)) != (model.is_paused, model.find(model.working, has_job=True)):
-        site.job_since = time.time() + 2
-    typed_s = time.monotonic() - begin
-    working_s = site.settle(turn.after)
+    with watch_advice(turn, step.name):
+        getattr(walk_steps, step.name)(turn)
+        assert not settings or settings == [host.out(SETTINGS) for host in site.up()], "the refused command has changed files"
+        if (turn.after.is_paused, turn.after.find(turn.after.working, has_job=True)) != (model.is_paused, model.find(model.working, has_job=True)):
+            site.job_since = time.time() + 2
+        typed_s = time.monotonic() - begin
+        working_s = site.settle(turn.after)
+    settled_s = time.monotonic() - begin - typed_s
+    site.alarm.compare(turn.after)
+    alarm_s = time.monotonic() - begin - typed_s - settled_s
     for holder in holders:
         assert may_restart_service(turn, step.name, holder) or site.processes() == processes, "the service was restarted or moved"
     site.lab.each(sync)
     print(f"      {time.strftime('%T')} {os.environ.get('WALK_TITLE', '')}: {step} on {turn.host.name}{', refused' * turn.is_refused}: "
-          f"{typed_s:.0f} s, work after {working_s:.0f} s, settled after {time.monotonic() - begin - typed_s:.0f} s", flush=True)
+          f"{typed_s:.0f} s, work after {working_s:.0f} s, settled after {settled_s:.0f} s, {len(site.alarm.sent)} sent in {alarm_s:.0f} s", flush=True)
     return turn.after
 
 
@@ -96,14 +120,19 @@ def walk(labs, steps):
 
 
 def run_all():
-    def run_one(number, steps):
-        variables = {"WALK": text_of(steps), "WALK_TITLE": f"walk {number} of seed {SEED}"}
+    def run_one(number):
+        variables = {"WALK": text_of(walks[number - 1]), "WALK_TITLE": f"walk {number} of seed {seed}"}
         return subprocess.run([sys.executable, "-u", *sys.argv], env={**os.environ, **variables}, stdin=subprocess.DEVNULL, check=False).returncode
 
-    walks = walk_plan.plan(SEED)
-    print(f"seed {SEED}: {len(walks)} walks with {sum(map(len, walks))} steps have {len(walk_plan.possible_pairs())} pairs", flush=True)
+    seed = int(os.environ.get("SEED") or find_seed())
+    walks, pairs = walk_plan.plan(seed)
+    numbers = [str(number) for number in range(1, len(walks) + 1)]
+    chosen = os.environ["ONLY"].split(",") if os.environ.get("ONLY") else numbers
+    if not set(chosen) <= set(numbers):
+        sys.exit(f"walk: ONLY takes numbers from 1 to {len(walks)}, with commas between them")
+    print(f"seed {seed}: {len(walks)} walks with {sum(map(len, walks))} steps have {pairs} pairs", flush=True)
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("SHARDS") or 1)) as pool:
-        return max(map(abs, pool.map(run_one, range(1, len(walks) + 1), walks)))
+        return max(map(abs, pool.map(run_one, map(int, chosen))))
 
 
 def main():

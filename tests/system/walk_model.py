@@ -20,6 +20,7 @@ class Host(NamedTuple):
     address: int = 0  # which address "service add" was given here; 0: the host lacks the service
     prefers: bool = False
     is_in_stop: bool = False  # "service stop" knows that the host has the service
+    has_crashing: bool = False  # a second service, which crashes after each start
     has_job: bool = False
     is_drained: bool = False
     is_admitted: bool = False  # the rule names alice on this host
@@ -30,6 +31,7 @@ class Model(NamedTuple):
     hosts: tuple[Host, ...] = (Host(MEMBER), Host(), Host())
     is_stopped: bool = False
     is_paused: bool = False
+    has_failed_job: bool = False  # a second job, whose last run has failed
 
     def find(self, among=NUMBERS, **values):
         """The numbers of the hosts that have these values."""
@@ -118,6 +120,23 @@ def remove_service(model, number):
     return after._replace(is_stopped=bool(after.find(is_in_stop=True))) if model.hosts[number].address else None
 
 
+def add_crashing(model, _):
+    """A drain ends only when each service runs on its new host. So the model keeps drains and crashes apart."""
+    return None if model.find(is_drained=True) or model.find(has_crashing=True) else model.change(model.working, has_crashing=True)
+
+
+def remove_crashing(model, number):
+    return model.change(model.working, has_crashing=False) if model.hosts[number].has_crashing else None
+
+
+def fail_job(model, _):
+    return None if model.has_failed_job else model._replace(has_failed_job=True)
+
+
+def repair_job(model, _):
+    return model._replace(has_failed_job=False) if model.has_failed_job else None
+
+
 def add_job(model, _):
     return model.change(model.working, has_job=True)
 
@@ -151,7 +170,7 @@ def may_keep_service(model, number):
 
 
 def drain(model, number):
-    return None if may_keep_service(model, number) else model.change([number], is_drained=True)
+    return None if may_keep_service(model, number) or model.find(has_crashing=True) else model.change([number], is_drained=True)
 
 
 def undrain(model, number):
@@ -161,6 +180,8 @@ def undrain(model, number):
 def leave(model, number):
     if not model.change([number], node=NO_NODE).working:
         return REFUSED
+    if model.hosts[number].has_crashing:
+        return None
     if model.takers == [number] or may_keep_service(model, number):
         return drain(model, number)
     return end_unused_job(model.change([number], **Host()._asdict()))
@@ -225,10 +246,13 @@ def leave_a_shell(model, _):
 
 STEPS = {
     **{step.__name__: typed_on_a_working_host(step) for step in (
-        add_service, change_service, prefer, start_service, remove_service, add_job, resume_job, remove_job, drain, undrain, join)},
+        add_service, change_service, prefer, start_service, remove_service, add_job, resume_job, remove_job, drain, undrain, join,
+        add_crashing, remove_crashing, fail_job, repair_job)},
     **{step.__name__: needs_a_majority(step) for step in (move, stop_service, pause_job, add_rule, leave)},
     **{step.__name__: step for step in (remove_node, recover, restore, upgrade, reboot, lose_power, lose_network, come_back, leave_a_shell)},
 }
+# Something is broken in these steps, or was until then. All others are planned.
+UNPLANNED = ("lose_power", "lose_network", "come_back", "recover", "restore")
 
 
 class Step(NamedTuple):

@@ -1,18 +1,13 @@
-"""Plans walks through the model, which together have each ordered pair of steps that is possible."""
+"""Plans walks through the model, with as many different ordered pairs of steps as fit into them."""
 import collections
 import itertools
 import random
 
 from walk_model import MEMBER, NUMBERS, STEPS, Model, Step
 
-# These two only end a stop or a pause, so their pairs are not counted.
-PAIRED = [name for name in STEPS if name not in ("start_service", "resume_job")]
-# In each of these pairs, the first step uses up what the second one needs.
-IMPOSSIBLE = {
-    *(("remove_service", name) for name in ("change_service", "prefer", "move", "stop_service", "remove_service", "leave_a_shell")),
-    ("stop_service", "leave_a_shell"), ("remove_job", "pause_job"), ("remove_job", "remove_job"),
-    ("join", "join"), ("come_back", "come_back"), ("recover", "remove_node"),
-}
+# These only end a stop, a pause or a failure, so their pairs are not counted.
+PAIRED = [name for name in STEPS if name not in ("start_service", "resume_job", "remove_crashing", "repair_job")]
+PAIRS = frozenset(itertools.product(PAIRED, PAIRED))
 # Most steps do little in a cluster without hosts or work. So such a repair is made once it has been due for so many steps.
 PATIENCE = 5
 REPAIRS = {
@@ -24,14 +19,12 @@ REPAIRS = {
     "undrain": lambda model: not model.takers and model.find(is_drained=True),
     "start_service": lambda model: model.is_stopped,
     "resume_job": lambda model: model.is_paused,
+    "remove_crashing": lambda model: model.find(has_crashing=True),
+    "repair_job": lambda model: model.has_failed_job,
 }
 # Each walk begins with three hosts that have work.
 SET_UP = (Step("join", 0), Step("add_service", 0), Step("add_job", 0), Step("add_rule", 1))
-LENGTH = 42
-
-
-def possible_pairs():
-    return set(itertools.product(PAIRED, PAIRED)) - IMPOSSIBLE
+WALKS, LENGTH = 12, 42
 
 
 def model_after(steps):
@@ -91,13 +84,9 @@ def plan_walk(chance, missing):
 
 
 def plan(seed):
-    chance, walks = random.Random(seed), []
-    missing = possible_pairs()
-    for _ in range(100):
-        walks.append(plan_walk(chance, missing))
-        if not missing:
-            return list(filter(None, walks))
-    raise AssertionError(f"no walk has reached these pairs: {sorted(missing)}")
+    """Returns the walks, and the number of their pairs."""
+    chance, missing = random.Random(seed), set(PAIRS)
+    return [plan_walk(chance, missing) for _ in range(WALKS)], len(PAIRS - missing)
 
 
 def shorten(steps):

@@ -10,13 +10,15 @@ import pathlib
 import time
 
 import lived_in
+import walk_alarm
+import walk_problems
 from dlock import BUILD, ROOT, debs
 from outages import App, Observer, addresses_of
 from services import UNITS
 from shared_disk import DISK, is_in_use
 from test_jobs import inside
-from truth import FILES, STATED_S, WANTED, Site, age_s
-from walk_model import MEMBER, NUMBERS, OLD, POWER, RIVAL
+from truth import FILES, STATED_S, WANTED, age_s
+from walk_model import MEMBER, OLD
 from watcher import SLACK_S, pids_in
 
 PACKAGES = ("dlock-server", "dlockctl", "dlock-web", "dlock-redis")
@@ -27,10 +29,20 @@ PROMISED_S = 30
 MINUTE_S = 60
 # Time enough for two nodes to find each other, elect a leader, and give a canary its lock.
 ELECTION_S = 8
+# Like a database, the service saves its data before it ends. That is long enough for dlock to tell of the stop.
+SERVE = """import signal, time
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+signal.sigwait([signal.SIGTERM])
+time.sleep(7)
+"""
+CRASH = "/var/tmp/crash"
 OWN_FILES = {
+    "/usr/local/bin/serve.py": SERVE,
     "/etc/sudoers.d/alice": "alice ALL=(ALL) NOPASSWD: ALL\n",
     f"{UNITS}/canary.service": FILES[f"{UNITS}/canary.service"],
-    f"{UNITS}/app.service": f"[Unit]\nRequiresMountsFor={MOUNT}\n[Service]\nExecStart=sh -c 'cd {MOUNT} && date >>log && exec sleep infinity'\n",
+    f"{UNITS}/app.service":
+        f"[Unit]\nRequiresMountsFor={MOUNT}\n[Service]\nExecStart=sh -c 'cd {MOUNT} && date >>log && exec python3 /usr/local/bin/serve.py'\n",
+    f"{UNITS}/frail.service": f"[Service]\nExecStart=sh -c 'until sleep 3 && test -e {CRASH}; do :; done; exit 1'\nRestart=on-failure\n",
     f"{UNITS}/worker.service":
         f"[Service]\nUser=alice\nExecStart=sh -c 'while :; do dlockctl run --wait --ttl 10s baton -- sudo tail -f /dev/null; sleep 3; done'\n{WANTED}",
     # For --prefer, the supervisor starts the hasty dlockctl.
@@ -75,6 +87,7 @@ def install(host):
         host.write(path, text)
     host.push(ROOT / "tests/system/canary.py", "/usr/local/bin/canary.py")
     host.write("/usr/local/bin/hasty", (BUILD / "tests/hasty").read_bytes(), 0o755)
+    walk_alarm.install(host)
     host.run(MOVE_IN)
 
 
@@ -90,6 +103,9 @@ class WalkSite:
         self.runs = set()             # (time, host) of each run of the job
         self.job_since = 0.0          # the job must run for each due time after this one
         self.new_jobs = []            # after these times, a due time may run again: the job was added, or the cluster rescued
+        self.failed_jobs = []         # (name, host) of each job that was made to fail
+        self.nodes = {}               # the name of each host's node, when that last worked
+        self.alarm = walk_alarm.Alarm(self)
 
     def where(self, part):
         return [host for host in self.lab.hosts if part.pids(host)]
@@ -172,6 +188,7 @@ class WalkSite:
             said = host.out("dlockctl --json status; systemctl is-active dlock-job-backup.timer;"
                             "for user in alice bob; do runuser -u $user -- dlockctl run ruled/job printenv DLOCK_TOKEN || echo status $?; done")
             status, timer, alice, bob = said.splitlines()
+            self.nodes[host] = json.loads(status).get("node")
             if (voters := json.loads(status).get("voters")) != len(model.find(node=MEMBER)):
                 yield f"{host.name} knows {voters} voters"
             if (timer == "active") != expected.has_job:
@@ -188,25 +205,12 @@ class WalkSite:
     def compare_standbys(self, model):
         for host in (self.hosts[number] for number in model.working[:1]):
             services = json.loads(host.out("dlockctl --json service", check=False) or "{}").get("services", ())
-            names = {each["host"].partition(".")[0] for service in services for each in service["next"] + service["holders"]}
+            names = {each["host"].partition(".")[0] for service in services if service["service"] == "app"
+                     for each in service["next"] + service["holders"]}
             if names != {self.hosts[number].name for number in self.find_service_hosts(model)}:
                 yield f"these hosts have the service or wait for it: {names}"
 
-    # --- check 3: the list of problems ---
-
-    def expects_problem(self, model, number):
-        addresses = {model.hosts[each].address for each in self.find_service_hosts(model)}
-        runs_nowhere = model.with_service and not model.is_stopped and not self.where(APP)
-        sees_rival = model.find(node=RIVAL, has_lost="") and model.find(node=MEMBER, has_restored=True)
-        return number not in model.working or model.away or len(addresses) > 1 or runs_nowhere or sees_rival
-
-    def compare_problems(self, model):
-        for number in NUMBERS:
-            host, expected = self.hosts[number], model.hosts[number]
-            if expected.node and expected.has_lost != POWER:
-                listed = [each["text"] for each in Site.problems(host)]
-                if bool(listed) != bool(self.expects_problem(model, number)):
-                    yield f"{host.name} lists these problems: {listed}"
+    # --- the wait for checks 1 to 3 ---
 
     def settle(self, model):
         """Waits until the hosts are as the model says. Returns the seconds until the work went on."""
@@ -220,7 +224,7 @@ class WalkSite:
                 assert waited_s < (PROMISED_S if working_s is None else STATED_S) + SLACK_S, f"after {waited_s:.0f} s, {wrong}"
             else:
                 working_s = waited_s if working_s is None else working_s
-                if not (wrong := next(self.compare_problems(model), None)):
+                if not (wrong := next(walk_problems.compare_lists(self, model), None)):
                     return working_s
                 assert waited_s < STATED_S + SLACK_S, f"after {waited_s:.0f} s, {wrong}"
             time.sleep(0.3 if working_s is None else 1.5)

@@ -7,10 +7,11 @@ import time
 from typing import NamedTuple
 
 from lab import wait_until
+from outages import addresses_of
 from services import apt_upgrade
 from shared_disk import cut_power, is_in_use
 from walk_model import MEMBER, NUMBERS, POWER, Model
-from walk_site import ADDRESSES, APP, MOUNT, PACKAGES, RUNS, WORKER, WalkSite
+from walk_site import ADDRESSES, APP, CRASH, MOUNT, PACKAGES, RUNS, WORKER, WalkSite
 
 BACKUP = "/var/backups/dlock.db"
 START_GATEWAYS = "systemctl -q enable --now dlock-web.socket dlock-redis.socket"
@@ -27,13 +28,23 @@ def has_run(site, name, begin):
     return APP.pids(host) or any(host in places and places[host].pids for _, places in history[since:])
 
 
-# Check 4: what a command claims must be true when it returns. Each function gets the site, the host, the command's start, and the match.
+def has_address(host):
+    return bool(addresses_of(host) & set(ADDRESSES.values()))
+
+
+def has_stopped(host):
+    """The address would also expire by itself a few seconds later, so only a look at once shows that it was deleted."""
+    return not APP.pids(host) and not is_in_use(host) and not has_address(host)
+
+
+# Check 5: what a command claims must be true when it returns. Each function gets the site, the host, the command's start, and the match.
 CLAIMS = {
     r"app: (\w+)\S* has it": lambda site, _, begin, match: has_run(site, match[1], begin),
     r"app runs on (web\d)": lambda site, _, begin, match: has_run(site, match[1], begin),
-    r"app is stopped\.": lambda site, *_: not site.where(APP) and not any(map(is_in_use, site.hosts)),
-    r"app is stopped here": lambda _, host, *__: not APP.pids(host) and not is_in_use(host),
-    r"has left the cluster": lambda _, host, *__: not host.ok("pidof dlockd") and not APP.pids(host),
+    r"app is stopped\.": lambda site, *_: all(map(has_stopped, site.hosts)),
+    r"app is stopped here": lambda _, host, *__: has_stopped(host),
+    r"its floating address is deleted": lambda _, host, *__: not has_address(host),
+    r"has left the cluster": lambda _, host, *__: not host.ok("pidof dlockd") and has_stopped(host),
     r" and votes": lambda _, host, *__: host.ok("dlockctl --json members | grep this-host | grep -v learner"),
     r"The new cluster runs on this host": lambda _, host, *__: host.ok("dlockctl status --check"),
 }
@@ -129,6 +140,29 @@ def remove_service(turn):
     turn.type_in(f"systemctl stop 'visitor-*' app {MOUNT}", host)
 
 
+def add_crashing(turn):
+    """The service works until all hosts have added it."""
+    for command in (f"rm -f {CRASH}; dlockctl service add frail", f"touch {CRASH}"):
+        for host in turn.hosts(turn.after.working):
+            turn.type_in(command, host)
+
+
+def remove_crashing(turn):
+    for host in turn.hosts(turn.before.find(turn.before.working, has_crashing=True)):
+        turn.type_in("dlockctl service remove frail; systemctl stop frail; systemctl reset-failed 'frail*'", host)
+
+
+def fail_job(turn):
+    """Each such job has a new name, because dlock would call a job with many failures unreliable."""
+    job = f"audit{len(turn.site.failed_jobs) + 1}"
+    turn.site.failed_jobs.append((job, turn.host))
+    turn.type_in(f"dlockctl run --once-for first {job} -- sh -c 'echo no space; exit 3'", fails=True)
+
+
+def repair_job(turn):
+    turn.type_in(f"dlockctl run --once-for second {turn.site.failed_jobs[-1][0]} true")
+
+
 def add_job(turn):
     if not turn.before.find(has_job=True):
         turn.site.new_jobs.append(time.time())
@@ -185,13 +219,15 @@ def recover(turn):
         turn.cut_power(host)
     wait_until(lambda: not turn.host.ok("dlockctl status --check"), "the majority to be lost")
     turn.site.new_jobs.append(time.time())
+    turn.site.alarm.doubt(turn.site.hosts)
     turn.type_in(f"dlockctl recover {RESCUE}")
 
 
 def restore(turn):
     """From the last backup. The operator has made one after each change of what the cluster stores."""
     site, hosts, model = turn.site, turn.hosts(turn.after.present), turn.before
-    stored = model.is_stopped, model.is_paused, {site.hosts[each]: host for each, host in enumerate(model.change(NUMBERS, has_restored=False).hosts)}
+    stored = (model._replace(hosts=()), len(site.failed_jobs), site.alarm.stored(),
+              {site.hosts[each]: host for each, host in enumerate(model.change(NUMBERS, has_restored=False).hosts)})
     if not site.backup or site.backup[0] != stored:
         turn.type_in(f"dlockctl backup --force {BACKUP}")
         site.backup = stored, site.lab.directory / "backup.db"
@@ -200,6 +236,7 @@ def restore(turn):
         turn.type_in(f"{STOP_NODES}; rm -rf /var/lib/dlock/*", host)
     wait_until(lambda: not site.where(APP) and not site.where(WORKER), "the work to stop")
     site.new_jobs.append(time.time())
+    site.alarm.doubt(site.hosts)
     turn.host.push(site.backup[1], BACKUP)
     turn.type_in(f"dlockctl restore {BACKUP} {RESCUE}")
     turn.join(host for host in hosts if host is not turn.host)
@@ -210,11 +247,11 @@ def upgrade(turn):
 
 
 def boot(turn, hosts):
-    """The old node of a host that is no member may fail."""
+    """The old node of a host that is no member may fail, and so may the service that crashes."""
     for host in hosts:
         host.launch()
     for host in hosts:
-        host.wait_booted(may_be_degraded=turn.site.hosts.index(host) not in turn.after.working)
+        host.wait_booted(may_be_degraded=host not in turn.hosts(turn.after.find(turn.after.working, has_crashing=False)))
     # A host makes up for a missed due time only a minute after its boot.
     if set(turn.hosts(turn.after.find(turn.after.working, has_job=True))) <= set(hosts):
         turn.site.job_since = time.time()
