@@ -1,18 +1,16 @@
 """Two voters are recovered at once (B7), and the files with which a rescue ends the old nodes (B5, B6)."""
 import json
 import os
-import pathlib
 import re
 import sqlite3
 import uuid
 
 from commands import tool
 from kinds import needs_root, takes_long
-from nodes import Cluster, wait_until
+from nodes import ROOT, Cluster, wait_until
 from rescues import recover, take_locks
 from sites import Site
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 ENDED = "has replaced this cluster"
 
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "suite.h"
+#include "unit/suite.h"
 
 TEST(a_phrase_has_no_size_limit)
 {

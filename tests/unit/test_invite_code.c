@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "format/invite_code.h"
-#include "suite.h"
+#include "unit/suite.h"
 
 static struct invite_code some_code(unsigned seed)
 {

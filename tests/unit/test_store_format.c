@@ -23,7 +23,7 @@ static int run_step(sqlite3 *handle, const char *sql, int (*row)(void *, int, ch
 #undef sqlite3_exec
 #include "store/inspect.c"
 
-#include "store_kit.h"
+#include "unit/store_kit.h"
 
 /* All statements read the column that the version before does not have. */
 static void make_old_database(void)

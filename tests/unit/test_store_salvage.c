@@ -7,7 +7,7 @@
 
 #include "base/cleanup.h"
 #include "store/backup.h"
-#include "store_kit.h"
+#include "unit/store_kit.h"
 
 #define BASE 500
 #define LAST 600

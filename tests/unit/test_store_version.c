@@ -10,7 +10,7 @@
 
 #include <check.h>
 
-#include "store_kit.h"
+#include "unit/store_kit.h"
 
 #define MEMBERS_2 "\2\4\0members and keys"
 
