@@ -2,18 +2,18 @@
 
 A fenced block is an example for a shell, or a program in Python. A comment above it says where it runs:
 
-    (none)                      by any user, on a cluster of three nodes: tests/cluster/test_guides.py
+    (none)                      by any user, on a cluster of three nodes: tests/cluster/project/test_guides.py
     <!-- exits with 3 -->       the same, and the example fails with this status
     <!-- in the background -->  the same, and it goes on while the next examples run
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
-    <!-- in a container -->     by root, in namespaces of its own: tests/cluster/test_container.py, tests/tarball.sh
-    <!-- by a programmer -->    by any user, without a cluster: tests/cluster/test_programming.py
+    <!-- in a container -->     by root, in namespaces of its own: tests/cluster/project/test_container.py, tests/tarball.sh
+    <!-- by a programmer -->    by any user, without a cluster: tests/cluster/project/test_programming.py
 
 A "text" block is the whole output of the example before it, as a reader sees it: see prints().
 Nobody runs a "mail" or a "picture" block.
 
 A reference to a page of dlock links to its file: [dlock-locks(7)](dlock-locks.7.md), [dlockctl(1)](dlockctl.1).
-A reference to a page of other software is **crontab**(5). tests/cluster/test_pages.py checks both.
+A reference to a page of other software is **crontab**(5). tests/cluster/project/test_pages.py checks both.
 """
 import pathlib
 import re

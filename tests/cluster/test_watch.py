@@ -1,4 +1,4 @@
-"""Watching on real daemons: events reach clients whatever becomes of nodes and readers. The rules W1 to W4 are proved in tests/unit/test_watchers.c and tests/sim."""
+"""Watching on real daemons: events reach clients whatever becomes of nodes and readers. The rules W1 to W4 are proved in tests/unit/dlockd/test_watchers.c and tests/sim."""
 import resource
 import socket
 

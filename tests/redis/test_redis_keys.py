@@ -1,4 +1,4 @@
-"""Keys of dlock-redis are locks. tests/unit/test_redis.c has the races, and the limits of scripts."""
+"""Keys of dlock-redis are locks. tests/unit/gateways/test_redis.c has the races, and the limits of scripts."""
 import hashlib
 import json
 import signal

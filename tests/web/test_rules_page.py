@@ -1,4 +1,4 @@
-"""The card of the rules on the dashboard. tests/cluster/test_allow.py has /v1/rules and the refusals."""
+"""The card of the rules on the dashboard. tests/cluster/access/test_allow.py has /v1/rules and the refusals."""
 from dashboard import HOSTILE, opened
 from kinds import needs_browser
 from nodes import wait_until

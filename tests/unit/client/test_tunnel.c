@@ -1,4 +1,4 @@
-/* Addresses of ssh, with a script in the place of ssh. tests/cluster/test_ssh.py has the real one. */
+/* Addresses of ssh, with a script in the place of ssh. tests/cluster/access/test_ssh.py has the real one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* dlockctl/alarm/changes: what a message says. tests/cluster/test_alarm.py has the rest of the alarm. */
+/* dlockctl/alarm/changes: what a message says. tests/cluster/alarms/test_alarm.py has the rest of the alarm. */
 #include <string.h>
 
 #include "base/alloc.h"

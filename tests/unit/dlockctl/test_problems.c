@@ -1,4 +1,4 @@
-/* O1: nothing counts as well unless it was seen. cluster/test_problems.py has the kinds with real nodes. */
+/* O1: nothing counts as well unless it was seen. cluster/alarms/test_problems.py has the kinds with real nodes. */
 #include <check.h>
 #include <ctype.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* O10: when a node says that it can get a change done. It leads three voters, and all around it is made up here.
- * cluster/test_hung_disk.py has real nodes. */
+ * cluster/repair/test_hung_disk.py has real nodes. */
 #include <check.h>
 
 #include "dlockd/daemon.h"

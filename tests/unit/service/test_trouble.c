@@ -1,4 +1,4 @@
-/* O5 to O7: reports of programs, and what the list makes of them. cluster/test_troubles.py has real nodes. */
+/* O5 to O7: reports of programs, and what the list makes of them. cluster/alarms/test_troubles.py has real nodes. */
 #include <check.h>
 #include <fcntl.h>
 #include <signal.h>
