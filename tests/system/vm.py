@@ -156,9 +156,9 @@ def test_a_job_recovers_from_a_clock_that_was_days_ahead(site):
     vm, timer, service = site.vm, "dlock-job-tick.timer", "dlock-job-tick.service"
     vm.run(f"date -s @{time.time()}; dlockctl job add tick '* * * * *' -- touch /run/tick", bound=BOUND_S)
     vm.run(f"systemctl stop {timer} {service}")
-    # Only a job that is really due waits for the network. It is due by the clock of the machine, which the slow command has set late.
+    # Only a job that is really due waits for the network. A host with a wrong clock leaves the first 30 s to the others.
     due = time.time() // 60 * 60 + 60
-    wait_until(lambda: int(vm.out("date +%s")) > due + 1, "the next due time")
+    wait_until(lambda: int(vm.out("date +%s")) > due + 31, "the next due time")
     site.lab.cut(vm)
     vm.run(f"date -s '+3 days' && systemctl start {timer}")
     wait_until(lambda: vm.is_active(service), "the job to wait for the network")
