@@ -246,7 +246,7 @@ def test_a_second_run_does_only_the_tests_that_have_not_passed():
         assert runner.run() == {"plain", "opens"} and "2 passed, 3 left out" in tree.said, tree.said
         # Neither a plain run, nor other settings, nor another source use these passes.
         tree.write("build/ran", "")
-        subprocess.run(runner.command, cwd=tree.root, env=tree.environment, capture_output=True, timeout=PATIENCE, check=True)
+        subprocess.run(runner.command, cwd=tree.root, env=tree.environment | {"KINDS": "long"}, capture_output=True, timeout=PATIENCE, check=True)
         assert runner.tested() == runner.run(CK_FORK="no") == SAMPLE_NAMES
         tree.write("src/a.c")
         assert runner.run() == SAMPLE_NAMES
