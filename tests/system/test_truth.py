@@ -403,7 +403,7 @@ def test_faults_of_jobs_services_and_reboots(labs):
 
 # The alarm looks every few seconds instead of every five minutes, with its real patience.
 TIMER = "[Timer]\nOnBootSec=\nOnActiveSec=1s\nOnUnitActiveSec=4s\nAccuracySec=1s\n"
-LAST_RELEASE = BUILD / "released-1.4.0/build"
+LAST_RELEASE = BUILD / "released-1.5.0/build"
 RECORD = '#!/bin/sh\necho "$DLOCK_TEXT" >>/var/spool/alarms\n'
 
 
@@ -509,7 +509,7 @@ def test_an_upgrade_tells_nothing_new_about_jobs_that_failed_before(labs):
         site.host1.run("sleep 10")
         return take_alarms(site)
 
-    site = Site(labs, 3, LAST_RELEASE)
+    site = Site(labs, 3, BUILD / "released-1.4.0/build")
     site.lab.each(set_up_alarm)
     site.lab.each(lambda host: host.run("systemctl -q disable --now dlock-alarm.timer"))
     for host, status in ((site.host1, 203), (site.host2, 127), (site.host3, 125)):
