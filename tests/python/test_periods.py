@@ -92,6 +92,29 @@ def test_a_grant_that_a_cancelled_task_never_gets_leaves_the_period_unused():
     """) == ["work"]
 
 
+def test_a_retry_right_after_a_timeout_does_not_overtake_the_return_of_the_period():
+    assert run_alone("""
+        import asyncio, dlock, time
+
+        async def work(name, runs, **options):
+            async with dlock.lock(name, once_per=3600, **options):
+                runs.append(name)
+
+        async def main():
+            runs, begin = [], time.monotonic()
+            await work("first", [])
+            usual = time.monotonic() - begin
+            for number in range(60):
+                try:
+                    await asyncio.wait_for(work(str(number), runs), usual * number / 100)
+                except TimeoutError:
+                    if str(number) not in runs:
+                        await work(str(number), runs, wait=True)
+            print(len(runs), len(set(runs)))
+        asyncio.run(main())
+    """) == ["60 60"]
+
+
 def test_a_lock_above_an_ordinary_decorator_runs_an_async_function_once():
     assert run_alone("""
         import asyncio, dlock, functools
