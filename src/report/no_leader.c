@@ -25,7 +25,8 @@ const char *no_leader_describe_outsider(const struct dlock_status *status, const
 {
         if (members->needs_invite)
                 return phrase(
-                        "The node %1$s is idle, because its state directory is empty: run \"dlockctl invite %1$s\" on a member, "
+                        "The node %1$s is idle, because its state directory is empty: "
+                        "run \"dlockctl invite %1$s\" on a member, "
                         "and the printed \"dlockctl join\" on this host",
                         status->node);
         if (strcmp(status->role, "removed") == 0)

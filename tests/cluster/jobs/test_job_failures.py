@@ -1,10 +1,9 @@
 """What job add and the guide say about a run that fails, compared with what happens."""
 from days import Days
+from guides import text_of
 from job_hosts import Site
 from kinds import needs_root
 from stand_in_holds import ask_as_hold
-
-from guides import text_of
 
 
 @needs_root
