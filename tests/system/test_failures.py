@@ -1,4 +1,4 @@
-"""A job, a service or a node fails. What dlock then lists and mails, through exim4, is compared with what has happened."""
+"""A job, a service or a node fails. The tests compare the list of problems and the mails of exim4 with what has happened."""
 import re
 import sys
 import time
