@@ -168,9 +168,6 @@ void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
                          &samples.success);
         merge_put_metric(out, "dlock_job_last_duration_seconds", " How long the last run that has ended took.",
                          &samples.duration);
-        merge_put_metric(out, "dlock_jobs_left_out", " 1 if some jobs are missing here.", &(const struct bytes){ 0 });
+        merge_put_metric(out, "dlock_jobs_left_out", " 1 if some jobs are missing here.", &(struct bytes){ 0 });
         line_put(out, is_whole && samples.count <= JOBS_MAX ? "dlock_jobs_left_out 0\n" : "dlock_jobs_left_out 1\n");
-        bytes_done(&samples.late);
-        bytes_done(&samples.success);
-        bytes_done(&samples.duration);
 }

@@ -91,19 +91,12 @@ void merge_put_value(struct bytes *out, const char *text)
 {
         line_put(out, "\"");
         for (; *text; text++)
-                switch (*text) {
-                case '\\':
-                        line_put(out, "\\\\");
-                        break;
-                case '"':
-                        line_put(out, "\\\"");
-                        break;
-                case '\n':
+                if (*text == '\n')
                         line_put(out, "\\n");
-                        break;
-                default:
+                else if (*text == '\\' || *text == '"')
+                        line_printf(out, "\\%c", *text);
+                else
                         bytes_put(out, text, 1);
-                }
         line_put(out, "\"");
 }
 
@@ -115,12 +108,9 @@ void merge_put_sample(struct bytes *out, const char *metric, const char *lock, c
         va_start(values, format);
         (void)vsnprintf(value, sizeof(value), format, values);
         va_end(values);
-        line_put(out, metric);
-        line_put(out, "{lock=");
+        line_printf(out, "%s{lock=", metric);
         merge_put_value(out, lock);
-        line_put(out, "} ");
-        line_put(out, value);
-        line_put(out, "\n");
+        line_printf(out, "} %s\n", value);
 }
 
 void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
@@ -139,26 +129,21 @@ void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
         merge_put_sample(&locks->waiters, "dlock_lock_waiters", row->lock, "%" PRIu32, row->waiting);
 }
 
-void merge_put_metric(struct bytes *out, const char *name, const char *help, const struct bytes *samples)
+void merge_put_metric(struct bytes *out, const char *name, const char *help, struct bytes *samples)
 {
-        line_put(out, HELP);
-        line_put(out, name);
-        line_put(out, help);
-        line_put(out, "\n# TYPE ");
-        line_put(out, name);
-        line_put(out, " gauge\n");
-        if (samples->size > 0)
-                bytes_put(out, samples->data, samples->size);
+        line_printf(out, HELP "%s%s\n# TYPE %s gauge\n", name, help, name);
+        bytes_put(out, samples->data, samples->size);
+        bytes_done(samples);
 }
 
-void merge_put_locks(struct bytes *out, const struct merge_locks *locks)
+void merge_put_locks(struct bytes *out, struct merge_locks *locks)
 {
         merge_put_metric(out, "dlock_lock_held_seconds",
                          " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
         merge_put_metric(out, "dlock_lock_holders", " Holders of the lock.", &locks->holders);
         merge_put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
         merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.",
-                         &(const struct bytes){ 0 });
+                         &(struct bytes){ 0 });
         line_put(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
 }
 

@@ -17,8 +17,8 @@ void merge_texts(struct bytes *out, const char *const texts[], size_t count);
 void merge_put_value(struct bytes *out, const char *text);
 /* Adds a sample with the label "lock". */
 void merge_put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...) _printf_(4, 5);
-/* Adds a gauge with its samples. help begins with a space. */
-void merge_put_metric(struct bytes *out, const char *name, const char *help, const struct bytes *samples);
+/* Adds a gauge with its samples, and leaves them empty and freed. help begins with a space. */
+void merge_put_metric(struct bytes *out, const char *name, const char *help, struct bytes *samples);
 
 /* Locks with samples of their own. Prometheus keeps each of them for weeks. */
 #define MERGE_LOCKS_MAX 1000
@@ -33,5 +33,6 @@ struct merge_locks {
 
 /* Adds the lock of a row. The rows come as in a list: if a lock has several, the first one is of its oldest holder. */
 void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row);
-void merge_put_locks(struct bytes *out, const struct merge_locks *locks);
+/* Adds the gauges of the locks, and uses up their samples. */
+void merge_put_locks(struct bytes *out, struct merge_locks *locks);
 void merge_free_locks(struct merge_locks *locks);

@@ -116,7 +116,6 @@ static void put_services(struct bytes *out, const struct services *services)
         }
         merge_put_metric(out, "dlock_service_state", " 1 for the state of a service on each holder of its lock.",
                          &samples);
-        bytes_done(&samples);
 }
 
 static size_t count_running(const struct service *service)
@@ -149,7 +148,6 @@ static void put_counts(const struct services *services, const char *metric, cons
                 line_printf(&samples, "} %zu\n", count(&services->all[i]));
         }
         merge_put_metric(&look.tail, metric, help, &samples);
-        bytes_done(&samples);
 }
 
 static void answer_when_complete(void)

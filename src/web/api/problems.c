@@ -41,7 +41,6 @@ void problems_put_metrics(struct bytes *out, const struct problems *problems)
 
         line_printf(&samples, "dlock_problems %zu\n", problems->count);
         merge_put_metric(out, "dlock_problems", " How many problems need a person. 0: all is well.", &samples);
-        bytes_clear(&samples);
         for (size_t i = 0; i < MIN(problems->count, (size_t)PROBLEMS_MAX); i++) {
                 const struct problem *problem = &problems->all[i];
 
@@ -50,5 +49,4 @@ void problems_put_metrics(struct bytes *out, const struct problems *problems)
                 line_printf(&samples, ",may_heal=\"%s\"} 1\n", problem->may_heal ? "true" : "false");
         }
         merge_put_metric(out, "dlock_problem", " 1 for each of the worst 1000 problems.", &samples);
-        bytes_done(&samples);
 }
