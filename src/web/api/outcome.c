@@ -23,23 +23,14 @@ void outcome_refuse(struct server_request *request, unsigned status, const char 
 
 void outcome_answer(struct server_request *request, const struct dlock_answer *answer)
 {
-        switch (answer->outcome) {
-        case DLOCK_UNREACHABLE:
+        if (answer->outcome == DLOCK_UNREACHABLE)
                 outcome_answer_later(request, "unreachable", answer->reason);
-                return;
-        case DLOCK_REJECTED:
-                if (answer->cause == DLOCK_CAUSE_RECOVERING)
-                        outcome_refuse(request, 503, "busy", answer->cause, answer->reason);
-                else
-                        outcome_refuse(request, 403, "refused", answer->cause, answer->reason);
-                return;
-        case DLOCK_UNKNOWN:
-        case DLOCK_YES:
-        case DLOCK_NO:
-        case DLOCK_REENTERED:
-                break;
-        }
-        outcome_answer_later(request, "unknown", answer->reason);
+        else if (answer->outcome == DLOCK_REJECTED && answer->cause == DLOCK_CAUSE_RECOVERING)
+                outcome_refuse(request, 503, "busy", answer->cause, answer->reason);
+        else if (answer->outcome == DLOCK_REJECTED)
+                outcome_refuse(request, 403, "refused", answer->cause, answer->reason);
+        else
+                outcome_answer_later(request, "unknown", answer->reason);
 }
 
 void outcome_failed(struct server_request *request, int error)
