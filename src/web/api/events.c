@@ -93,8 +93,7 @@ static void on_change(const struct dlock_change *change, void *context)
         if (!is_anew && (!text_after(change->lock, listener->prefix) || !has_capacity(listener)))
                 return;
         object = tool_json_change(change);
-        json_object_object_add(object, "owner_generated",
-                               json_object_new_boolean(change->owner && client_id_is_generated(change->owner)));
+        JSON_ADD(object, JSON_BOOL("owner_generated", change->owner && client_id_is_generated(change->owner)));
         send_object(listener, is_anew ? "anew" : "change", change->after, object);
 }
 

@@ -12,6 +12,7 @@
 #include "web/api/lock_info.h"
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
+#include "web/http/url.h"
 
 #define HOLDER "terraform"
 #define PREFIX "terraform/"
@@ -23,7 +24,7 @@ static struct holding *begin_holding(struct server_request *request, bool has_in
 {
         struct holding *holding = holding_new(request, PREFIX);
 
-        server_append_query(request, holding->lock, sizeof(holding->locks[0]));
+        url_append_query(server_url(request), holding->lock, sizeof(holding->locks[0]));
         (void)client_id_of_holder(cluster_machine(), request->uid, HOLDER, holding->client);
         if (!has_info || lock_info_write(request->body, holding->note))
                 return holding;
@@ -153,9 +154,8 @@ static void on_holder(const struct dlock_answer *holder, void *context)
         } else if (row) {
                 send_answer(holding, 423, row);
         } else if (holder->outcome == DLOCK_NO) {
-                outcome_answer_later(holding->request, "busy",
-                                     "The lock has just changed hands. Send the request again.");
-                holding_free(holding);
+                holding_refuse(holding, 503, "busy", DLOCK_CAUSE_NONE,
+                               "The lock has just changed hands. Send the request again.");
         } else {
                 holding_fail(holding, holder);
         }

@@ -7,7 +7,7 @@
 
 static void on_answer(const struct dlock_answer *answer, void *context)
 {
-        struct json_object *object, *name = NULL;
+        struct json_object *name = NULL;
 
         if (answer->outcome != DLOCK_YES && answer->cause != DLOCK_CAUSE_OLD_VERSION) {
                 outcome_answer(context, answer);
@@ -15,8 +15,7 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         }
         if (answer->outcome == DLOCK_YES && answer->data)
                 name = json_object_new_string_len(answer->data, (int)strcspn(answer->data, "\n"));
-        object = JSON_OBJECT({ "name", name });
-        server_json(context, 200, object);
+        server_json(context, 200, JSON_OBJECT({ "name", name }));
 }
 
 void user_answer(struct server_request *request)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "format/rule.h"
 #include "web/cluster/observer.h"
@@ -58,8 +59,7 @@ static void forget_oldest(struct changes *changes)
         if (!*oldest)
                 return;
         changes->begin = (*oldest)->index;
-        free(*oldest);
-        *oldest = NULL;
+        free(TAKE_POINTER(*oldest));
 }
 
 static void notify_subscribers(struct changes *changes, const struct dlock_change *change)
@@ -74,10 +74,8 @@ static void notify_subscribers(struct changes *changes, const struct dlock_chang
 static void stop_watch(struct changes *changes)
 {
         changes->watch = dlock_watch_free(changes->watch);
-        for (size_t i = 0; i < WEB_CHANGES_KEPT; i++) {
-                free(changes->kept[i]);
-                changes->kept[i] = NULL;
-        }
+        for (size_t i = 0; i < WEB_CHANGES_KEPT; i++)
+                free(TAKE_POINTER(changes->kept[i]));
         changes->count = 0;
         changes->left = 0;
 }
