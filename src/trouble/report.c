@@ -49,13 +49,6 @@ const char *trouble_command(const char *verb, const char *unit, char command[TRO
         return command;
 }
 
-static void close_file(struct entry *entry)
-{
-        if (entry->fd >= 0)
-                (void)close(entry->fd);
-        entry->fd = -1;
-}
-
 /* Creates a new file, locks it, writes the report, and renames the file into place. mkostemp creates the file with mode
  * 0600, and it becomes readable for all only after it is locked. Otherwise another user could take a read lock first.
  * The write lock would then fail, and there would be no report (O6).
@@ -87,7 +80,7 @@ static void write_file(struct entry *entry)
                 (void)close(fd);
                 fd = -1;
         }
-        close_file(entry);
+        cleanup_close(&entry->fd);
         entry->fd = fd;
         bytes_done(&text);
 }
@@ -145,7 +138,7 @@ void trouble_end(const char *key)
 
         if (!entry)
                 return;
-        close_file(entry);
+        cleanup_close(&entry->fd);
         LIST_REMOVE(entry, link);
         free(entry);
 }
