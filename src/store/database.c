@@ -19,23 +19,6 @@
  * than the length at which it normally starts over: overwriting is cheaper than growing. */
 #define WAL_KEPT_BYTES (16 * 1024 * 1024)
 
-static int set_up(struct database *database, const char *pragmas)
-{
-        int rc;
-
-        rc = sqlite3_busy_timeout(database->handle, BUSY_MS);
-        /* The file may be anybody's work: nothing in it is run as code. */
-        if (rc == SQLITE_OK)
-                rc = sqlite3_db_config(database->handle, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
-        if (rc == SQLITE_OK)
-                rc = sqlite3_db_config(database->handle, SQLITE_DBCONFIG_ENABLE_VIEW, 0, NULL);
-        if (rc == SQLITE_OK)
-                rc = sqlite3_db_config(database->handle, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, NULL);
-        if (rc == SQLITE_OK)
-                rc = sqlite3_exec(database->handle, pragmas, NULL, NULL, NULL);
-        return rc;
-}
-
 /* Nobody asks how much memory SQLite uses, and counting takes a lock of all threads at every allocation. */
 static void count_no_memory(void)
 {
@@ -49,9 +32,18 @@ static int open_and_set_up(struct database *database, const char *path, int flag
 
         (void)pthread_once(&once, count_no_memory);
         rc = sqlite3_open_v2(path, &database->handle, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, vfs);
-        if (rc != SQLITE_OK)
-                return rc;
-        return set_up(database, pragmas);
+        if (rc == SQLITE_OK)
+                rc = sqlite3_busy_timeout(database->handle, BUSY_MS);
+        /* The file may be anybody's work: nothing in it is run as code. */
+        if (rc == SQLITE_OK)
+                rc = sqlite3_db_config(database->handle, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
+        if (rc == SQLITE_OK)
+                rc = sqlite3_db_config(database->handle, SQLITE_DBCONFIG_ENABLE_VIEW, 0, NULL);
+        if (rc == SQLITE_OK)
+                rc = sqlite3_db_config(database->handle, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, NULL);
+        if (rc == SQLITE_OK)
+                rc = sqlite3_exec(database->handle, pragmas, NULL, NULL, NULL);
+        return rc;
 }
 
 int database_open_writer(struct database *database, const char *path, bool create)
