@@ -28,8 +28,7 @@ void stream_init(struct stream *stream, int fd)
 
 void stream_done(struct stream *stream)
 {
-        if (stream->fd >= 0)
-                (void)close(stream->fd);
+        cleanup_close(&stream->fd);
         bytes_done(&stream->in);
         bytes_done(&stream->out);
         bytes_done(&stream->wire);

@@ -6,8 +6,7 @@
 
 struct spool *spool_free(struct spool *spool)
 {
-        if (spool->fd >= 0)
-                (void)close(spool->fd);
+        cleanup_close(&spool->fd);
         free(spool);
         return NULL;
 }
