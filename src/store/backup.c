@@ -4,10 +4,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/alloc.h"
@@ -23,17 +21,6 @@
 /* What a node at work may write while a backup of it is there. */
 #define ROOM_LEFT_BYTES (32 * 1024 * 1024)
 
-static int say(char error[512], int number, const char *format, ...) _printf_(3, 4);
-static int say(char error[512], int number, const char *format, ...)
-{
-        va_list arguments;
-
-        va_start(arguments, format);
-        (void)vsnprintf(error, 512, format, arguments);
-        va_end(arguments);
-        return number;
-}
-
 static int say_database(char error[512], const char *what, struct database *database)
 {
         int number = database_error_number(database) == ENOSPC ? -ENOSPC : -EIO;
@@ -42,7 +29,7 @@ static int say_database(char error[512], const char *what, struct database *data
 
         if ((rc & 0xff) == SQLITE_CORRUPT || rc == SQLITE_IOERR_CORRUPTFS)
                 number = -EUCLEAN;
-        return say(error, number, "%.200s: %s", what, database_explain(database, words, sizeof(words)));
+        return store_refuse(error, number, "%.200s: %s", what, database_explain(database, words, sizeof(words)));
 }
 
 /* --- copying ------------------------------------------------------------------------ */
@@ -76,7 +63,7 @@ static int copy_between(struct store *store, struct database *source, const char
         if (rc == SQLITE_OK)
                 rc = copy_pages(store, &target, source);
         if (rc == SQLITE_ABORT)
-                r = say(error, -ECANCELED, "the node is stopping");
+                r = store_refuse(error, -ECANCELED, "the node is stopping");
         else if (rc != SQLITE_OK)
                 r = say_database(error, path, &target);
         database_close(&target);
@@ -104,7 +91,7 @@ int backup_copy(struct store *store, const char *target, uint64_t *ret_last, cha
         int r;
 
         if (fd < 0)
-                return say(error, -errno, "cannot create %.300s: %s", target, strerrordesc_np(errno));
+                return store_refuse(error, -errno, "cannot create %.300s: %s", target, strerrordesc_np(errno));
         if (database_open_reader(&source, store->path) == SQLITE_OK)
                 r = copy_between(store, &source, target, ret_last, error);
         else
@@ -112,7 +99,7 @@ int backup_copy(struct store *store, const char *target, uint64_t *ret_last, cha
         database_rollback(&source);
         database_close(&source);
         if (r == 0 && backup_disown_wal(fd) < 0)
-                r = say(error, -errno, "%.300s: %s", target, strerrordesc_np(errno));
+                r = store_refuse(error, -errno, "%.300s: %s", target, strerrordesc_np(errno));
         return r;
 }
 
@@ -129,15 +116,13 @@ static int mark(int fd)
 static int check_room(const struct store *store, char error[512])
 {
         struct statvfs room;
-        struct stat database = { 0 }, wal = { 0 };
-        uint64_t needed;
+        uint64_t database, wal, needed;
 
-        (void)fstatat(store->directory_fd, "dlock.db", &database, 0);
-        (void)fstatat(store->directory_fd, "dlock.db-wal", &wal, 0);
-        needed = (uint64_t)database.st_size + (uint64_t)wal.st_size + ROOM_LEFT_BYTES;
+        store_sizes(store, &database, &wal);
+        needed = database + wal + ROOM_LEFT_BYTES;
         if (fstatvfs(store->directory_fd, &room) < 0 || (uint64_t)room.f_bavail * room.f_frsize >= needed)
                 return 0;
-        return say(error, -ENOSPC, "%.300s has too little free space: %llu MiB needed", store->directory, (unsigned long long)(needed >> 20) + 1);
+        return store_refuse(error, -ENOSPC, "%.300s has too little free space: %llu MiB needed", store->directory, (unsigned long long)(needed >> 20) + 1);
 }
 
 /* --- making one ---------------------------------------------------------------------- */
@@ -149,13 +134,13 @@ static int finish_copy(const char *path, struct spool *spool, char error[512])
 
         spool->fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
         if (spool->fd < 0)
-                return say(error, -errno, "%.300s: %s", path, strerrordesc_np(errno));
+                return store_refuse(error, -errno, "%.300s: %s", path, strerrordesc_np(errno));
         r = mark(spool->fd);
         if (r == 0)
                 r = checksum_append(spool->fd);
         size = lseek(spool->fd, 0, SEEK_END);
         if (r < 0 || size < 0)
-                return say(error, -EIO, "%.300s: %s", path, strerrordesc_np(r < 0 ? -r : errno));
+                return store_refuse(error, -EIO, "%.300s: %s", path, strerrordesc_np(r < 0 ? -r : errno));
         spool->total = (uint64_t)size;
         return inspect_backup(path, path, false, error);
 }
@@ -204,7 +189,7 @@ static int make(struct store *store, bool salvages, struct spool *spool, uint64_
         int r;
 
         if (asprintf(&path, "%s/dlock.db.backup", store->directory) < 0)
-                return say(error, -ENOMEM, "out of memory");
+                return store_refuse(error, -ENOMEM, "out of memory");
         (void)unlink(path);                  /* a killed process may have left one */
         cleanup_close(&spool->fd);
         spool->fd = -1;

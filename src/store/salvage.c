@@ -17,6 +17,7 @@
 
 #include "base/text.h"
 #include "raft/base_sum.h"
+#include "store/internal.h"
 #include "store/schema.h"
 #include "store/verify.h"
 
@@ -286,22 +287,17 @@ int salvage_copy(struct salvage *salvage, const char *path, char error[512])
         int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600), rc;
         struct database target = { 0 };
 
-        if (fd < 0) {
-                rc = -errno;
-                (void)snprintf(error, 512, "cannot create %.300s: %s", path, strerrordesc_np(-rc));
-                return rc;
-        }
+        if (fd < 0)
+                return store_refuse(error, -errno, "cannot create %.300s: %s", path, strerrordesc_np(errno));
         (void)close(fd);
         rc = fill_target(salvage, &target, path);
         database_close(&target);
         if (rc == SQLITE_OK)
                 return 0;
-        if (is_damage(rc)) {
-                (void)snprintf(error, 512, "%.300s is damaged in its map, its vote or its newest entries",
-                               salvage->source_path);
-                return -EBADMSG;
-        }
-        (void)snprintf(error, 512, "%.300s is damaged, and its sound parts cannot be copied: %s", salvage->source_path,
-                       sqlite3_errstr(rc));
-        return rc == SQLITE_FULL ? -ENOSPC : -EIO;
+        if (is_damage(rc))
+                return store_refuse(error, -EBADMSG, "%.300s is damaged in its map, its vote or its newest entries",
+                                    salvage->source_path);
+        return store_refuse(error, rc == SQLITE_FULL ? -ENOSPC : -EIO,
+                            "%.300s is damaged, and its sound parts cannot be copied: %s", salvage->source_path,
+                            sqlite3_errstr(rc));
 }
