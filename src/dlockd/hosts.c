@@ -5,12 +5,12 @@
  * file has a member's id and its IP address. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"
+#include "format/line.h"
 
 #define FILE_NAME "hosts"
 
@@ -20,14 +20,12 @@ void daemon_save_hosts(const struct daemon *daemon)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
         struct bytes lines = {};
-        char line[LIMIT_ADDRESS_BYTES + 24];
 
         for (size_t i = 0; i < members->count; i++) {
                 const char *host = peer_hub_host(daemon->hub, members->members[i].id);
 
-                (void)snprintf(line, sizeof(line), "%" PRIu64 " %s\n", members->members[i].id, host);
                 if (*host)
-                        bytes_put(&lines, line, strlen(line));
+                        line_printf(&lines, "%" PRIu64 " %s\n", members->members[i].id, host);
         }
         (void)file_replace(daemon->config.directory, FILE_NAME, lines.data, lines.size, 0600);
         bytes_done(&lines);
