@@ -321,7 +321,7 @@ static int open_sockets(const struct config *config, struct listen_sockets *clie
 {
         char line[256], commands[DAEMON_REOPEN_BYTES];
         int r = listen_adopt("clients", clients);
-        bool passed;
+        bool passed, has_clients;
 
         if (r >= 0)
                 r = listen_adopt("peers", peers);
@@ -332,11 +332,10 @@ static int open_sockets(const struct config *config, struct listen_sockets *clie
         }
         passed = clients->count + peers->count > 0;
         drop_unwanted(config, clients);
+        has_clients = clients->count > 0;
         for (size_t i = 0; i < config->clients.count; i++)
-                if (clients->count > 0 && i == 0) {
-                        for (size_t j = 0; j < config->clients.count; j++)
-                                compare(config, clients, &config->clients.items[j], "clients");
-                        break;
+                if (has_clients) {
+                        compare(config, clients, &config->clients.items[i], "clients");
                 } else {
                         r = bind_one(config, &config->clients.items[i], "clients", clients);
                         if (r < 0)
