@@ -51,7 +51,6 @@ static int take_pieces(struct tool *tool, struct target *target, const struct dl
 
 static void show(const struct tool *tool, const struct dlock_answer *made, const char *server, const char *path)
 {
-        struct json_object *object;
         char age[64];
 
         if (!tool->json) {
@@ -59,13 +58,9 @@ static void show(const struct tool *tool, const struct dlock_answer *made, const
                              tool_age(made->leader_age_ms, age));
                 return;
         }
-        object = json_object_new_object();
-        json_object_object_add(object, "file", tool_json_text(path));
-        json_object_object_add(object, "index", json_object_new_uint64(made->index));
-        json_object_object_add(object, "bytes", json_object_new_uint64(made->total));
-        json_object_object_add(object, "leader_age_ms", tool_json_age(made->leader_age_ms));
-        json_object_object_add(object, "server", tool_json_text(server));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_TEXT("file", path), JSON_NUMBER("index", made->index),
+                                  JSON_NUMBER("bytes", made->total), JSON_AGE("leader_age_ms", made->leader_age_ms),
+                                  JSON_TEXT("server", server)));
 }
 
 static void warn_of_age(const struct dlock_answer *made)

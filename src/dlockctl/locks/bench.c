@@ -288,13 +288,8 @@ static void run_and_release(struct bench *bench)
 /* first: of the rows, which has the titles above it. */
 static void show(const struct bench *bench, double seconds, bool first)
 {
-        static const struct {
-                const char *name;
-                unsigned permille;
-        } columns[] = { { "p50_us", 500 }, { "p99_us", 990 }, { "p999_us", 999 } };
         const struct samples *samples = &bench->samples;
         double rate = (double)samples->count / seconds;
-        struct json_object *object;
 
         if (samples->count > 0)
                 qsort(samples->values, samples->count, sizeof(samples->values[0]), compare_values);
@@ -306,15 +301,13 @@ static void show(const struct bench *bench, double seconds, bool first)
                 (void)fflush(stdout);
                 return;
         }
-        object = json_object_new_object();
-        json_object_object_add(object, "clients", json_object_new_int64(bench->count));
-        json_object_object_add(object, "seconds", json_object_new_double(seconds));
-        json_object_object_add(object, "operations", json_object_new_uint64(samples->count));
-        json_object_object_add(object, "ops_per_second", json_object_new_int64((int64_t)rate));
-        for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
-                json_object_object_add(object, columns[i].name, json_object_new_int64((int64_t)percentile_us(samples, columns[i].permille)));
-        json_object_object_add(object, "failures", json_object_new_uint64(bench->failures));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_NUMBER("clients", bench->count), { "seconds", json_object_new_double(seconds) },
+                                  JSON_NUMBER("operations", samples->count),
+                                  JSON_NUMBER("ops_per_second", (uint64_t)rate),
+                                  JSON_NUMBER("p50_us", (uint64_t)percentile_us(samples, 500)),
+                                  JSON_NUMBER("p99_us", (uint64_t)percentile_us(samples, 990)),
+                                  JSON_NUMBER("p999_us", (uint64_t)percentile_us(samples, 999)),
+                                  JSON_NUMBER("failures", bench->failures)));
 }
 
 static int measure(const struct tool *tool, unsigned clients, bool first)

@@ -16,9 +16,8 @@ static void print_answer(uint64_t token, const struct dlock_answer *answer)
 
 static void put_answer(uint32_t ttl_ms, const struct dlock_answer *answer)
 {
-        struct json_object *object = json_object_new_object();
+        struct json_object *object = JSON_OBJECT(JSON_BOOL("renewed", answer->outcome == DLOCK_YES));
 
-        json_object_object_add(object, "renewed", json_object_new_boolean(answer->outcome == DLOCK_YES));
         tool_json_cause(object, answer->cause);
         tool_json_life(object, ttl_ms, answer);
         tool_put_json(object);

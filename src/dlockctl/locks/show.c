@@ -142,8 +142,7 @@ static void print_end(uint64_t index, int64_t leader_age_ms)
 
 static struct json_object *put_state(struct json_object *object, const struct dlock_answer *answer, size_t row)
 {
-        json_object_object_add(object, "state", tool_json_text(dlock_answer_state(answer, row)));
-        return object;
+        return JSON_ADD(object, JSON_TEXT("state", dlock_answer_state(answer, row)));
 }
 
 /* The fields of the lock and of its first holder. */
@@ -151,28 +150,24 @@ static struct json_object *begin_json(const struct dlock_answer *answer)
 {
         static const char *const names[] = { "owner", "token", "held_ms", "since_wall_ms", "session", "ttl_ms", "lock_delay_ms", "expires_ms", "lease", "fixed", "broken", "user", "host", "host_verified", "unit", "pid", "note",
                                              "waiting", "slots" };
-        struct json_object *object = json_object_new_object();
+        struct json_object *object = JSON_OBJECT(JSON_STRING("lock", answer->lock));
 
-        json_object_object_add(object, "lock", json_object_new_string(answer->lock));
         if (answer->count > 0)
                 tool_json_row(object, answer->rows);
         for (size_t i = 0; answer->count == 0 && i < ARRAY_SIZE(names); i++)
                 json_object_object_add(object, names[i], NULL);
         (void)put_state(object, answer, 0);
-        json_object_object_add(object, "holders", json_object_new_array());
-        json_object_object_add(object, "free_in_ms", tool_json_token(answer->free_in_ms));
-        json_object_object_add(object, "last", NULL);
-        json_object_object_add(object, "once_per_free_in_ms", NULL);
-        return object;
+        return JSON_ADD(object, { "holders", json_object_new_array() }, JSON_TOKEN("free_in_ms", answer->free_in_ms),
+                        { "last", NULL }, { "once_per_free_in_ms", NULL });
 }
 
 static void put_page(struct json_object *object, const struct dlock_answer *answer)
 {
-        struct json_object *holders = json_object_object_get(object, "holders"), *hold;
+        struct json_object *holders = json_object_object_get(object, "holders");
 
         for (size_t i = 0; i < answer->count; i++) {
-                hold = json_object_new_object();
-                tool_json_hold(hold, &answer->rows[i]);
+                struct json_object *hold = tool_json_hold(json_object_new_object(), &answer->rows[i]);
+
                 (void)json_object_array_add(holders, put_state(hold, answer, i));
         }
 }
@@ -250,15 +245,11 @@ static void print_last(const struct last_hold *hold)
 
 static struct json_object *describe_last(const struct last_hold *hold)
 {
-        struct json_object *object = json_object_new_object();
+        struct json_object *object = JSON_OBJECT(JSON_TEXT("owner", hold->client), JSON_TEXT("user", hold->user));
 
-        json_object_object_add(object, "owner", tool_json_text(hold->client));
-        json_object_object_add(object, "user", tool_json_text(hold->user));
         user_text_put_host(object, hold->host);
-        json_object_object_add(object, "token", tool_json_token(hold->token));
-        json_object_object_add(object, "since_wall_ms", tool_json_token(hold->since_wall_ms));
-        json_object_object_add(object, "until_wall_ms", tool_json_token(hold->until_wall_ms));
-        return object;
+        return JSON_ADD(object, JSON_TOKEN("token", hold->token), JSON_TOKEN("since_wall_ms", hold->since_wall_ms),
+                        JSON_TOKEN("until_wall_ms", hold->until_wall_ms));
 }
 
 /* The cluster remembers a grant for --once-per longer than the log does. */
@@ -299,8 +290,7 @@ static void show_last(const struct tool *tool, const char *lock, uint64_t index,
 
 static void end_json(struct json_object *object, uint64_t index, int64_t leader_age_ms)
 {
-        json_object_object_add(object, "index", json_object_new_uint64(index));
-        json_object_object_add(object, "leader_age_ms", tool_json_age(leader_age_ms));
+        JSON_ADD(object, JSON_NUMBER("index", index), JSON_AGE("leader_age_ms", leader_age_ms));
         tool_put_json(json_object_get(object));
 }
 

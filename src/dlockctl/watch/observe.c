@@ -136,15 +136,12 @@ static int wait_for_leader(struct tool *tool, const char *lock, struct dlock_ans
 static int print_once(const struct tool *tool, const struct dlock_row *row)
 {
         const struct observe_options *options = tool->options;
-        struct json_object *object;
         char host[USER_TEXT_SIZE];
 
         if (options->note_only && !*row->note)
                 return tool_fail(EXIT_NO, "%s has a leader without a note: start it with run --note TEXT", row->lock);
         if (tool->json) {
-                object = json_object_new_object();
-                tool_json_row(object, row);
-                tool_put_json(object);
+                tool_put_json(tool_json_row(json_object_new_object(), row));
         } else if (options->note_only) {
                 tool_print_line(row->note);
         } else {
