@@ -2,7 +2,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -29,8 +28,8 @@ static int begin_output(struct target *target, const char *path)
                 return tool_fail(EXIT_USAGE, "standard output is a terminal: expected a file or a pipe, as in dlockctl backup - | gzip >FILE");
         /* A reader that ends early is a failure like any other. */
         (void)signal(SIGPIPE, SIG_IGN);
-        *target = (struct target){ .path = path, .unfinished = strdup("standard output"), .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0) };
-        return target->unfinished && target->fd >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use standard output: %s", strerror(errno));
+        *target = (struct target){ .path = path, .unfinished = phrase("standard output"), .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0) };
+        return target->fd >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use standard output: %s", strerror(errno));
 }
 
 /* Reads the copy from the node, piece by piece. *made describes it. */
@@ -75,7 +74,7 @@ static void warn_of_age(const struct dlock_answer *made)
 static int back_up(struct tool *tool, struct target *target)
 {
         struct dlock_answer made;
-        char *server;
+        const char *server;
         int code;
 
         if (dlock_backup(tool->dlock, 0, 0, &made) < 0)
@@ -83,9 +82,7 @@ static int back_up(struct tool *tool, struct target *target)
         code = tool_outcome(&made);
         if (code)
                 return code;
-        server = strdup(made.server);
-        if (!server)
-                return tool_fail(EXIT_USAGE, "out of memory");
+        server = phrase("%s", made.server);
         code = take_pieces(tool, target, &made);
         if (code == EXIT_YES && !is_output(target->path)) {
                 code = target_finish(target);
@@ -94,7 +91,6 @@ static int back_up(struct tool *tool, struct target *target)
         }
         if (code == EXIT_YES)
                 warn_of_age(&made);
-        free(server);
         return code;
 }
 

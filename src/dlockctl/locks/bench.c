@@ -78,21 +78,16 @@ static double percentile_us(const struct samples *samples, unsigned permille)
 
 /* --- the servers of one client: all, beginning with another one for each --- */
 
-static char *rotate(const char *servers, unsigned by)
+static const char *rotate(const char *servers, unsigned by)
 {
-        size_t size = strlen(servers);
         const char *start = servers;
         unsigned count = 1;
-        char *result = malloc(size + 2);
 
-        if (!result)
-                return NULL;
         for (const char *s = servers; *s; s++)
                 count += *s == ',';
         for (by %= count; by > 0; by--)
                 start = strchr(start, ',') + 1;
-        (void)snprintf(result, size + 2, "%s%s%.*s", start, start > servers ? "," : "", start > servers ? (int)(start - servers - 1) : 0, servers);
-        return result;
+        return phrase("%s%s%.*s", start, start > servers ? "," : "", start > servers ? (int)(start - servers - 1) : 0, servers);
 }
 
 static const char *named_servers(const struct tool *tool)
@@ -187,14 +182,13 @@ static void stop(struct bench *bench)
 
 static int start_runner(struct bench *bench, unsigned i)
 {
+        PHRASE_SCOPE;
         const struct options *options = bench->tool->options;
         const char *servers = named_servers(bench->tool);
-        char *rotated = options->spread && servers ? rotate(servers, i) : NULL;
         struct runner *runner = &bench->runners[i];
         struct epoll_event event = { .events = EPOLLIN, .data.u32 = i };
-        int code = tool_new_handle(bench->tool, rotated ? rotated : servers, &runner->dlock), size;
+        int code = tool_new_handle(bench->tool, options->spread && servers ? rotate(servers, i) : servers, &runner->dlock), size;
 
-        free(rotated);
         if (code)
                 return code;
         if (options->prefix) {

@@ -25,8 +25,7 @@ static int open_alone(struct target *target)
 {
         struct stat opened, named;
 
-        if (asprintf(&target->unfinished, "%s.tmp", target->path) < 0)
-                return tool_fail(EXIT_USAGE, "out of memory");
+        target->unfinished = phrase("%s.tmp", target->path);
         target->fd = open(target->unfinished, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
         if (target->fd < 0)
                 return cannot("create", target->unfinished);
@@ -43,13 +42,8 @@ static int open_alone(struct target *target)
 /* Without a name where the file system can do that: who is killed leaves nothing behind. */
 static int open_among_others(struct target *target)
 {
-        char *copy = strdup(target->path);
-
-        if (copy)
-                target->fd = open(dirname(copy), O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
-        free(copy);
-        if (asprintf(&target->unfinished, "%s.XXXXXX", target->path) < 0)
-                return tool_fail(EXIT_USAGE, "out of memory");
+        target->fd = open(dirname(phrase("%s", target->path)), O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
+        target->unfinished = phrase("%s.XXXXXX", target->path);
         if (target->fd >= 0)
                 return 0;
         target->fd = mkostemp(target->unfinished, O_CLOEXEC);
@@ -153,7 +147,6 @@ int target_finish(struct target *target)
                 return cannot("replace", target->path);
         if (put_in_place(target) < 0 || file_sync_directory_of(target->path) < 0)
                 return cannot("replace", target->path);
-        free(target->unfinished);
         target->unfinished = NULL;
         return 0;
 }
@@ -164,6 +157,5 @@ void target_end(struct target *target)
                 (void)unlink(target->unfinished);
         if (target->fd >= 0)
                 (void)close(target->fd);
-        free(target->unfinished);
         *target = (struct target){ .fd = -1 };
 }

@@ -15,7 +15,7 @@ enum target_kind {
 struct target {
         enum target_kind kind;
         const char *path;
-        char *unfinished;                    /* its name until then; NULL: done */
+        char *unfinished;                    /* its name until then, a phrase; NULL: done */
         bool named, locked;                  /* LOCKED: so that no two write it, or remove it */
         int fd;                              /* -1: not begun */
         uint64_t written;
