@@ -50,11 +50,9 @@ static int take_pieces(struct tool *tool, struct target *target, const struct dl
 
 static void show(const struct tool *tool, const struct dlock_answer *made, const char *server, const char *path)
 {
-        char age[64];
-
         if (!tool->json) {
                 (void)printf("%s: %" PRIu64 " bytes, up to entry %" PRIu64 " of the log at %s (%s)\n", path, made->total, made->index, server,
-                             tool_age(made->leader_age_ms, age));
+                             tool_age(made->leader_age_ms));
                 return;
         }
         tool_put_json(JSON_OBJECT(JSON_TEXT("file", path), JSON_NUMBER("index", made->index),
@@ -64,11 +62,9 @@ static void show(const struct tool *tool, const struct dlock_answer *made, const
 
 static void warn_of_age(const struct dlock_answer *made)
 {
-        char age[64];
-
         if (waiting_find_trouble(made))
                 tool_warn("the node has no leader (%s), so the backup may lack all changes since then: see dlockctl status",
-                          tool_age(made->leader_age_ms, age));
+                          tool_age(made->leader_age_ms));
 }
 
 static int back_up(struct tool *tool, struct target *target)

@@ -133,13 +133,6 @@ static void print_page(const struct tool *tool, const struct dlock_answer *answe
         }
 }
 
-static void print_end(uint64_t index, int64_t leader_age_ms)
-{
-        char age[64];
-
-        (void)printf("as of entry %" PRIu64 ", %s\n", index, tool_age(leader_age_ms, age));
-}
-
 static struct json_object *put_state(struct json_object *object, const struct dlock_answer *answer, size_t row)
 {
         return JSON_ADD(object, JSON_TEXT("state", dlock_answer_state(answer, row)));
@@ -326,7 +319,7 @@ static int show_all(struct tool *tool, struct dlock_request *request, struct jso
         if (tool->json)
                 end_json(*object, index, leader_age_ms);
         else if (first_code == EXIT_YES)
-                print_end(index, leader_age_ms);
+                (void)printf("as of entry %" PRIu64 ", %s\n", index, tool_age(leader_age_ms));
         return first_code;
 }
 
