@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/os/child.h"
 #include "base/os/clock.h"
+#include "dlockctl/host/program.h"
 #include "dlockctl/options.h"
 #include "dlockctl/suggest.h"
 #include "locks.h"
@@ -19,10 +20,8 @@
 #define TIMEOUT_MS 10000
 #define LOOK_MS 20
 #define PIECE_BYTES 65536
-/* Beside a command's own statuses: this plus the usual one; and the shell's two. */
+/* Beside a command's own statuses: this plus the usual one. */
 #define EXIT_BESIDE 120
-#define EXIT_NOT_RUN 126
-#define EXIT_NOT_FOUND 127
 
 struct options {
         uint64_t token;
@@ -115,7 +114,7 @@ static int run(char **command)
         (void)signal(SIGPIPE, SIG_DFL);
         (void)execvp(command[0], command);
         problem = errno;
-        return tool_fail(problem == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN, "cannot run %s: %s", command[0], strerror(problem));
+        return tool_fail(program_status_of(problem), "cannot run %s: %s", command[0], strerror(problem));
 }
 
 static int check(const struct tool *tool, struct fence *fence)
@@ -150,17 +149,6 @@ static int take_input(struct target *target, int fd)
         }
 }
 
-/* The exit status of the command, as in a shell. */
-static int wait_for(pid_t pid)
-{
-        int status = 0;
-
-        while (waitpid(pid, &status, 0) < 0)
-                if (errno != EINTR)
-                        return EXIT_NOT_RUN;
-        return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-}
-
 /* Runs the command to its end. Sets fence->status if it fails. */
 static int take_output(struct fence *fence, struct target *target)
 {
@@ -183,12 +171,14 @@ static int take_output(struct fence *fence, struct target *target)
         code = take_input(target, ends[0]);
         /* If its output could not be stored, the command gets SIGPIPE. */
         (void)close(ends[0]);
-        status = wait_for(pid);
+        status = child_wait(pid);
+        if (status < 0)
+                status = PROGRAM_EXIT_NOT_RUN;
         if (code != EXIT_YES || status == 0)
                 return code;
         fence->status = status;
         /* Otherwise the reason was printed already. */
-        if (status != EXIT_NOT_RUN && status != EXIT_NOT_FOUND)
+        if (status != PROGRAM_EXIT_NOT_RUN && status != PROGRAM_EXIT_NOT_FOUND)
                 (void)tool_fail(0, "%s is unchanged: %s failed with exit status %d", target->path, program, status);
         return EXIT_USAGE;
 }
