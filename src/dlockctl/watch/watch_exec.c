@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -30,32 +29,26 @@ struct hook {
 
 /* --- the environment --- */
 
-static void set_text(const char *name, const char *value)
-{
-        if (setenv(name, value, 1) < 0)
-                abort();
-}
-
 /* 0 becomes empty. */
 static void set_number(const char *name, uint64_t value)
 {
-        set_text(name, value > 0 ? phrase("%" PRIu64, value) : "");
+        tool_setenv(name, value > 0 ? phrase("%" PRIu64, value) : "");
 }
 
 static void set_environment(const struct dlock_change *change)
 {
-        set_text("DLOCK_CHANGE", dlock_change_name(change->kind));
-        set_text("DLOCK_NAME", change->lock);
-        set_text("DLOCK_OWNER", change->owner);
+        tool_setenv("DLOCK_CHANGE", dlock_change_name(change->kind));
+        tool_setenv("DLOCK_NAME", change->lock);
+        tool_setenv("DLOCK_OWNER", change->owner);
         set_number("DLOCK_TOKEN", change->token);
         if (change->slots == DLOCK_SHARED)
-                set_text("DLOCK_SLOTS", "shared");
+                tool_setenv("DLOCK_SLOTS", "shared");
         else
                 set_number("DLOCK_SLOTS", change->token == 0 ? 0 : MAX(change->slots, 1U));
-        set_text("DLOCK_HOST", change->host);
-        set_text("DLOCK_UNIT", change->unit);
+        tool_setenv("DLOCK_HOST", change->host);
+        tool_setenv("DLOCK_UNIT", change->unit);
         set_number("DLOCK_PID", change->pid);
-        set_text("DLOCK_NOTE", change->note);
+        tool_setenv("DLOCK_NOTE", change->note);
         set_number("DLOCK_INDEX", change->index);
         set_number("DLOCK_WALL_MS", change->wall_ms);
 }
