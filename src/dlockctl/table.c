@@ -109,6 +109,11 @@ static size_t column_count(const struct table *table)
         return count;
 }
 
+const char *table_or_dash(const char *text)
+{
+        return *text ? text : "-";
+}
+
 void table_add(struct table *table, const char *const texts[])
 {
         size_t columns = column_count(table);

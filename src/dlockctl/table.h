@@ -29,6 +29,8 @@ struct table {
 int table_terminal_columns(void);
 /* The same for its height. */
 int table_terminal_lines(void);
+/* Returns the text, or "-" if it is empty. */
+const char *table_or_dash(const char *text);
 /* Adds a row, with a text for each title. Copies the texts. */
 void table_add(struct table *table, const char *const texts[]);
 /* Shows this column of the last row in the colour of bad states. */

@@ -19,11 +19,6 @@ static const char *format_number(double value)
         return phrase("%.*f", value < 10 ? 1 : 0, value);
 }
 
-static const char *or_dash(const char *text)
-{
-        return *text ? text : "-";
-}
-
 static void print_leader(const struct top *top, int columns)
 {
         tool_print(stdout, top->leader);
@@ -106,10 +101,10 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                 const char *behind = node->behind_known && !*top->trouble ? phrase("%" PRIu64, node->behind) : "-";
 
                 table_add(&table,
-                          (const char *const[]){ node->name, or_dash(host), *top->trouble ? "-" : state, behind,
+                          (const char *const[]){ node->name, table_or_dash(host), *top->trouble ? "-" : state, behind,
                                                  format_number(node->load->answer_ms),
                                                  format_number(node->load->requests), format_times(&node->load->sync),
-                                                 format_times(&node->load->commit), or_dash(node->host_text) });
+                                                 format_times(&node->load->commit), table_or_dash(node->host_text) });
                 if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, 3);
         }
