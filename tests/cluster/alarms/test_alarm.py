@@ -127,8 +127,8 @@ def test_each_voter_tells_of_an_outage_once_and_calls_nothing_else_over():
 @needs_root
 def test_a_voter_whose_node_has_failed_in_two_looks_tells_of_that_once():
     def look(units):
-        """units: what systemd lists as active, starting or failed."""
-        systemctl.write_text(f"#!/bin/sh\nprintf '{units}'\n")
+        """units: what systemd lists as active, starting or failed. None: it gives no answer."""
+        systemctl.write_text("#!/bin/sh\nexit 1\n" if units is None else f"#!/bin/sh\nprintf '{units}'\n")
         systemctl.chmod(0o755)
         finish(alarms.start(0, ("sh", "-c", 'exec "$@" --timeout=200ms', "sh"), DLOCK_SYSTEMCTL=str(systemctl), MUTATION=os.environ.get("MUTATION", "")))
         return [subject for subject, _ in alarms.take()]
@@ -136,7 +136,7 @@ def test_a_voter_whose_node_has_failed_in_two_looks_tells_of_that_once():
     with Cluster(followers=0, settings=STEADY) as cluster:
         alarms, systemctl, failed = Alarms(cluster, SEND), cluster.directory / "systemctl", "dlock-leader.service loaded activating"
         cluster.leader.stop()
-        assert look(failed) == look("") == look("") == look(failed) == []
+        assert look(failed) == look("") == look("") == look(failed) == look(None) == []
         (subject,) = look(failed)
         assert subject.startswith(f"The node on {HOST} has failed. ") and look(failed) == look("") == [], subject
         cluster.leader.bring_up()
