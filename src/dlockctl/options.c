@@ -97,6 +97,15 @@ const struct command_option *options_find(const struct command *command, const c
         return *ret_ambiguous ? NULL : oldest;
 }
 
+bool options_lacks_dashes(const struct command *command, const char *word)
+{
+        const char *name = phrase("%.*s", (int)strcspn(word, "="), word);
+        const struct command_option *option = options_find(command, name, &(bool){ false });
+
+        return option && strcmp(option->value.name, name) == 0 &&
+               (option->value.kind == VALUE_DURATION || (!option->is_in_tool && strchr(word, '=')));
+}
+
 const struct command_option *options_find_letter(const struct command *command, char letter)
 {
         const struct command_option *option;
