@@ -2,8 +2,10 @@
 #include "unit/formats_kit.h"
 #include "wire/wire.h"
 
-#define REQUEST(TYPE, ...) \
-        expect_request(#TYPE, &(struct wire_request){ .type = TYPE, .tag = 11, .deadline_ms = 12, __VA_ARGS__ })
+#define REQUEST(TYPE, ...) REQUEST_WITH(TYPE, "", __VA_ARGS__)
+#define REQUEST_WITH(TYPE, variant, ...) \
+        expect_request(#TYPE, variant,   \
+                       &(struct wire_request){ .type = TYPE, .tag = 11, .deadline_ms = 12, __VA_ARGS__ })
 #define REQUEST_ID .handle = BYTES(13), .seq = 14, .client = TEXT("client")
 #define OF_LOCK REQUEST_ID, .name = TEXT("lock")
 #define OF_HOLD OF_LOCK, .token = 15
@@ -49,7 +51,7 @@ static const struct wire_frame *parse(const struct bytes *written)
         return &frame;
 }
 
-static void expect_request(const char *type, const struct wire_request *request)
+static void expect_request(const char *type, const char *variant, const struct wire_request *request)
 {
         struct bytes written = { 0 }, again = { 0 };
         struct wire_request copy;
@@ -57,7 +59,7 @@ static void expect_request(const char *type, const struct wire_request *request)
         wire_write_request(&written, request);
         ck_assert_msg(wire_read_request(parse(&written), &copy), "%s cannot be read", type);
         wire_write_request(&again, &copy);
-        expect_both(type, "", &written, &again);
+        expect_both(type, variant, &written, &again);
 }
 
 static void expect_changes(void)
@@ -68,6 +70,7 @@ static void expect_changes(void)
         REQUEST(WIRE_RELEASE, OF_HOLD);
         REQUEST(WIRE_KEEP, OF_HOLD);
         REQUEST(WIRE_BEGIN, OF_HOLD, .period_ms = 7000);
+        REQUEST_WITH(WIRE_BEGIN, "unrecorded", OF_HOLD, .period_ms = 7000, .run = RUN_UNRECORDED);
         REQUEST(WIRE_BREAK, OF_HOLD, .now = true, .holder = sample_holder(""));
         REQUEST(WIRE_NOTE, OF_HOLD, .holder = sample_holder(""));
         REQUEST(WIRE_SET_STATE, OF_HOLD, .holder = sample_holder("state"));
