@@ -211,6 +211,12 @@ def stopped(host, service):
     return time.time()
 
 
+def find_unlocked_code(host, unit):
+    flags = dict(re.findall(r" r-xp .*/([^/.\n]+).*\n(?s:.*?)VmFlags:(.*)", host.read(f"/proc/{host.unit(unit, 'MainPID')}/smaps")))
+    assert "libsystemd" in flags
+    return [f"{name} of {unit}" for name, words in flags.items() if "lo" not in words.split()]
+
+
 def holds_for(seconds, fact, what):
     """For what must not happen. The time is longer than dlock would take to do it."""
     end = time.monotonic() + seconds

@@ -1,4 +1,4 @@
-"""Hosts of 1.1.0 to 1.4.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+"""Hosts of 1.1.0 to 1.5.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
 import contextlib
 import time
 
@@ -7,7 +7,7 @@ import test_jobs as jobs
 from dlock import AT, BUILD, FOLLOWER_2, NODES, PATIENCE, ask, debs, preempt
 from lab import wait_until
 from pace import paced
-from services import REDIS, WITH_WEB, add, listed, service_hosts, settle, wait_for_no_problem
+from services import REDIS, WITH_WEB, add, find_unlocked_code, listed, service_hosts, settle, wait_for_no_problem
 from test_failover import VANISHED_S
 from test_remote import ON_MEMBER
 from test_service_disk import BOOKS, SANDBOX, books, move_past
@@ -219,3 +219,33 @@ def test_hosts_of_1_4_also_keep_a_holder_behind_ssh(labs):
 
 
 test_hosts_of_1_4_also_keep_a_holder_behind_ssh.takes_long = True
+
+
+def runs_installed_program(host, unit):
+    return not host.out(f"readlink /proc/{host.unit(unit, 'MainPID')}/exe").endswith("(deleted)")
+
+
+@contextlib.contextmanager
+def expecting_the_repairs(hosts):
+    """No command follows the upgrade. So the packages alone must repair the services that run, and the jobs that exist."""
+    a = hosts[0]
+    a.run("echo MAILTO=root >/etc/default/dlock-job-broken && dlockctl job add broken @yearly -- 'echo no space; exit 3'")
+    assert find_unlocked_code(a, BOOKS.hold)
+    yield
+    for service in BOOKS, REDIS:
+        assert not find_unlocked_code(a, service.hold) + find_unlocked_code(a, service.supervisor)
+        assert all(runs_installed_program(host, unit) for host in hosts for unit in (service.hold, service.supervisor))
+    for host in hosts:
+        assert "OnUnitInactiveUSec=1h 1min" in host.unit("dlock-job-minutely.timer", "TimersMonotonic")
+    assert "failed, status 3" in a.run("dlockctl job run broken", check=False).stdout
+    ((_, mail),) = wait_until(lambda: jobs.notes(hosts, "mail"), "the mail of the job")
+    assert "no space" in mail, mail
+    a.run("dlockctl job remove broken")
+
+
+@layer.needs("redis")
+def test_hosts_of_1_5_get_the_repairs_for_their_running_services_and_their_jobs(labs):
+    upgrade_with_a_disk(labs, "released-1.5.0", expecting_the_repairs)
+
+
+test_hosts_of_1_5_get_the_repairs_for_their_running_services_and_their_jobs.takes_long = True

@@ -22,7 +22,7 @@ import runner
 import vm_canary
 from dlock import ROOT, ask, debs, wait_for_voters
 from lab import wait_until
-from services import UNITS, wait_for_no_problem, within
+from services import UNITS, find_unlocked_code, wait_for_no_problem, within
 
 sys.path.append(str(ROOT / "tests"))
 from guides import section, text_of
@@ -111,12 +111,6 @@ class Site:
         print(f"      {name} ended after {end:.1f} s, and began on the next host after {begin:.1f} s", flush=True)
         silence = max(two - one for one, two in itertools.pairwise(self.signs[self.vm.address, name]))
         assert end < begin, f"{name} ran on two hosts for {end - begin:.1f} s; it stood still itself for up to {silence:.1f} s"
-
-
-def find_unlocked_code(host, unit):
-    flags = dict(re.findall(r" r-xp .*/([^/.\n]+).*\n(?s:.*?)VmFlags:(.*)", host.read(f"/proc/{host.unit(unit, 'MainPID')}/smaps")))
-    assert "libsystemd" in flags
-    return [f"{name} of {unit}" for name, words in flags.items() if "lo" not in words.split()]
 
 
 def test_short_memory_costs_no_lease_and_delays_no_kill(site):
