@@ -149,12 +149,10 @@ def resume_job(model, number):
     return model._replace(is_paused=False) if model.is_paused and model.hosts[number].has_job else None
 
 
-def end_unused_job(model):
-    return model if model.find(has_job=True) else model._replace(is_paused=False)
-
-
 def remove_job(model, number):
-    return end_unused_job(model.change(model.working, has_job=False)) if model.hosts[number].has_job else None
+    """The last host ends the job, and its pause."""
+    after = model.change(model.working, has_job=False)
+    return after._replace(is_paused=model.is_paused and bool(after.find(has_job=True))) if model.hosts[number].has_job else None
 
 
 def add_rule(model, number):
@@ -178,13 +176,14 @@ def undrain(model, number):
 
 
 def leave(model, number):
+    """A job stays when its last host leaves, and so does its pause."""
     if not model.change([number], node=NO_NODE).working:
         return REFUSED
     if model.hosts[number].has_crashing:
         return None
     if model.takers == [number] or may_keep_service(model, number):
         return drain(model, number)
-    return end_unused_job(model.change([number], **Host()._asdict()))
+    return model.change([number], **Host()._asdict())
 
 
 def join(model, _):
