@@ -167,6 +167,26 @@ TEST(a_gap_between_voters_alarms_after_a_minute_and_is_over_only_if_all_links_ar
         ck_assert_str_eq(judge_gap("-", " 0", true), "well");
 }
 
+/* The node has lost its leader this long ago, and misses no voter. */
+static bool outage_may_heal(int64_t leader_age_ms)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        const struct dlock_status status = { .node = "a", .leader = "", .leader_age_ms = leader_age_ms };
+
+        problems->status = &(struct dlock_answer){ .status = &status };
+        problems_find_no_majority(problems);
+        problems->status = NULL;
+        ck_assert_ptr_nonnull(strstr(problems->all->sentence, "enough voters are connected"));
+        return problems->all->may_heal;
+}
+
+TEST(voters_that_seem_connected_cause_no_alarm_until_a_dead_link_would_have_ended)
+{
+        ck_assert(outage_may_heal(12000));
+        ck_assert(!outage_may_heal(15000));
+        ck_assert(!outage_may_heal(-1));
+}
+
 static enum problem_verdict judge_job(struct job job)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
