@@ -77,6 +77,8 @@ def test_a_job_of_the_last_release_mails_the_output_of_a_failed_run(labs):
     b.run("rm /usr/sbin/sendmail")
     said, mails = run_job(b, "backup")
     assert "failed, status 3" in said and not mails and "sendmail is missing" in b.out("journalctl --sync; journalctl -u dlock-job-backup")
+    # The timer fires a minute after the boot, and that start would replace the status of the unit.
+    b.run("systemctl stop dlock-job-backup.timer")
     b.write("/usr/sbin/sendmail", "#!/bin/sh\nexec sleep 600\n", 0o755)
     begin = time.monotonic()
     assert "failed, status 3" in run_job(b, "backup")[0]
