@@ -96,6 +96,8 @@ class Site:
             host.boot()
         code = self.host1.out(f"dlockctl invite --quiet {options}")
         host.run(f"dlockctl join {self.host1.address} {code}", bound=300)
+        # A node tells the name of its host up to half a second after it has joined.
+        wait_until(lambda: host.name in self.host1.out("dlockctl members"), "the name of the new host")
 
     def remove(self, host):
         """Returns what the command has printed."""
