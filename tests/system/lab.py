@@ -33,7 +33,8 @@ exec unshare --mount sh -ec '
         mount -t overlay overlay -o lowerdir=$GROUND,upperdir=disk/up,workdir=disk/wk root
         [ ! -d seed ] || { cp -a seed/. root/; sync -f disk; rm -r seed; }
         exec systemd-nspawn -q -D $PWD/root -M $NAME --hostname=$NAME --register=no --keep-unit --kill-signal=SIGRTMIN+3 \\
-                --network-bridge=br0 --link-journal=no --resolv-conf=off --timezone=off --console=pipe $MORE /usr/lib/lab-init
+                --network-bridge=br0 --link-journal=no --resolv-conf=off --timezone=off --console=pipe \\
+                --system-call-filter=@memlock $MORE /usr/lib/lab-init
 '
 """
 # Docker and podman need cgroups version 2, key rings, and BPF for their device rules.

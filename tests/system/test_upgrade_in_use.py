@@ -233,7 +233,8 @@ def expecting_the_repairs(hosts):
     assert find_unlocked_code(a, BOOKS.hold)
     yield
     for service in BOOKS, REDIS:
-        assert not find_unlocked_code(a, service.hold) + find_unlocked_code(a, service.supervisor)
+        unlocked = find_unlocked_code(a, service.hold) + find_unlocked_code(a, service.supervisor)
+        assert not unlocked, unlocked
         assert all(runs_installed_program(host, unit) for host in hosts for unit in (service.hold, service.supervisor))
     for host in hosts:
         assert "OnUnitInactiveUSec=1h 1min" in host.unit("dlock-job-minutely.timer", "TimersMonotonic")
