@@ -2,8 +2,8 @@
 import contextlib
 import time
 
-# Takes and gives back locks of its own through dlockctl; its last line is the longest time between two answers that were
-# yes, and how often each exit status came.
+# Acquires and releases locks of its own through dlockctl. Its last line has the longest time between two answers that were
+# yes, and how often each exit status came. Standard error gets what dlockctl said the first time that it had another status.
 PACE = r"""
 import os, subprocess, sys, time
 stop, servers, client = sys.argv[1:]
@@ -13,8 +13,11 @@ print("begun", flush=True)
 while not os.path.exists(stop):
     n += 1
     for verb in "preempt", "release":
-        status = subprocess.run(["dlockctl", "--timeout", "30s", "--server", servers, "--client", client, verb, f"{client}/{n}"],
-                                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode
+        done = subprocess.run(["dlockctl", "--timeout", "30s", "--server", servers, "--client", client, verb, f"{client}/{n}"],
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        status = done.returncode
+        if status and not counts[status]:
+            print(verb, done.stdout, done.stderr, file=sys.stderr)
         counts[status] += 1
         now = time.monotonic()
         if status == 0:
@@ -39,8 +42,10 @@ def paced(host, *servers, what, may_be_unknown=False):
         yield pace
     finally:
         host.run(["touch", stop])
-        said = process.communicate(timeout=120)[0].split()
-    pace.longest, pace.counts = float(said[0]), tuple(map(int, said[1:]))
+        said, refusals = process.communicate(timeout=120)
+    longest, *counts = said.split()
+    pace.longest, pace.counts = float(longest), tuple(map(int, counts))
     print(f"      {what}: {pace.counts[0]} times yes, longest pause {pace.longest:.2f} s", flush=True)
     allowed = (0, 3) if may_be_unknown else (0,)
-    assert pace.counts[0] > 10 and not any(count for status, count in enumerate(pace.counts) if status not in allowed), f"answers by exit status 0 to 4: {pace.counts}"
+    assert pace.counts[0] > 10 and not any(count for status, count in enumerate(pace.counts) if status not in allowed), \
+        f"answers by exit status 0 to 4: {pace.counts}\n{refusals}"
