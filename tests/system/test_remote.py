@@ -78,7 +78,8 @@ def use_ssh(web1, web2, runner):
 def check_rights_of_key(web1, runner):
     web1.run("dlockctl job add backup @daily -- true && dlockctl job run backup && dlockctl lock ci/of-root")
     assert says(runner, f"{SERVERS}dlockctl reset-period backup")[0] == 2
-    web1.run("dlockctl reset-period backup")
+    # The job must stay due, but its timer would run it a minute after the boot.
+    web1.run("systemctl stop dlock-job-backup.timer && dlockctl reset-period backup")
     for words in ("lock other", "run --at @daily backup true", "job pause backup", "job forget backup web1",
                   "unlock ci/of-root", "break --reason test ci/of-root", "allow other ci", "invite", "backup copy", "drain"):
         status, said = says(runner, f"{SERVERS}dlockctl {words}")
