@@ -268,6 +268,11 @@ def test_users_of_btrfs(labs):
         ], hosts)
 
 
+# Both time a move in which the guard searches 2,000 processes. That search takes seconds unless a core is free.
+test_users_of_xfs.runs_alone = True
+test_users_of_btrfs.runs_alone = True
+
+
 @layer.needs("disks")
 def test_users_of_the_hosts_own_disks_are_not_ended(labs):
     """The host has mounted one disk at boot, and the other by hand. The service has a directory of each."""
