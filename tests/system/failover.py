@@ -62,6 +62,16 @@ def set_up(lab):
     return promises
 
 
+def print_memory(hosts):
+    """dlock has three processes for a service with an address. Only their anonymous memory is not shared with other services."""
+    app = COLUMNS["10s"][0]
+    host = settle(hosts, APPS)[app]
+    pids = [host.unit(f"dlock-{unit}@{app.name}", "MainPID") for unit in ("hold", "check", "address")]
+    text = "\n".join(host.read(f"/proc/{pid}/smaps_rollup") for pid in pids)
+    resident, own = (sum(map(int, re.findall(rf"^{field}: +(\d+) kB", text, re.M))) / 1024 for field in ("Rss", "Anonymous"))
+    say(f"dlock's processes for one service have {resident:.1f} MiB resident, of which {own:.1f} MiB are their own")
+
+
 def bring(hosts, wanted):
     """Moves each app to its host."""
     for app, holder in settle(hosts, list(wanted)).items():
@@ -171,6 +181,7 @@ class Measurement:
 @layer.needs("keepalived")
 def measure(labs):
     measurement = Measurement(three_hosts(labs)[0])
+    print_memory(measurement.hosts)
     measurement.measure_survival()
     measurement.measure_takeovers()
     measurement.print_table()
