@@ -24,9 +24,14 @@ def main():
     mutations = plant.read(sorted(pathlib.Path(__file__).parent.glob("units/*.txt")))
     for mutation in mutations:
         named = [program for program in programs if f"(test_{program.rpartition('unit_')[2]}.c)" in mutation.what]
-        is_missed = all(passes(program, mutation.name) for program in named or programs)
-        print(f"{'MISSED' if is_missed else 'found'}: {mutation.name}: {mutation.what}", flush=True)
-        missed += is_missed
+        finder = next((program for program in named or programs if not passes(program, mutation.name)), None)
+        print(f"{'found' if finder else 'MISSED'}: {mutation.name}: {mutation.what}", flush=True)
+        if finder:
+            # One test often finds several bugs in a row, so it runs first for the next bug.
+            programs.remove(finder)
+            programs.insert(0, finder)
+        else:
+            missed += 1
     print(f"mutations: {len(mutations) - missed} passed, {missed} failed")
     return 1 if missed else 0
 
