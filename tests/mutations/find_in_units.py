@@ -2,6 +2,7 @@
 
 Each program is a unit test with the copies that plant.py wrote. All must pass without a bug, and one must fail with each.
 If the description of a bug names a test, as in "(test_reload.c)", only that test runs.
+PART=n/8 looks for an eighth of the bugs.
 """
 import os
 import pathlib
@@ -9,6 +10,9 @@ import subprocess
 import sys
 
 import plant
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+import parts
 
 
 def passes(program, name):
@@ -21,7 +25,7 @@ def main():
     if failed := [program for program in programs if not passes(program, "")]:
         sys.exit(f"error: with all bugs off, these unit tests fail: {' '.join(failed)}")
     missed = 0
-    mutations = plant.read(sorted(pathlib.Path(__file__).parent.glob("units/*.txt")))
+    mutations = parts.pick(plant.read(sorted(pathlib.Path(__file__).parent.glob("units/*.txt"))))
     for mutation in mutations:
         named = [program for program in programs if f"(test_{program.rpartition('unit_')[2]}.c)" in mutation.what]
         finder = next((program for program in named or programs if not passes(program, mutation.name)), None)
