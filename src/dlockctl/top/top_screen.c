@@ -37,8 +37,20 @@ static void take_keys(void)
                 (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &now);
 }
 
+/* In the background, tcdrain() stops this program until the shell's "fg". Meanwhile it cannot read its signals,
+ * and has nothing to restore. So they have their usual effect, and "kill" ends it. */
+static void wait_for_foreground(void)
+{
+        sigset_t blocked;
+
+        (void)sigprocmask(SIG_SETMASK, &screen.mask, &blocked);
+        (void)tcdrain(STDIN_FILENO);
+        (void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+}
+
 static void take_terminal(void)
 {
+        wait_for_foreground();
         screen.has_keys = tcgetattr(STDIN_FILENO, &screen.before) == 0;
         screen.taken = true;
         take_keys();

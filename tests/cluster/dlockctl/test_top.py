@@ -84,25 +84,43 @@ def test_top_finds_a_waiter_before_it_has_read_all_locks():
 
 def test_the_terminal_is_restored_after_signals_and_while_top_is_stopped():
     with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
-        for end in ("\x03", "\x1c", "kill -TERM %1\n"):
+        for end in ("\x03", "\x1c", signal.SIGTERM):
             modes = begin(terminal)
             picture(terminal, "NODE")
             terminal.say("\x1a")
             terminal.expect(LEAVE)
             terminal.expect("Stopped")
             assert is_as_before(terminal, modes)
-            if end.startswith("kill"):
-                terminal.say(end + "fg\n")
+            terminal.say("fg\n")
+            terminal.expect(ENTER)
+            picture(terminal, "NODE")
+            if end == signal.SIGTERM:
+                os.killpg(os.tcgetpgrp(terminal.fd), end)
             else:
-                terminal.say("fg\n")
-                terminal.expect(ENTER)
-                picture(terminal, "NODE")
                 terminal.say(end)
             terminal.expect(LEAVE)
             assert is_as_before(terminal, modes)
             terminal.say("echo status $?\n")
             terminal.expect("status 0")
             terminal.expect("ready> ")
+
+
+def test_kill_ends_a_top_that_is_stopped_or_in_the_background():
+    with Cluster(followers=0) as cluster:
+        for in_background in False, True:
+            with Terminal(cluster) as terminal:
+                begin(terminal)
+                pid = os.tcgetpgrp(terminal.fd)
+                terminal.say("\x1a")
+                terminal.expect("Stopped")
+                if in_background:
+                    # The shell waits until top has stopped again, because it wants the terminal.
+                    terminal.say("bg; wait %1; echo status $?\n")
+                    terminal.expect(f"status {128 + signal.SIGTTOU}")
+                terminal.say("kill %1\n")
+                wait_until(lambda: not is_alive(pid), "top ends")
+                terminal.say("echo status $?\n")
+                assert ENTER not in terminal.expect("status 0")
 
 
 def test_top_ends_with_its_terminal_and_tells_when_no_node_answers():
