@@ -8,7 +8,7 @@ import shlex
 import subprocess
 
 import wire
-from builds import last_dlockd, released
+from builds import programs_of, released
 from commands import tool
 from guides import PROGRAMMER, examples
 from kinds import takes_long
@@ -211,7 +211,7 @@ def test_help_warns_of_the_period_and_a_failed_block_is_no_job_and_no_problem():
 
 @takes_long
 def test_a_period_makes_no_job_on_nodes_of_earlier_releases():
-    for program in last_dlockd(), released():
+    for program in programs_of("1.5.0") / "dlockd", released():
         cluster = Cluster(followers=0, settings=STEADY)
         cluster.leader.program = program
         with cluster:

@@ -4,7 +4,7 @@ import os
 import subprocess
 
 import programs
-from builds import last_dlockd, programs_of_level, released
+from builds import LEVELS, last_dlockd, programs_of, released
 from commands import tool, variables_of
 from kinds import needs_history, takes_long
 from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster
@@ -115,8 +115,8 @@ def test_refusals_of_the_last_release_have_causes():
 def test_refusals_of_earlier_releases_have_causes():
     # At feature level 1, only a refusal shows that a restored cluster waits.
     check_causes(released(), tells_of_wait=False)
-    for level in 3, 4, 5, 6, 7:
-        check_causes(programs_of_level(level) / "dlockd")
+    for version in list(LEVELS)[1:-1]:
+        check_causes(programs_of(version) / "dlockd")
 
 
 def test_refusals_over_http_have_causes():

@@ -2,7 +2,7 @@
 import threading
 
 import wire
-from builds import last_dlockd, last_level, own_level, programs_of_level, released
+from builds import last_dlockd, last_level, own_level, programs_of, programs_of_level, released
 from kinds import needs_history, takes_long
 from nodes import DLOCKD, STEADY, Cluster, wait_until
 from workers import check_history, finish, run_load
@@ -100,6 +100,11 @@ def test_a_cluster_of_1_3_0_is_upgraded_under_load():
 @takes_long
 def test_a_cluster_of_1_4_0_is_upgraded_under_load():
     upgrade_under_load(programs_of_level(7) / "dlockd", 7)
+
+
+@takes_long
+def test_a_cluster_of_1_5_0_is_upgraded_under_load():
+    upgrade_under_load(programs_of("1.5.0") / "dlockd", 7)
 
 
 @needs_history
