@@ -208,9 +208,11 @@ def holding_through_ssh(hosts):
     holder = runner.start("ssh-keyscan a b >~/.ssh/known_hosts 2>/dev/null; exec dlockctl --server ssh://ci@a,ssh://ci@b "
                           "run --ttl 10s ci/deploy -- sh -c 'echo $DLOCK_TOKEN; exec cat'", user="alice", bound=1800)
     token = holder.stdout.readline()
+    assert token, holder.stderr.read()
     yield
-    assert f"{ask(runner, 'check', '--consistent', 'ci/deploy')[1]['token']}\n" == token
-    assert (*holder.communicate(timeout=PATIENCE), holder.returncode) == ("", "", 0)
+    last_token = ask(runner, "check", "--consistent", "ci/deploy")[1]["token"]
+    end = (*holder.communicate(timeout=PATIENCE), holder.returncode)
+    assert (f"{last_token}\n", *end) == (token, "", "", 0), (end, runner.out("dlockctl history ci/deploy"))
 
 
 @layer.needs("redis")
