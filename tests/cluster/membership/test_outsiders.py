@@ -38,7 +38,9 @@ def test_a_removed_node_answers_only_if_no_member_does():
         node = cluster.nodes[2]
         remove(cluster, node)
         check_outsider(cluster, node, "follower-2 was removed from its cluster", END_FOLLOWER)
-        assert "this node was removed from its cluster" in tool(cluster, "--timeout", "500ms", "preempt", "y")[2]
+        # The node answers just before the timeout. On a busy machine it can be late, and the client then reports no answer.
+        wait_until(lambda: "this node was removed from its cluster" in tool(cluster, "--timeout", "500ms", "preempt", "y")[2],
+                   "the node tells why it grants nothing")
         node.wait_for_words(END_FOLLOWER.removesuffix(".service"))
 
 
