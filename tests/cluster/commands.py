@@ -7,8 +7,9 @@ from nodes import DLOCKCTL, DLOCKD, PATIENCE
 
 
 def variables_of(cluster, home, server=None):
-    """Nothing of whoever runs the tests: clusters of tests have no place in a real home."""
-    return {"PATH": os.environ["PATH"], "HOME": str(home), "DLOCK_SERVER": server or cluster.nodes[-1].address}
+    """A client gets its own home, so that the real one learns of no test cluster. MUTATION turns a planted bug on."""
+    inherited = {name: os.environ[name] for name in ("PATH", "MUTATION") if name in os.environ}
+    return {**inherited, "HOME": str(home), "DLOCK_SERVER": server or cluster.nodes[-1].address}
 
 
 def tool(cluster, *arguments, server=None, user=None, **environment):

@@ -37,7 +37,7 @@ class Host:
         named = ["nsenter", "--uts", "-t", str(self.node.process.pid)] if self.node else []
         return {"prefix": [*named, "unshare", "--mount", "sh", "-c", ENTER, self.units], "zone": self.zone,
                 "DLOCK_SYSTEMCTL": str(self.systemctl), "DLOCK_CONFIG_DIR": str(self.config),
-                "DLOCK_SERVER": (self.node or self.days.leader).address, "MUTATION": os.environ.get("MUTATION", "")}
+                "DLOCK_SERVER": (self.node or self.days.leader).address}
 
     def ctl(self, *words):
         return self.days.ctl(*words, **self.place())

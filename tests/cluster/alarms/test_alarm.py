@@ -1,6 +1,5 @@
 """dlockctl jobs --alarm: one message when a problem begins, and one when it ends."""
 import json
-import os
 import re
 import shlex
 import time
@@ -130,7 +129,7 @@ def test_a_voter_whose_node_has_failed_in_two_looks_tells_of_that_once():
         """units: what systemd lists as active, starting or failed. None: it gives no answer."""
         systemctl.write_text("#!/bin/sh\nexit 1\n" if units is None else f"#!/bin/sh\nprintf '{units}'\n")
         systemctl.chmod(0o755)
-        finish(alarms.start(0, ("sh", "-c", 'exec "$@" --timeout=200ms', "sh"), DLOCK_SYSTEMCTL=str(systemctl), MUTATION=os.environ.get("MUTATION", "")))
+        finish(alarms.start(0, ("sh", "-c", 'exec "$@" --timeout=200ms', "sh"), DLOCK_SYSTEMCTL=str(systemctl)))
         return [subject for subject, _ in alarms.take()]
 
     with Cluster(followers=0, settings=STEADY) as cluster:

@@ -2,7 +2,6 @@
 import contextlib
 import fcntl
 import json
-import os
 
 from alarm_hosts import SEND, Alarms, finish
 from commands import tool
@@ -56,7 +55,7 @@ def test_a_trouble_reaches_all_nodes_and_its_own_host_without_a_node():
 @takes_long
 def test_a_trouble_that_ends_during_the_look_is_not_announced():
     def look():
-        return alarms.start(0, MUTATION=os.environ.get("MUTATION", ""))
+        return alarms.start(0)
 
     def has_waited():
         return (json.loads(tool(cluster, "--json", "show", "dlock/alarm/mail")[1]).get("held_ms") or 0) > 5000

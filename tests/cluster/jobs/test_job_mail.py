@@ -29,7 +29,7 @@ class Host:
 
     def start(self, name, line, *options, **variables):
         """As systemd does it."""
-        variables = {"DLOCK_JOB_UNIT": "1", "MAILTO": "ann", "MUTATION": os.environ.get("MUTATION", "")} | variables
+        variables = {"DLOCK_JOB_UNIT": "1", "MAILTO": "ann"} | variables
         environment = {name: value for name, value in environment_of(self.cluster, **variables).items() if value is not None}
         return subprocess.Popen(["sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh", self.program, "run", "--at=@yearly", *options, name, "sh", "-c", line],
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment)

@@ -1,5 +1,4 @@
 """The exit status of the unit of a job tells a failed start from each status of its command (O6)."""
-import os
 import subprocess
 
 from commands import tool
@@ -12,7 +11,7 @@ NOT_BEGUN = 223
 def start(cluster, *words, pid="$$"):
     """As systemd does it, with the drop-in of the package."""
     return subprocess.run(["sh", "-c", f'SYSTEMD_EXEC_PID={pid} exec "$@"', "sh", DLOCKCTL, "run", *words], capture_output=True,
-                          env=environment_of(cluster, DLOCK_JOB_UNIT="1", MUTATION=os.environ.get("MUTATION", "")),
+                          env=environment_of(cluster, DLOCK_JOB_UNIT="1"),
                           timeout=PATIENCE, check=False).returncode
 
 
