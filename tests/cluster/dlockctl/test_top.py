@@ -118,7 +118,7 @@ def test_kill_ends_a_top_that_is_stopped_or_in_the_background():
                     terminal.say("bg; wait %1; echo status $?\n")
                     terminal.expect(f"status {128 + signal.SIGTTOU}")
                 terminal.say("kill %1\n")
-                wait_until(lambda: not is_alive(pid), "top ends")
+                wait_until(lambda pid=pid: not is_alive(pid), "top ends")
                 terminal.say("echo status $?\n")
                 assert ENTER not in terminal.expect("status 0")
 
