@@ -12,7 +12,7 @@ from kinds import needs_root, takes_long
 from nodes import BUILD, PATIENCE, ROOT, for_seconds, missed_if
 
 sys.path.append(str(ROOT / "tests"))
-from steps import counted, excerpt
+from steps import counted, excerpt, failures
 
 
 def test_a_failed_step_shows_what_stands_before_the_error_of_make():
@@ -24,6 +24,10 @@ def test_a_failed_step_shows_what_stands_before_the_error_of_make():
 def test_a_failed_step_shows_the_whole_failure_and_no_passed_test():
     failure = ["FAIL  one", "Traceback (most recent call last):", *["  File"] * 30, "AssertionError"]
     assert excerpt(["ok    before", *failure, *["ok    after"] * 200]) == failure
+
+
+def test_what_follows_the_failures_of_an_inner_run_is_no_failure():
+    assert failures(["failed:", "  processes: FAIL  one", "9 passed, 1 failed", "   dh_auto_build"]) == ["processes: FAIL  one"]
 
 
 def test_a_test_that_hangs_fails_with_its_variables_and_leaves_no_process():
