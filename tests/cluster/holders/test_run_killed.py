@@ -290,7 +290,7 @@ def test_a_guardian_that_stands_still_past_its_deadline_is_not_waited_for():
             last = now_ns()
             assert job.wait_until_dead() < last + 6_000_000_000 * 99 // 100
             status, _, error = job.finish()
-            assert status == LOST and one_line(error), (status, error)
+            assert status == LOST and one_line(error) and "hung or was paused" in error, (status, error)
         wait_until(lambda: owner(cluster) is None, "the lease ends")
 
 
