@@ -12,6 +12,7 @@ import time
 from commands import tool
 from holds import Hold
 from kinds import needs_root, takes_long
+from memory import is_sanitized
 from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster, wait_until
 from outcomes import Skipped
 from runs import CGROUPS, LOST, UNKNOWN, Run, environment_of, keeps, now_ns, owner
@@ -82,7 +83,9 @@ def test_a_guardian_and_a_hold_lock_their_memory_within_the_usual_limit():
     with Cluster(followers=0) as cluster, Run(cluster, "job", *DEAF, program=usual) as job, Hold(cluster, "other") as hold:
         job.wait_for_pids(1)
         hold.line()
-        wait_until(lambda: has_locked_code(job.guardian()) and has_locked_code(hold.process.pid), "the memory is locked")
+        # AddressSanitizer replaces mlock(2) with a function that does nothing.
+        if not is_sanitized(cluster.leader):
+            wait_until(lambda: has_locked_code(job.guardian()) and has_locked_code(hold.process.pid), "the memory is locked")
 
 
 def test_a_run_goes_on_if_it_must_not_lock_memory():
