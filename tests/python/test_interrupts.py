@@ -108,6 +108,9 @@ def interrupt_at_random(count):
             count += 1
             raise Limit
 
+    def first_cause(error):
+        return first_cause(error.__cause__) if isinstance(error, SystemError) else error
+
     def compete():
         while not is_over:
             same_object()
@@ -131,6 +134,10 @@ def interrupt_at_random(count):
                 way()
             except Limit:
                 pass
+            except SystemError as error:
+                # If two handlers raise during one os.fstat(), Debian 12's Python wraps their exception in this one.
+                if not isinstance(first_cause(error), Limit):
+                    raise
             finally:
                 is_armed = False
             signal.setitimer(signal.ITIMER_REAL, 0)
