@@ -170,20 +170,25 @@ def test_a_step_during_which_the_source_changed_is_not_remembered():
         assert tree.run(STEPS="link-time") == ["lto"]
 
 
+def is_sleep(comm):
+    """A shell catches SIGINT, and can lose one that comes just before its exec."""
+    return comm and pathlib.Path(comm).read_text(encoding="utf-8") == "sleep\n"
+
+
 def test_an_interrupted_run_resumes_with_the_step_that_was_running():
     with scratch_tree() as tree:
         for number in signal.SIGINT, signal.SIGKILL:
             tree.write("src/a.c", number.name)
-            tree.write("build/lto.sh", "touch build/waits; exec sleep 600")
+            tree.write("build/waits", "")
+            tree.write("build/lto.sh", "echo /proc/$$/comm >build/waits; exec sleep 600")
             with tree.start() as process:
                 try:
-                    wait_until((tree.root / "build/waits").exists, "the step runs")
+                    wait_until(lambda: is_sleep((tree.root / "build/waits").read_text().strip()), "the step runs")
                 finally:
                     os.killpg(process.pid, number)
                 process.communicate(timeout=PATIENCE)
             before = tree.ran()
             assert process.returncode and before[-1] == "lto", before
-            (tree.root / "build/waits").unlink()
             tree.write("build/lto.sh", "true")
             assert tree.run()[0] == "lto" and "\n22 of 22 steps have passed" in tree.said, tree.said
 
