@@ -21,8 +21,6 @@
 #define EVENTS 256
 /* Where the first word begins, after its length: "*4\r\n$3\r\nSET\r\n". */
 #define FIRST_WORD 8
-/* The answer to BLPOP that load_redis expects. */
-#define POPPED "*2\r\n$9\r\ncontended\r\n$1\r\n1\r\n"
 
 /* Requests that are not answered yet, in order. Each client has one at most. */
 struct queue {
@@ -41,6 +39,7 @@ struct leader {
         uint64_t sent;
         struct queue asked, poppers; /* poppers wait for an element of the list */
         unsigned elements;
+        char popped[128];    /* the answer to BLPOP, which repeats the name of the list */
         char batch[1 << 20]; /* what came in this turn */
         size_t size;
 };
@@ -150,10 +149,19 @@ static void put(struct queue *queue, int client, char word, uint64_t end)
         queue->items[queue->end++ % CLIENTS].end = end;
 }
 
+/* The request is "*3", "$5", "BLPOP", the length of the name, the name and a timeout, each in a line. */
+static void prepare_popped(struct leader *leader, const char *request)
+{
+        char name[64];
+
+        must(sscanf(request + FIRST_WORD, "BLPOP %*s %63s", name) == 1, "BLPOP");
+        (void)snprintf(leader->popped, sizeof(leader->popped), "*2\r\n$%zu\r\n%s\r\n$1\r\n1\r\n", strlen(name), name);
+}
+
 static void take_request(struct leader *leader, int client)
 {
         char *request = leader->batch + leader->size;
-        ssize_t n = recv(client, request, sizeof(leader->batch) - leader->size, 0);
+        ssize_t n = recv(client, request, sizeof(leader->batch) - leader->size - 1, 0);
 
         if (n <= FIRST_WORD) {
                 if (n > 0)
@@ -163,6 +171,8 @@ static void take_request(struct leader *leader, int client)
                 return;
         }
         if (request[FIRST_WORD] == 'B') {
+                request[n] = 0;
+                prepare_popped(leader, request);
                 put(&leader->poppers, client, 'B', 0);
                 return;
         }
@@ -214,7 +224,7 @@ static void answer(struct leader *leader)
                             word == 'R' || word == 'D' ? ":1\r\n" : "+OK\r\n");
         }
         for (; leader->elements > 0 && leader->poppers.first != leader->poppers.end; leader->elements--)
-                send_answer(leader->poppers.items[leader->poppers.first++ % CLIENTS].client, POPPED);
+                send_answer(leader->poppers.items[leader->poppers.first++ % CLIENTS].client, leader->popped);
 }
 
 static void lead(struct leader *leader, sqlite3_stmt *insert)
