@@ -121,11 +121,12 @@ int dlock_fence(const char *file, uint64_t token, int wait, uint64_t *ret_highes
                 *ret_highest = highest;
         if (token < highest)
                 return -ESTALE;
-        if (token > highest) {
+        /* A power cut could remove a new file. Its name is synced first, so a file with a token needs that no more. */
+        if (highest == 0)
+                r = file_sync_directory_of(file);
+        /* H6: even an equal token is written again. An earlier caller may have died before its sync, or that sync may
+         * have failed. After a failed sync, Linux shows the new data, but no later sync writes them. */
+        if (r == 0)
                 r = write_highest(fd, token);
-                /* Otherwise a power cut could remove a new file. */
-                if (r == 0 && highest == 0)
-                        r = file_sync_directory_of(file);
-        }
         return r < 0 ? r : TAKE_FD(fd);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,9 +16,16 @@
 #include "unit/scratch.h"
 
 static char file[96];
+/* Plays the disk. As in Linux, a failed sync drops the data that was to be written. */
+static struct {
+        enum fault { NO_FAULT, FILE_SYNC_FAILS, DIRECTORY_SYNC_FAILS, KILLED_IN_FILE_SYNC, KILLED_IN_DIRECTORY_SYNC, FAULTS } fault;
+        bool has_name;
+        uint64_t token;
+} *disk;
 
 static void setup(void)
 {
+        disk = mmap(NULL, sizeof(*disk), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         make_directory();
         (void)snprintf(file, sizeof(file), "%s/fence", directory);
 }
@@ -39,7 +47,57 @@ static void write_file(const void *data, size_t size)
         (void)close(fd);
 }
 
+/* A write replaces this time of the file, so the next sync can tell whether it has data to write. */
+static const struct timespec clean[2] = { { .tv_nsec = UTIME_OMIT }, { .tv_sec = 1 } };
+
+int __wrap_fdatasync(int fd);
+int __wrap_file_sync_directory_of(const char *path);
+
+int __wrap_fdatasync(int fd)
+{
+        char text[32] = "";
+        struct stat status;
+
+        if (disk->fault == KILLED_IN_FILE_SYNC)
+                _exit(1);
+        if (fstat(fd, &status) < 0 || pread(fd, text, sizeof(text) - 1, 0) < 0)
+                return -1;
+        (void)futimens(fd, clean);
+        errno = EIO;
+        if (disk->fault == FILE_SYNC_FAILS)
+                return -1;
+        if (status.st_mtime != clean[1].tv_sec)
+                disk->token = strtoull(text, NULL, 10);
+        return 0;
+}
+
+int __wrap_file_sync_directory_of(_unused_ const char *path)
+{
+        if (disk->fault == KILLED_IN_DIRECTORY_SYNC)
+                _exit(1);
+        disk->has_name = disk->has_name || disk->fault != DIRECTORY_SYNC_FAILS;
+        return disk->fault == DIRECTORY_SYNC_FAILS ? -EIO : 0;
+}
+
 FIXTURE(setup, remove_directory)
+
+/* H6, with each fault, for a new file and for one with a lower token. */
+TEST_LOOP(an_accepted_token_is_on_disk_whatever_happened_to_earlier_attempts, 0, 2 * FAULTS)
+{
+        int status;
+
+        if (_i >= FAULTS)
+                ck_assert_int_eq(pass(5), 0);
+        disk->fault = (enum fault)(_i % FAULTS);
+        for (int attempt = 0; attempt < 2; attempt++) {
+                if (fork() == 0)
+                        _exit(pass(9) == 0 && !(disk->has_name && disk->token == 9) ? 2 : 0);
+                ck_assert(wait(&status) > 0 && WIFEXITED(status) && WEXITSTATUS(status) != 2);
+        }
+        disk->fault = NO_FAULT;
+        ck_assert_int_eq(pass(9), 0);
+        ck_assert(disk->has_name && disk->token == 9);
+}
 
 TEST(lower_token_than_the_highest_is_refused)
 {
