@@ -19,7 +19,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
-#include "dlockctl/lease/tree.h"
+#include "base/os/tree.h"
 #include "unit/suite.h"
 
 #define PATIENCE_MS 20000

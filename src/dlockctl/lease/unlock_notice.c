@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "tree.h"
+#include "base/os/tree.h"
 
 static struct sockaddr_un make_address(pid_t script, uint64_t token)
 {

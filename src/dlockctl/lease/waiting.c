@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/os/tree.h"
 #include "callers.h"
 #include "dlockctl/lost_holder.h"
 #include "dlockctl/user_text.h"
 #include "lease.h"
-#include "tree.h"
 
 #define SILENT_MS 1000
 /* The pause between two looks at the holder, which may change, for a person and for the status of a service. */

@@ -8,8 +8,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/os/tree.h"
 #include "dlockctl/lease/notify.h"
-#include "dlockctl/lease/tree.h"
 
 /* The limits of systemd, and of the kernel. */
 #define TEXT_BYTES PIPE_BUF

@@ -17,7 +17,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
-#include "dlockctl/lease/tree.h"
+#include "base/os/tree.h"
 #include "run.h"
 #include "signals.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "base/os/tree.h"
 #include "dlock.h"
-#include "dlockctl/lease/tree.h"
 #include "format/principal.h"
 #include "libdlock/tunnel.h"
 #include "unit/suite.h"
