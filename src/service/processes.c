@@ -11,6 +11,8 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/os/pidfd.h"
+#include "base/phrase.h"
+#include "base/text.h"
 
 /* A signal needs a descriptor for each process, so the processes of a cgroup get it in batches. */
 #define BATCH_MAX 256
@@ -172,4 +174,12 @@ void processes_kill(const char *cgroup)
                         return;
                 before = pid_sum;
         }
+}
+
+bool process_is_dlockctl(pid_t pid)
+{
+        char path[PATH_MAX] = "";
+
+        (void)!readlink(phrase("/proc/%d/exe", pid), path, sizeof(path) - 1);
+        return TEXT_IS_ONE_OF(basename(path), "dlockctl", "dlockctl (deleted)");
 }

@@ -15,3 +15,6 @@ bool processes_exist(const char *cgroup, pid_t except_session);
 void processes_signal(const char *cgroup, int number);
 /* Sends SIGKILL to the processes of the cgroup. It repeats that, to catch processes that are forked meanwhile. */
 void processes_kill(const char *cgroup);
+
+/* Returns true if the program of the process is called dlockctl, also after an upgrade has replaced that file. */
+bool process_is_dlockctl(pid_t pid);

@@ -7,8 +7,9 @@
 #include "base/diag.h"
 #include "base/os/clock.h"
 #include "base/os/pidfd.h"
+#include "base/os/tree.h"
 #include "base/phrase.h"
-#include "descendants.h"
+#include "processes.h"
 
 /* After the end of its command, dlockctl gets this time to release its lock. */
 #define RELEASE_MS 1000
@@ -86,11 +87,12 @@ static void kill_unless_dlockctl(pid_t pid, int fd, void *data)
 }
 
 /* V23: without dlockctl, its command would go on while the lock expires. So dlockctl lives until the whole command has
- * ended, also the processes that do not use the disk. Returns true if dlockctl may be killed now. */
+ * ended, also the processes that do not use the disk. It adopts the command's orphans, so they are all below it.
+ * Returns true if dlockctl may be killed now. */
 static bool kill_command(struct users *users, pid_t dlockctl)
 {
         struct search search = { .users = users };
-        bool may_run = !descendants_visit(dlockctl, kill_unless_dlockctl, &search) || search.has_found;
+        bool may_run = !tree_visit_below(dlockctl, kill_unless_dlockctl, &search) || search.has_found;
         struct user *user = note_user(users, dlockctl);
         uint64_t now_ms = clock_monotonic_ms();
 
@@ -113,7 +115,7 @@ void users_end_one(pid_t pid, void *data)
         if (process_is_dlockctl(pid) && note_user(users, pid)->signal != users->signal) {
                 if (users->signal == SIGKILL && !kill_command(users, pid))
                         return;
-                (void)descendants_visit(pid, signal_descendant, users);
+                (void)tree_visit_below(pid, signal_descendant, users);
         }
         send_signal(users, pid, fd, "which");
 }

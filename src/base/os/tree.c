@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/os/pidfd.h"
 #include "base/text.h"
 
@@ -348,26 +349,44 @@ size_t tree_signal(struct tree *tree, int number)
         return count;
 }
 
-bool tree_signal_other(pid_t pid, int number)
+/* The process and its descendants, parents first. The list is empty if the process is gone, or /proc cannot be read. */
+static struct tree_list list_family(pid_t pid)
 {
         struct tree_list everybody = { 0 }, found = { 0 };
         struct tree_process process;
-        struct tree tree = { 0 };
-        size_t count;
 
         list_everybody(&everybody);
-        if (look(pid, &process))
+        if (look(pid, &process) && list_has(&everybody, &process))
                 (void)list_add(&found, &process);
         for (size_t i = 0; i < found.count; i++) {
                 process = found.items[i];
                 list_children_among(&everybody, process.pid, &found);
                 list_hidden_children(&process, &found);
         }
-        count = tell_all_later(&tree, &found, number);
         list_done(&everybody);
-        list_done(&found);
-        tree_end(&tree);
-        return count > 0;
+        return found;
+}
+
+bool tree_signal_other(pid_t pid, int number)
+{
+        _cleanup_(list_done) struct tree_list family = list_family(pid);
+        _cleanup_(tree_end) struct tree tree = { 0 };
+
+        return tell_all_later(&tree, &family, number) > 0;
+}
+
+bool tree_visit_below(pid_t ancestor, void (*visit)(pid_t pid, int fd, void *data), void *data)
+{
+        _cleanup_(list_done) struct tree_list family = list_family(ancestor);
+
+        for (size_t i = 1; i < family.count; i++) {
+                _cleanup_close_ int fd = pidfd_open(family.items[i].pid, 0);
+                struct tree_process now;
+
+                if (look(family.items[i].pid, &now) && now.alive && now.started == family.items[i].started)
+                        visit(now.pid, fd, data);
+        }
+        return family.count > 0;
 }
 
 void tree_note_signal(struct tree *tree, int number, pid_t group)

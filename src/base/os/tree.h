@@ -65,6 +65,9 @@ bool tree_is_empty(struct tree *tree);
 size_t tree_signal(struct tree *tree, int number);
 /* Sends the signal to pid and then to its descendants, but not to this process. False: there is no such process. */
 bool tree_signal_other(pid_t pid, int number);
+/* Calls visit for each living descendant of the ancestor, parents first, with a pidfd of it. Processes that fork or end
+ * meanwhile can hide others until the next call. False: the ancestor is gone, or /proc cannot be read. */
+bool tree_visit_below(pid_t ancestor, void (*visit)(pid_t pid, int fd, void *data), void *data);
 /* Somebody else has sent the signal to all descendants in this process group (0: to all descendants). It counts as
  * sent. */
 void tree_note_signal(struct tree *tree, int number, pid_t group);

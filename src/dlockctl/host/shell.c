@@ -3,8 +3,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "base/os/tree.h"
 #include "dlockctl/tool.h"
-#include "service/descendants.h"
 #include "service/disk.h"
 #include "service/file_system.h"
 
@@ -19,7 +19,7 @@ static pid_t find_caller(struct systemd *systemd, const char *mount)
 
         if (!device || disk_find_foreign(systemd, mount) || !file_system_find(device, &system))
                 return 0;
-        for (pid_t pid = getppid(); pid > 1; pid = process_get_parent(pid))
+        for (pid_t pid = getppid(); pid > 1; pid = tree_get_parent(pid))
                 if (file_system_is_used_by(&system, pid))
                         found = pid;
         return found;

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "base/os/pidfd.h"
@@ -36,7 +37,29 @@ void systemd_retry(struct systemd *systemd)
         systemd->error = 0;
 }
 
-TEST(dlockctl_is_killed_only_after_its_whole_command_has_ended)
+static _Noreturn void *start_worker(void *descriptor)
+{
+        pid_t worker = fork();
+
+        if (worker > 0)
+                (void)!write(*(const int *)descriptor, &worker, sizeof(worker));
+        _exit((int)sleep(60));
+}
+
+/* Programs in Java and Go start their children from any thread. */
+enum parent { MAIN_THREAD, SECOND_THREAD, THREAD_THAT_OUTLIVES_MAIN, PARENTS };
+
+static _Noreturn void run_command(enum parent parent, int *descriptor)
+{
+        if (parent == MAIN_THREAD)
+                start_worker(descriptor);
+        (void)pthread_create(&(pthread_t){ 0 }, NULL, start_worker, descriptor);
+        if (parent == THREAD_THAT_OUTLIVES_MAIN)
+                (void)syscall(SYS_exit, 0);
+        _exit((int)sleep(60));
+}
+
+TEST_LOOP(dlockctl_is_killed_only_after_its_whole_command_has_ended, 0, PARENTS)
 {
         struct users users = { "app", &(struct group){ 0 }, &(struct file_system){ .device = "disk" }, SIGKILL,
                                .must_hurry = true };
@@ -47,8 +70,8 @@ TEST(dlockctl_is_killed_only_after_its_whole_command_has_ended)
         ck_assert(pipe(ends) == 0 && freopen("/dev/null", "w", stderr));
         dlockctl = fork();
         if (dlockctl == 0) {
-                if (fork() == 0 && (worker = fork()) > 0)
-                        (void)!write(ends[1], &worker, sizeof(worker));
+                if (fork() == 0)
+                        run_command((enum parent)_i, &ends[1]);
                 _exit((int)sleep(60));
         }
         ck_assert(read(ends[0], &worker, sizeof(worker)) > 0);
