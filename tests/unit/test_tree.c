@@ -288,6 +288,28 @@ static void *outlive(void *nothing _unused_)
         stay(0);
 }
 
+static void *start_child(void *nothing _unused_)
+{
+        if (fork() == 0)
+                stay(0);
+        stay(1);
+}
+
+/* The kernel lists a child only under the thread that has started it. */
+TEST(children_of_every_thread_get_the_signal)
+{
+        pthread_t thread;
+
+        if (fork() == 0) {
+                (void)pthread_create(&thread, NULL, start_child, NULL);
+                stay(2);
+        }
+        for (size_t number = 0; number < 3; number++)
+                wait_for_note(number);
+        expect_to_tell(2);
+        (void)kill_all();
+}
+
 /* /proc shows it as a zombie. */
 TEST(process_whose_first_thread_has_ended_is_alive)
 {
