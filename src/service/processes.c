@@ -139,7 +139,7 @@ static bool visit_tree(struct pass *pass, int parent, const char *name)
 /* On a host with cgroups version 1, systemd keeps its cgroups in a subdirectory of /sys/fs/cgroup. */
 static struct pass visit_cgroup(const char *cgroup, struct pass pass)
 {
-        static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };
+        static const char *const roots[] = { CGROUP_MOUNT, CGROUP_MOUNT "/unified", CGROUP_MOUNT "/systemd" };
         char path[PATH_MAX + 64];
 
         for (size_t i = 0; cgroup && i < ARRAY_SIZE(roots); i++) {

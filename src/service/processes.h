@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#define CGROUP_MOUNT "/sys/fs/cgroup"
+
 /* Returns true if the cgroup has a process outside the session except_session. This is a session in the sense of
  * setsid(2), and not a session of dlock. If except_session is 0, all processes count. It also returns true if a
  * cgroup cannot be read. */

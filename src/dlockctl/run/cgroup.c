@@ -19,6 +19,7 @@
 #include "base/cleanup.h"
 #include "base/os/unit.h"
 #include "bus/bus.h"
+#include "service/processes.h"
 
 #define DEPTH_MAX 16                         /* of directories that are kept open */
 
@@ -65,7 +66,7 @@ static bool write_file(const char *directory, const char *name, const char *text
 /* Of the hierarchy of version 2: the only one, or beside the old ones. NULL: there is none. */
 static const char *find_root(void)
 {
-        static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified" };
+        static const char *const roots[] = { CGROUP_MOUNT, CGROUP_MOUNT "/unified" };
         struct statfs info;
 
         for (size_t i = 0; i < ARRAY_SIZE(roots); i++)
@@ -323,8 +324,11 @@ bool cgroup_is_empty(const char *path)
 
 void cgroup_kill(const char *path)
 {
-        if (*path)
-                (void)write_file(path, "cgroup.kill", "1");
+        if (!*path)
+                return;
+        (void)write_file(path, "cgroup.kill", "1");
+        /* T22: that signals only the main thread of each process. On some kernels, a process survives if this thread has ended. */
+        processes_kill(path + strlen(CGROUP_MOUNT));
 }
 
 static int remove_one(const char *path, const struct stat *info, int type, struct FTW *place)

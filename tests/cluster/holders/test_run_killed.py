@@ -1,6 +1,7 @@
 """dlockctl run: no process outlives the lock, even if dlockctl itself is killed or paused."""
 import contextlib
 import os
+import select
 import shutil
 import signal
 import subprocess
@@ -28,6 +29,7 @@ from runs import (
     owner,
     run,
     sockets_of,
+    state_of,
     take_away,
     waiters,
 )
@@ -203,6 +205,33 @@ def test_sigkill_of_both_with_a_cgroup_kills_the_tree_and_frees_the_lock_at_once
                 wait_until(lambda: owner(cluster) is None, "the lock is free")
                 job.finish()
             wait_until(lambda cgroup=cgroup: not is_left(cgroup), "the cgroup is gone")
+
+
+@needs_root
+def test_the_watcher_kills_a_process_whose_main_thread_has_ended():
+    """/proc shows such a process as a zombie. Its second thread keeps the pipes open, and the cgroup populated.
+
+    Only some kernels let it survive cgroup.kill. So that file does nothing here.
+    """
+    program = "import ctypes, threading, time; threading.Thread(target=time.sleep, args=[600]).start(); ctypes.CDLL(None).pthread_exit(0)"
+    command = "sh", "-c", '"$@" & echo $! >"$PIDS"; wait', "sh", sys.executable, "-c", program
+    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "1h", "job", *command, program=("unshare", "--mount", DLOCKCTL)) as job:
+        (pid,) = job.wait_for_pids(1)
+        (kill,) = filter(os.path.exists, (f"{top}/{cgroup_of(pid).removeprefix('0::/')}/cgroup.kill" for top in CGROUPS))
+        subprocess.run(["nsenter", "--mount", f"--target={job.process.pid}", "mount", "--bind", "/dev/null", kill], check=True)
+        process = os.pidfd_open(pid)
+        try:
+            wait_until(lambda: state_of(pid) == "Z", "the main thread has ended")
+            both = job.guardian(), job.process.pid
+            for number in signal.SIGSTOP, signal.SIGKILL:
+                for each in both:
+                    os.kill(each, number)
+            assert select.select([process], [], [], PATIENCE / 3)[0], "the process has survived"
+            wait_until(lambda: owner(cluster) is None, "the lock is free")
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                signal.pidfd_send_signal(process, signal.SIGKILL)
+            os.close(process)
 
 
 @needs_root
