@@ -468,3 +468,27 @@ TEST(tree_of_a_killed_guardian_is_inherited)
         ck_assert(!is_there(notes->pids[1]));
         ck_assert(!is_there(notes->pids[2]));
 }
+
+/* T23 */
+TEST(without_descriptors_all_die_but_the_spared)
+{
+        struct rlimit limit;
+
+        if (fork() == 0)
+                stay(0);
+        wait_for_note(0);
+        ck_assert_int_eq(tree_begin(&tree), 0);
+        if (fork() == 0) {
+                if (fork() == 0)
+                        stay(fork() == 0 ? 3 : 2);
+                stay(1);
+        }
+        for (size_t number = 1; number <= 3; number++)
+                wait_for_note(number);
+        ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+        ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ .rlim_max = limit.rlim_max }), 0);
+        (void)kill_all();
+        ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+        ck_assert(is_there(notes->pids[0]) && !is_there(notes->pids[1]) && !is_there(notes->pids[2]) && !is_there(notes->pids[3]));
+        ck_assert_int_eq(kill(notes->pids[0], SIGKILL), 0);
+}

@@ -122,37 +122,48 @@ pid_t tree_find_dlockctl(pid_t pid)
         return 0;
 }
 
-/* The children of one thread. The kernel may leave out some while others end. */
-static void list_children_of_thread(pid_t parent, const char *thread, struct tree_list *list)
+/* T23: a process that adopts orphans keeps the list of its children open. If it kills them, it adopts theirs. So it can kill the whole tree,
+ * level by level, when it can open no file any more. */
+static struct {
+        pid_t pid;
+        FILE *children;
+} adopter;
+
+static FILE *open_children(pid_t parent, pid_t thread)
 {
         char path[64];
-        FILE *file;
+
+        (void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", parent, thread);
+        return fopen(path, "re");
+}
+
+/* The children of one thread. The kernel may leave out some while others end. */
+static void list_children_of_thread(pid_t parent, pid_t thread, struct tree_list *list)
+{
+        _cleanup_fclose_ FILE *opened = open_children(parent, thread);
+        FILE *file = opened;
         pid_t pid;
 
-        (void)snprintf(path, sizeof(path), "/proc/%d/task/%.16s/children", parent, thread);
-        file = fopen(path, "re");
-        if (!file)
-                return;
-        while (fscanf(file, "%d", &pid) == 1)
+        if (!file && thread == adopter.pid && adopter.children)
+                rewind(file = adopter.children);
+        while (file && fscanf(file, "%d", &pid) == 1)
                 (void)list_add(list, &(struct tree_process){ .pid = pid, .parent = parent });
-        (void)fclose(file);
 }
 
 static void list_children(const struct tree_process *parent, struct tree_list *list)
 {
-        char path[32], only[16];
+        char path[32];
         DIR *threads;
 
         if (!parent->threads) {
-                (void)snprintf(only, sizeof(only), "%d", parent->pid);
-                list_children_of_thread(parent->pid, only, list);
+                list_children_of_thread(parent->pid, parent->pid, list);
                 return;
         }
         (void)snprintf(path, sizeof(path), "/proc/%d/task", parent->pid);
         threads = opendir(path);
         for (struct dirent *entry; threads && (entry = readdir(threads));)
                 if (isdigit((unsigned char)entry->d_name[0]))
-                        list_children_of_thread(parent->pid, entry->d_name, list);
+                        list_children_of_thread(parent->pid, (pid_t)atoi(entry->d_name), list);
         if (threads)
                 (void)closedir(threads);
 }
@@ -177,17 +188,18 @@ static void list_children_among(const struct tree_list *everybody, pid_t parent,
 }
 
 /* Looks at a process that its parent has listed. With hidepid, /proc does not show a set-user-ID program such as sudo, or one that forbids
- * core dumps such as ssh-agent, although it runs and may take signals. If the parent still lists it, it is hidden and not gone. */
+ * core dumps such as ssh-agent, although it runs and may take signals. If the parent still lists it, it is hidden and not gone. The same goes
+ * for each child of this process while no file can be opened. */
 static bool look_again(const struct tree_process *listed, struct tree_process *ret)
 {
         struct tree_list children = { 0 };
-        struct tree_process parent;
+        struct tree_process parent = { .pid = listed->parent };
         bool is_listed;
 
         if (look(listed->pid, ret))
                 return true;
         *ret = (struct tree_process){ .pid = listed->pid, .parent = listed->parent, .alive = true, .hidden = true };
-        if (look(listed->parent, &parent))
+        if (look(listed->parent, &parent) || parent.pid == getpid())
                 list_children(&parent, &children);
         is_listed = list_has(&children, ret);
         list_done(&children);
@@ -481,6 +493,10 @@ int tree_look(struct tree *tree)
 
 int tree_adopt(void)
 {
+        if (adopter.pid != getpid()) {
+                adopter.pid = getpid();
+                adopter.children = open_children(adopter.pid, adopter.pid);
+        }
         return prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0 ? -errno : 0;
 }
 

@@ -96,6 +96,38 @@ def test_a_run_goes_on_if_it_must_not_lock_memory():
                 assert job.finish() == (0, "", "")
 
 
+# --- descriptors (T23) ---
+
+
+@contextlib.contextmanager
+def without_descriptors(*pids):
+    """Their first four descriptors are in use, so they can open no file. poll(2) would refuse a lower limit."""
+    before = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for pid in pids:
+        assert os.path.lexists(f"/proc/{pid}/fd/3")
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (4, before[1]))
+    yield
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
+
+
+def test_a_run_that_cannot_open_files_kills_all_that_its_command_has_started():
+    """The command has a child, a grandchild and an orphan. All of them ignore SIGTERM."""
+    script = """trap "" TERM; stay='echo $$ >>"$PIDS"; exec sleep 600'
+                (setsid sh -c "$stay" &); sh -c 'sh -c "$0" & eval "$0"' "$stay" & eval "$stay" """
+    for loses_guardian in False, True:
+        with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "1h", "--kill-after", "100ms", "job", "sh", "-c", script) as job:
+            job.wait_for_pids(4)
+            with without_descriptors(job.guardian(), job.process.pid):
+                if loses_guardian:
+                    os.kill(job.guardian(), signal.SIGKILL)
+                else:
+                    break_now(cluster)
+                job.wait_until_dead(PATIENCE / 3)
+            assert job.finish()[0] == LOST
+
+
 # --- a slow bus (V8, V21) ---
 
 
