@@ -16,8 +16,10 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
+#include "base/message.h"
 #include "base/os/clock.h"
 #include "base/os/journal.h"
+#include "base/text.h"
 #include "dlockd/notify.h"
 #include "dlockd/turn_away.h"
 
@@ -116,6 +118,15 @@ void failure_say(const char *id, const char *text)
         if (!is_known(text))
                 say_last_words(id, text);
         memory_keep(memory()->runs + 1, text);
+}
+
+int failure_say_errno(const char *what, int r)
+{
+        char text[TEXT_BYTES] = "";
+
+        if (r < 0)
+                failure_say(MESSAGE_START_FAILED, text_add(text, sizeof(text), "cannot %s: %s", what, strerror(-r)));
+        return r;
 }
 
 void failure_over(void)

@@ -19,6 +19,8 @@ enum failure_next {
 
 /* Says why the node cannot go on, unless the last run ended with the same, and has it kept for the next run. id: of base/message.h. */
 void failure_say(const char *id, const char *text);
+/* For a step that has no words of its own: if r is negative, says that the node cannot do what, and why. Returns r. */
+int failure_say_errno(const char *what, int r);
 /* Before anything is tried: the more runs in a row have failed, the longer it waits. Never FAILURE_END. */
 enum failure_next failure_pause(void);
 /* The node could not start. The first time it ends at once, so that who started it is told; started again by the service
