@@ -84,7 +84,7 @@ static int resolve_numeric(const struct address *address, struct sockaddr_storag
 
         (void)snprintf(port, sizeof(port), "%u", (unsigned)address->port);
         if (getaddrinfo(address->host, port, &hints, &list) != 0)
-                return -EINVAL;
+                return errno == ENOMEM ? -ENOMEM : -EINVAL;
         *ret_storage = (struct sockaddr_storage){ 0 };
         memcpy(ret_storage, list->ai_addr, list->ai_addrlen);
         *ret_size = list->ai_addrlen;

@@ -64,25 +64,29 @@ struct tls {
 GNUTLS_SKIP_GLOBAL_INIT
 #pragma GCC visibility pop
 
+/* For calls that fail only without memory. */
+static void require_success(int r)
+{
+        if (r < 0 && errno == ENOMEM)
+                (void)alloc_require(NULL);
+        assert(r == 0);
+}
+
 /* The settings of the system are for other programs, and must not break the links. Another library may start GnuTLS
  * first. */
 __attribute__((constructor)) static void ignore_settings(void)
 {
-        int r = setenv("GNUTLS_SYSTEM_PRIORITY_FILE", "/dev/null", 1);
-
-        assert(r == 0);
+        require_success(setenv("GNUTLS_SYSTEM_PRIORITY_FILE", "/dev/null", 1));
 }
 
 static void start_gnutls(void)
 {
         static bool started;
-        int r;
 
         if (started)
                 return;
         started = true;
-        r = gnutls_global_init();
-        assert(r == 0);
+        require_success(gnutls_global_init());
 }
 
 static void free_private_key(gnutls_x509_privkey_t *key)
@@ -116,11 +120,8 @@ static gnutls_datum_t datum_of(const void *data, size_t size)
 
 void tls_digest(const void *data, size_t size, struct digest *ret_digest)
 {
-        int r;
-
         start_gnutls();
-        r = gnutls_hash_fast(GNUTLS_DIG_SHA256, data, size, ret_digest->bytes);
-        assert(r == 0);
+        require_success(gnutls_hash_fast(GNUTLS_DIG_SHA256, data, size, ret_digest->bytes));
 }
 
 /* False: this is no Ed25519 key. */
@@ -187,10 +188,12 @@ int tls_key_load(const char *path, struct tls_key **ret_key)
         if (gnutls_x509_privkey_init(&secret) < 0)
                 return -ENOMEM;
         datum = datum_of(text, (size_t)size);
+        /* GnuTLS tries several formats, and returns only the last error. */
+        errno = 0;
         r = gnutls_x509_privkey_import2(secret, &datum, GNUTLS_X509_FMT_PEM, NULL, 0);
         gnutls_memset(text, 0, sizeof(text));
         if (r < 0 || gnutls_x509_privkey_get_pk_algorithm(secret) != GNUTLS_PK_EDDSA_ED25519)
-                return -EBADMSG;
+                return errno == ENOMEM ? -ENOMEM : -EBADMSG;
         return key_new(secret, ret_key);
 }
 
@@ -331,11 +334,9 @@ struct tls *tls_new(const struct tls_key *own, bool dials)
         int r = gnutls_init(&tls->session, (dials ? GNUTLS_CLIENT : GNUTLS_SERVER) | GNUTLS_NONBLOCK |
                                                    GNUTLS_NO_TICKETS | GNUTLS_FORCE_CLIENT_CERT);
 
-        assert(r == 0);
-        r = gnutls_priority_set(tls->session, own->priorities);
-        assert(r == 0);
-        r = gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, own->credentials);
-        assert(r == 0);
+        require_success(r);
+        require_success(gnutls_priority_set(tls->session, own->priorities));
+        require_success(gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, own->credentials));
         gnutls_certificate_server_set_request(tls->session, GNUTLS_CERT_REQUIRE);
         gnutls_session_set_keylog_function(tls->session, NULL);
         gnutls_handshake_set_hook_function(tls->session, GNUTLS_HANDSHAKE_COMPRESSED_CERTIFICATE_PKT, GNUTLS_HOOK_PRE,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/bytes.h"
 
 /* How long a commit waits for somebody with sqlite3 in hand who holds a write lock. */
@@ -19,9 +20,30 @@
  * than the length at which it normally starts over: overwriting is cheaper than growing. */
 #define WAL_KEPT_BYTES (16 * 1024 * 1024)
 
-/* Nobody asks how much memory SQLite uses, and counting takes a lock of all threads at every allocation. */
-static void count_no_memory(void)
+static sqlite3_mem_methods allocator;        /* SQLite's own */
+
+static void *allocate(int size)
 {
+        return alloc_require(allocator.xMalloc(size));
+}
+
+static void *reallocate(void *old, int size)
+{
+        return alloc_require(allocator.xRealloc(old, size));
+}
+
+/* P15: without memory, SQLite returns empty columns and reports bad pages, which would look like damage. So a failed allocation ends the
+ * process, as it does in our own code. */
+static void set_up_memory(void)
+{
+        sqlite3_mem_methods checked;
+
+        (void)sqlite3_config(SQLITE_CONFIG_GETMALLOC, &allocator);
+        checked = allocator;
+        checked.xMalloc = allocate;
+        checked.xRealloc = reallocate;
+        (void)sqlite3_config(SQLITE_CONFIG_MALLOC, &checked);
+        /* Nobody asks how much memory SQLite uses, and counting takes a lock of all threads at every allocation. */
         (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
 }
 
@@ -30,7 +52,7 @@ static int open_and_set_up(struct database *database, const char *path, int flag
         static pthread_once_t once = PTHREAD_ONCE_INIT;
         int rc;
 
-        (void)pthread_once(&once, count_no_memory);
+        (void)pthread_once(&once, set_up_memory);
         rc = sqlite3_open_v2(path, &database->handle, flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, vfs);
         if (rc == SQLITE_OK)
                 rc = sqlite3_busy_timeout(database->handle, BUSY_MS);

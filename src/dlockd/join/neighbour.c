@@ -60,8 +60,10 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
                 return NEIGHBOUR_RUNS;
         if (r < 0)
                 return r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
-        (void)store_load(store, &loader, &content, ret_found->error);
+        r = store_load(store, &loader, &content, ret_found->error);
         (void)store_close(store);
+        if (r == -EIO)
+                return NEIGHBOUR_UNREADABLE;
         ret_found->identity = identity;
         if (identity.node == 0)
                 return NEIGHBOUR_NONE;
