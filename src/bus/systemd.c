@@ -240,6 +240,23 @@ static int print_structs(sd_bus_message *reply, const char *before, const char *
         return r;
 }
 
+/* Prints how the last run of each command in a list has ended: its exit status, or the number of its signal. Prints 0
+ * for a command that has not run, or that may fail because of its prefix "-". */
+static int print_commands(sd_bus_message *reply, FILE *file)
+{
+        int may_fail, status, r = libsystemd.sd_bus_message_enter_container(reply, 'a', NULL);
+
+        while (r >= 0 && (r = libsystemd.sd_bus_message_enter_container(reply, 'r', "sasbttttuii")) > 0) {
+                if ((r = libsystemd.sd_bus_message_skip(reply, "sas")) < 0 ||
+                    (r = libsystemd.sd_bus_message_read(reply, "bttttuii", &may_fail, NULL, NULL, NULL, NULL, NULL,
+                                                        NULL, &status)) < 0)
+                        return r;
+                (void)fprintf(file, "%d\n", may_fail ? 0 : status);
+                r = libsystemd.sd_bus_message_exit_container(reply);
+        }
+        return r;
+}
+
 /* Prints a property in the form that systemd_get returns. The parameter type is the property's D-Bus type. The three
  * lists of structs are Socket.Listen, Conditions, and a list of commands, in this order. The types t, u, i and b are
  * printed as numbers. Any other type is read as a string, or as a list of strings. */
@@ -255,7 +272,7 @@ static int print_value(sd_bus_message *reply, const char *type, FILE *file)
         if (strcmp(type, "a(sbbsi)") == 0)
                 return print_structs(reply, "sbb", "i", file);
         if (strcmp(type, "a(sasbttttuii)") == 0)
-                return print_structs(reply, "", "asbttttuii", file);
+                return print_commands(reply, file);
         if (strchr("tuib", *type)) {
                 r = libsystemd.sd_bus_message_read(reply, type, *type == 't' ? (void *)&large : &small);
                 (void)fprintf(file, "%" PRIu64, large + small);

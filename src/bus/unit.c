@@ -1,4 +1,5 @@
 /* unit.c - common questions about one unit, built on systemd_get. systemd.h declares them. */
+#include <signal.h>
 #include <string.h>
 
 #include "base/parse.h"
@@ -57,6 +58,16 @@ bool unit_stops_by_command(struct systemd *systemd, const char *unit)
                (is_set(systemd, unit, "Service.ExecStop") || is_set(systemd, unit, "Service.ExecStopPost"));
 }
 
+static bool has_failed_command(struct systemd *systemd, const char *unit, const char *property)
+{
+        _cleanup_free_ char *statuses = systemd_get(systemd, unit, property);
+
+        FOREACH_LINE(status, statuses)
+                if (strtol(status, NULL, 10) != 0)
+                        return true;
+        return false;
+}
+
 bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
 {
         if (!unit_has(systemd, unit, "ActiveState", "failed") || !unit_stops_by_command(systemd, unit))
@@ -65,7 +76,14 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
         if (unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") <
             unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
                 return false;
-        /* Unless the service is a oneshot, its main process runs while the unit is active. If that process ended with
-         * an error (ExecMainStatus), then it made the unit fail, and the stop command is not to blame. */
-        return unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0;
+        /* The unit has no daemon, or its daemon has ended well. So only a stop command can have failed. */
+        if (unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0)
+                return true;
+        /* A daemon's status does not tell a crash from the SIGTERM of a stop. So this asks how the commands have ended.
+         * systemd forgets that at a reload. But if the unit has failed by an exit status, and a signal has ended the
+         * daemon, then that status was a command's. */
+        return has_failed_command(systemd, unit, "Service.ExecStop") ||
+               has_failed_command(systemd, unit, "Service.ExecStopPost") ||
+               (unit_has(systemd, unit, "Service.Result", "exit-code") &&
+                unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED);
 }

@@ -171,6 +171,53 @@ test_the_work_of_a_oneshot_is_on_one_host_or_is_reported.takes_long = True
 # --- daemons ---------------------------------------------------------------------------------------------------------
 
 
+# Files decide how its daemon takes SIGTERM, and how its stop goes.
+DAEMON_UNIT = """[Service]
+RemainAfterExit=yes
+TimeoutStopSec=3
+ExecStartPre=touch /run/route.on
+ExecStart=sh -c 'test -e /run/java || exec sleep infinity; trap "exit 143" TERM; sleep infinity & wait'
+ExecStop=sh -c 'test ! -e /run/slow || exec sleep infinity'
+ExecStop=-false
+ExecStop=test ! -e /run/busy
+ExecStop=rm /run/route.on
+"""
+
+
+def a_failed_stop_of_a_daemon_keeps_the_lock(_, hosts):
+    for files in "/run/busy", "/run/slow", "/run/java /run/busy":
+        holder, heir, other = settle(hosts, ROUTE)
+        holder.run(f"echo {files} | grep -q java && touch /run/java; systemctl restart route && touch {files}")
+        done = other.run("dlockctl service move route", check=False)
+        assert done.returncode == NO and f"route.service on {holder.name} has failed to stop" in done.stdout, (files, done)
+        holder.run("systemctl daemon-reload")
+        holds_for(3, lambda heir=heir: not runs(heir, ROUTE), "the holder keeps the lock")
+        problem = wait_for_problem(other, "service-not-stopped", "has failed to stop")
+        holder.run(f"rm {files} {ROUTE.work} && {problem['command']}")
+        assert settle(hosts, ROUTE)[0] is heir
+        all_is_well(hosts)
+
+
+def a_crash_or_the_status_143_is_no_failed_stop(_, hosts):
+    holder, heir, other = settle(hosts, ROUTE)
+    daemon = holder.unit("route", "MainPID")
+    holder.run(f"touch /run/java && kill -KILL {daemon}")
+    wait_until(lambda: holder.unit("route", "MainPID") not in (daemon, "0"), "the supervisor to start it again")
+    settle(hosts, ROUTE)
+    other.run("dlockctl service move route")
+    assert settle(hosts, ROUTE)[0] is heir
+    all_is_well(hosts)
+
+
+def test_the_stop_command_of_a_daemon_that_remains_must_succeed(labs):
+    _, hosts = service_hosts(labs)
+    write_units(hosts, route=DAEMON_UNIT)
+    add(hosts, ROUTE)
+    with Watcher(hosts, ROUTE) as watcher:
+        watcher.compares = False
+        play(watcher, [a_failed_stop_of_a_daemon_keeps_the_lock, a_crash_or_the_status_143_is_no_failed_stop], hosts)
+
+
 def fill_disk(host):
     host.run("redis-cli set unsaved 1 && ! cp /dev/zero /var/lib/redis/filler")
 

@@ -96,6 +96,17 @@ TEST(a_standby_stops_what_runs_and_resets_what_has_failed)
         ck_assert_str_eq(fake_actions(), "reset " APP ", stop srv.mount");
 }
 
+TEST(no_unit_is_reset_while_the_hold_is_stopping)
+{
+        change(HOLD, UNIT_STOPPING);
+        change(APP, UNIT_FAILED);
+        (void)look_after(0);
+        ck_assert_str_eq(fake_actions(), "");
+        change(HOLD, UNIT_STARTING);
+        (void)look_after(100);
+        ck_assert_str_eq(fake_actions(), "reset " APP);
+}
+
 TEST(a_standby_tries_to_unmount_its_busy_disks_once_a_second)
 {
         fake_set(HOLD, "PropagatesStopTo", APP " srv.mount opt.mount");
@@ -110,7 +121,7 @@ TEST(a_standby_tries_to_unmount_its_busy_disks_once_a_second)
 TEST(a_standby_reports_a_late_or_failed_stop_but_resets_a_failed_start_and_its_address)
 {
         fake_set(APP, "Service.RemainAfterExit", "1");
-        fake_set(APP, "Service.ExecStop", "/bin/undo");
+        fake_set(APP, "Service.ExecStop", "0");
         change(APP, UNIT_ACTIVE);
         change(APP, UNIT_STOPPING);
         ck_assert_str_eq(look_after(100), "starting; late=" APP);

@@ -131,7 +131,7 @@ TEST(the_hold_waits_for_its_disks_even_after_the_lease_and_names_a_busy_mount_fi
         fake_set(HOLD, "PropagatesStopTo", "dlock-disk@app.service srv.mount");
         fake_set(disk, "ActiveState", "deactivating");
         fake_set(disk, "Service.RemainAfterExit", "1");
-        fake_set(disk, "Service.ExecStop", "dlock-disk");
+        fake_set(disk, "Service.ExecStop", "0");
         fake_set("srv.mount", "ActiveState", "active");
         ck_assert(look() && bound_first_alive(&bound, true) == unit("srv.mount"));
         fake_set("srv.mount", "ActiveState", "inactive");
@@ -158,7 +158,7 @@ static void make_oneshot(void)
 {
         fake_set(APP, "Service.Type", "oneshot");
         fake_set(APP, "Service.RemainAfterExit", "1");
-        fake_set(APP, "Service.ExecStop", "/bin/undo");
+        fake_set(APP, "Service.ExecStop", "0");
         fake_set(APP, "SubState", "exited");
 }
 
@@ -181,6 +181,44 @@ TEST(a_unit_whose_stop_has_failed_stays_alive)
         ck_assert(look() && bound.shuts_down);
         fake_set(APP, "ActiveState", "inactive");
         ck_assert(look() && !bound_first_alive(&bound, true));
+}
+
+/* V10. The values are those of systemd 252 and 257: see system/test_service_stops.py. ExecMainCode is 1 after an exit,
+ * and 2 after a signal. */
+TEST(only_a_failed_stop_command_keeps_a_unit_with_a_daemon_alive)
+{
+        static const struct {
+                const char *result, *main_code, *main_status, *stop, *stop_post;
+                bool has_failed;
+        } ends[] = {
+                { "exit-code", "2", "15", "0 1", "", true }, /* the second command fails, and SIGTERM ends the daemon */
+                { "exit-code", "2", "15", "0 0", "", true }, /* the same after a daemon-reload */
+                { "exit-code", "1", "143", "1", "", true },  /* the daemon exits on SIGTERM, as Java does */
+                { "exit-code", "1", "143", "0", "1", true }, /* ExecStopPost= fails */
+                { "exit-code", "2", "9", "1", "", true },    /* the daemon needs SIGKILL */
+                { "timeout", "2", "15", "15", "", true },    /* the command hangs */
+                { "exit-code", "1", "143", "0", "0", false }, /* only the daemon's status counts as a failure */
+                { "exit-code", "1", "1", "0", "0", false },   /* the daemon fails */
+                { "signal", "2", "9", "0", "", false },       /* somebody kills it */
+                { "timeout", "2", "9", "0", "", false },      /* it ignores SIGTERM */
+                { "timeout", "2", "15", "0", "", false },     /* RuntimeMaxSec= */
+        };
+
+        fake_set(APP, "Service.RemainAfterExit", "1");
+        for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+                fake_set(APP, "ActiveState", "inactive");
+                ck_assert(look() && !bound_first_alive(&bound, true));
+                fake_set(APP, "ActiveState", "failed");
+                fake_set(APP, "Service.Result", ends[i].result);
+                fake_set(APP, "Service.ExecMainCode", ends[i].main_code);
+                fake_set(APP, "Service.ExecMainStatus", ends[i].main_status);
+                fake_set(APP, "Service.ExecStop", ends[i].stop);
+                fake_set(APP, "Service.ExecStopPost", ends[i].stop_post);
+                ck_assert_msg(look() && !bound_first_alive(&bound, true) != ends[i].has_failed, "row %zu", i);
+                fake_set(APP, "Service.ExecStop", "0");
+                fake_set(APP, "Service.ExecStopPost", "");
+                ck_assert_msg(look() && !bound_first_alive(&bound, true) != ends[i].has_failed, "row %zu, reloaded", i);
+        }
 }
 
 TEST(umount_is_spared_but_mount_is_not_and_the_hold_never_abandons_a_mount)
