@@ -17,6 +17,19 @@
 #include "base/phrase.h"
 #include "disk.h"
 
+/* Returns the field of mountinfo that begins at "text". The kernel writes a space, a backslash and some other bytes as
+ * three octal digits, such as "\040". */
+static const char *decode_field(const char *text)
+{
+        char *field = phrase("%.*s", (int)strcspn(text, " "), text);
+
+        for (char *at = field; (at = strchr(at, '\\')) && strlen(at) >= 4; at++) {
+                *at = (char)strtol(phrase("%.3s", at + 1), NULL, 8);
+                memmove(at + 1, at + 4, strlen(at + 4) + 1);
+        }
+        return field;
+}
+
 /* Returns the ids of the file system's mounts that the process pid can see, such as " 31  58 ". Each id has a space on
  * both sides, so that strstr can find it. A mount belongs to the file system if its device number is system->number.
  *
@@ -39,8 +52,7 @@ static char *list_mounts(struct file_system *system, pid_t pid, const char *devi
                 if (sscanf(line, "%15s %*s %31s", id, number) != 2)
                         continue;
                 if (source && !strstr(*seen, phrase(" %s ", number))) {
-                        source += strlen(" - btrfs ");
-                        if (disk_is_same(device, phrase("%.*s", (int)strcspn(source, " "), source)))
+                        if (disk_is_same(device, decode_field(source + strlen(" - btrfs "))))
                                 system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
                         phrase_add(seen, " %s ", number);
                 }

@@ -7,6 +7,8 @@ extern struct systemd fake_systemd;
 
 /* A list has spaces between its items. A property that is not set is "". */
 void fake_set(const char *unit, const char *property, const char *value);
+/* For a value whose spaces stay. */
+void fake_set_text(const char *unit, const char *property, const char *text);
 void fake_set_time(const char *unit, const char *property, uint64_t ms);
 /* A question for this property gets no answer. */
 void fake_silence(const char *unit, const char *property, bool is_silent);

@@ -33,7 +33,7 @@ static const char *write_unit(const char *source)
 {
         int fd = memfd_create("unit", 0);
 
-        ck_assert(dprintf(fd, "[Mount]\n#What=/dev/old\nWhat=%s\n", source) > 0);
+        ck_assert(dprintf(fd, "[Mount]\n#What=/dev/old\nWhat=%s \n", source) > 0);
         return phrase("/proc/self/fd/%d", fd);
 }
 
@@ -48,14 +48,14 @@ TEST(a_helper_is_known_by_the_order_that_its_mount_states)
 
 TEST(a_device_that_the_host_mounts_at_boot_is_no_shared_disk)
 {
-        const char *device = phrase("/tmp/dlock-device-%d", getpid());
+        const char *device = phrase("/tmp/dlock device %d", getpid());
         bool by_hand, at_boot, from_ours, in_group, as_configured, on_top;
 
         /* No driver has this number. */
         if (mknod(device, S_IFBLK | 0600, makedev(0, 1)) < 0)
                 SKIP("it needs root");
-        fake_set("srv.mount", "Mount.What", device);
-        fake_set("pool.mount", "Mount.What", device);
+        fake_set_text("srv.mount", "Mount.What", device);
+        fake_set_text("pool.mount", "Mount.What", device);
         fake_unit("pool.mount")->phase = UNIT_ACTIVE;
         by_hand = is_guarded_with("WantedBy", "");
         at_boot = is_guarded_with("RequiredBy", "local-fs.target");
