@@ -6,10 +6,14 @@ import subprocess
 from nodes import DLOCKCTL, DLOCKD, PATIENCE
 
 
+def inherited_variables():
+    """MUTATION turns a planted bug on."""
+    return {name: os.environ[name] for name in ("PATH", "MUTATION") if name in os.environ}
+
+
 def variables_of(cluster, home, server=None):
-    """A client gets its own home, so that the real one learns of no test cluster. MUTATION turns a planted bug on."""
-    inherited = {name: os.environ[name] for name in ("PATH", "MUTATION") if name in os.environ}
-    return {**inherited, "HOME": str(home), "DLOCK_SERVER": server or cluster.nodes[-1].address}
+    """A client gets its own home, so that the real one learns of no test cluster."""
+    return {**inherited_variables(), "HOME": str(home), "DLOCK_SERVER": server or cluster.nodes[-1].address}
 
 
 def tool(cluster, *arguments, server=None, user=None, **environment):

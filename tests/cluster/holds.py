@@ -1,11 +1,18 @@
 """A dlockctl hold in the background."""
+import contextlib
+import os
+import pathlib
 import select
 import socket
 import subprocess
 import time
 
-from nodes import DLOCKCTL, PATIENCE
-from runs import environment_of
+from nodes import DLOCKCTL, PATIENCE, Cluster
+from outcomes import Skipped
+from runs import CGROUPS, environment_of
+from slow_bus import SlowBus
+
+HOLD, APP = "dlock-hold@job.service", "job.service"
 
 
 class Hold:
@@ -56,3 +63,26 @@ class Hold:
             self.process.send_signal(number)
         out, error = self.process.communicate(timeout=PATIENCE)
         return self.process.returncode, out, error
+
+
+@contextlib.contextmanager
+def added_service(*options):
+    """(cluster, bus, hold, the service's process). As in "service add", the service is bound only after the grant. From then on the bus is silent."""
+    root = next((root for root in CGROUPS if os.access(f"{root}/cgroup.procs", os.W_OK)), None)
+    if not root:
+        raise Skipped("it needs the right to make a cgroup")
+    cgroup = pathlib.Path(root, f"dlock-test-{os.getpid()}-{time.monotonic_ns()}")
+    with Cluster(followers=0) as cluster, contextlib.ExitStack() as stack:
+        cgroup.mkdir()
+        stack.callback(cgroup.rmdir)
+        app = stack.enter_context(subprocess.Popen(["sleep", "600"]))
+        stack.callback(app.kill)
+        (cgroup / "cgroup.procs").write_text(str(app.pid))
+        bus = SlowBus(cluster.directory / "bus")
+        bus.properties = {(HOLD, "ActiveState"): "activating", (APP, "ActiveState"): "active", (APP, "ControlGroup"): f"/{cgroup.name}"}
+        environment = environment_of(cluster, DBUS_SYSTEM_BUS_ADDRESS=bus.address, SERVICE="--ttl 10s", RUNTIME_DIRECTORY=str(cluster.directory))
+        hold = stack.enter_context(Hold(cluster, "--unit", HOLD, *options, "job", notifies=True, environment=environment))
+        hold.wait_for("READY")
+        bus.is_awake.clear()
+        bus.properties |= {(HOLD, "ActiveState"): "deactivating", (HOLD, "PropagatesStopTo"): APP}
+        yield cluster, bus, hold, app

@@ -1,4 +1,4 @@
-"""Do the tests with real daemons find every bug of the tables in programs/? find_in_programs.py BUILD
+"""Do the tests with real daemons find every bug of the tables in programs/? find_in_programs.py BUILD [NAME...]
 
 The description of a bug names its test, as in "(test_a_survivor_recovers)". That test gets the one program that has
 the bug. It must pass with the bug off, and fail with it.
@@ -14,6 +14,8 @@ import tempfile
 import plant
 
 HERE = pathlib.Path(__file__).resolve().parent
+# The first beginning that fits the bug's file names its program.
+PROGRAMS = {"src/dlockctl/": "dlockctl", "src/service/main_check.c": "dlock-check", "src/service/": "dlock-disk", "src/": "dlockd"}
 
 
 def passes(program, test, name):
@@ -27,7 +29,7 @@ def passes(program, test, name):
 
 
 def judge(mutation):
-    program = "dlockctl" if "/dlockctl/" in mutation.places[0].file else "dlockd"
+    program = next(program for beginning, program in PROGRAMS.items() if mutation.places[0].file.startswith(beginning))
     test = re.search(r"\((test_\w+)\)", mutation.what)[1]
     if not passes(program, test, ""):
         return "FAILS WITHOUT THE BUG"
@@ -35,7 +37,7 @@ def judge(mutation):
 
 
 def main():
-    mutations = plant.read(sorted(HERE.glob("programs/*.txt")))
+    mutations = [each for each in plant.read(sorted(HERE.glob("programs/*.txt"))) if each.name in sys.argv[2:] or not sys.argv[2:]]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         for mutation, result in zip(mutations, pool.map(judge, mutations)):

@@ -10,18 +10,16 @@ import subprocess
 import time
 
 from commands import tool
-from holds import Hold
+from holds import APP, Hold, added_service
 from kinds import needs_root, takes_long
 from memory import is_sanitized
 from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster, wait_until
-from outcomes import Skipped
-from runs import CGROUPS, LOST, UNKNOWN, Run, environment_of, keeps, now_ns, owner
+from runs import LOST, UNKNOWN, Run, environment_of, keeps, now_ns, owner
 from slow_bus import SlowBus
 
 DEAF = ("sh", "-c", 'trap "" TERM; echo $$ >"$PIDS"; exec sleep 600')
 # The work would outlast the test if it got its whole time to stop.
 LONG_STOP = ("--ttl", "1h", "--kill-after", "10min", "--lock-delay", "1s")
-HOLD, APP = "dlock-hold@job.service", "job.service"
 
 
 def break_now(cluster, lock="job"):
@@ -129,29 +127,6 @@ def test_a_run_that_cannot_open_files_kills_all_that_its_command_has_started():
 
 
 # --- a slow bus (V8, V21) ---
-
-
-@contextlib.contextmanager
-def added_service(*options):
-    """(cluster, bus, hold, the service's process). As in "service add", the service is bound only after the grant. From then on the bus is silent."""
-    root = next((root for root in CGROUPS if os.access(f"{root}/cgroup.procs", os.W_OK)), None)
-    if not root:
-        raise Skipped("it needs the right to make a cgroup")
-    cgroup = pathlib.Path(root, f"dlock-test-{os.getpid()}-{time.monotonic_ns()}")
-    with Cluster(followers=0) as cluster, contextlib.ExitStack() as stack:
-        cgroup.mkdir()
-        stack.callback(cgroup.rmdir)
-        app = stack.enter_context(subprocess.Popen(["sleep", "600"]))
-        stack.callback(app.kill)
-        (cgroup / "cgroup.procs").write_text(str(app.pid))
-        bus = SlowBus(cluster.directory / "bus")
-        bus.properties = {(HOLD, "ActiveState"): "activating", (APP, "ActiveState"): "active", (APP, "ControlGroup"): f"/{cgroup.name}"}
-        environment = environment_of(cluster, DBUS_SYSTEM_BUS_ADDRESS=bus.address, SERVICE="--ttl 10s", RUNTIME_DIRECTORY=str(cluster.directory))
-        hold = stack.enter_context(Hold(cluster, "--unit", HOLD, *options, "job", notifies=True, environment=environment))
-        hold.wait_for("READY")
-        bus.is_awake.clear()
-        bus.properties |= {(HOLD, "ActiveState"): "deactivating", (HOLD, "PropagatesStopTo"): APP}
-        yield cluster, bus, hold, app
 
 
 @needs_root
