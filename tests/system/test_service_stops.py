@@ -10,6 +10,7 @@ from services import (
     UNITS,
     WITH_WEB,
     add,
+    apt_upgrade,
     forgive,
     holds_for,
     is_calm,
@@ -382,3 +383,24 @@ def test_services_of_version_1_2_get_the_new_hold_without_a_restart(labs):
 
 
 test_services_of_version_1_2_get_the_new_hold_without_a_restart.takes_long = True
+
+
+def test_an_upgrade_says_that_a_hold_keeps_its_old_program(labs):
+    """Only the new process gets the wrong server, because a drop-in applies to commands that start later."""
+    def runs_old_program():
+        return "(deleted)" in holder.out(f"readlink /proc/{holder.unit(ROUTE.hold, 'MainPID')}/exe")
+
+    _, hosts = service_hosts(labs)
+    write_units(hosts, route=ROUTE_UNIT)
+    add(hosts, ROUTE)
+    holder, drop_in = hosts[0], f"{UNITS}/{ROUTE.hold}.d/wrong.conf"
+    before = holder.unit("route", "InvocationID")
+    holder.write(drop_in, "[Service]\nEnvironment=OPTIONS=--server=/nowhere\n")
+    holder.run("mkdir /var/tmp/new")
+    holder.push(*debs(names=["dlockctl"]), "/var/tmp/new/dlockctl_new.deb")
+    said = apt_upgrade(holder, "dlockctl", directory="/var/tmp/new")
+    assert runs_old_program() and "correct that" not in said, said
+    (command,) = quoted(said, f"{ROUTE.hold} still runs the old dlockctl")
+    holder.run(f"rm {drop_in} && systemctl daemon-reload && {command}")
+    assert not runs_old_program() and holder.unit("route", "InvocationID") == before
+    all_is_well(hosts)

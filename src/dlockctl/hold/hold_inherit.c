@@ -108,8 +108,8 @@ static int appoint_heir(const struct hold *hold, int pipe)
         if (read(pipe, &heir, sizeof(heir)) > 0 && notify(hold->systemd, "MAINPID=%d", (int)heir) &&
             read(pipe, &heir, sizeof(heir)) > 0)
                 return 0;
-        return tool_fail(LEASE_EXIT_UNKNOWN, "%s: cannot take the lease over, so the old process keeps it",
-                         hold->label);
+        /* Not LEASE_EXIT_UNKNOWN: SuccessExitStatus= of the hold unit has that, and also applies to ExecReload=. */
+        return tool_fail(LEASE_EXIT_FAILED, "%s: cannot take the lease over, so the old process keeps it", hold->label);
 }
 
 int hold_inherit(struct hold *hold)

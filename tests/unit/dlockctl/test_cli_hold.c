@@ -144,7 +144,7 @@ TEST(a_reload_that_cannot_renew_the_lease_leaves_the_old_process_alone)
         if (getpid() != self)
                 _exit(0);
         ck_assert(kill(old, SIGUSR1) == 0 && waitpid(old, &status, 0) == old);
-        ck_assert(code == LEASE_EXIT_UNKNOWN && WTERMSIG(status) == SIGUSR1);
+        ck_assert(code == LEASE_EXIT_FAILED && WTERMSIG(status) == SIGUSR1);
 }
 
 TEST(a_service_that_runs_goes_only_to_a_healthy_host)
