@@ -7,7 +7,7 @@ import subprocess
 from asking import give_back, shown, take, wait_for_queue
 from commands import tool
 from nodes import PATIENCE, ROOT, Cluster, for_seconds, wait_until
-from runs import below, environment_of, keeps, now_ns, owner
+from runs import below, environment_of, keeps, now_ns, owner, state_of
 
 
 class Script:
@@ -107,6 +107,19 @@ def test_an_unlock_that_failed_does_not_excuse_a_later_release():
         with Script(cluster, '"$DLOCKCTL" unlock job') as other:
             assert other.finish()[0] == 0
         assert script.finish()[0] == -signal.SIGTERM
+
+
+def test_the_keeper_sleeps_again_after_each_kind_of_event():
+    """A process that spins is never asleep. The script announces a release that fails, and then releases one of its locks."""
+    text = """token=$("$DLOCKCTL" lock -q --hold-for $$ --ttl 1h job other); echo; read line
+              "$DLOCKCTL" --server "$D/none.sock" --timeout 100ms unlock --token $token job; echo; read line
+              "$DLOCKCTL" unlock other; read line"""
+    with Cluster(followers=0) as cluster, Script(cluster, text) as script:
+        for _ in range(3):
+            script.line()
+            keeper = wait_until(lambda: script.keepers()[1:], "the keeper runs")[0]
+            wait_until(lambda keeper=keeper: all(state_of(keeper) == "S" for _ in range(100)), "the keeper sleeps", PATIENCE / 3)
+            print(file=script.process.stdin, flush=True)
 
 
 def test_a_refused_copy_of_the_script_in_the_guide_releases_nothing():
