@@ -1,9 +1,11 @@
-"""What `make long` remembers, and what the plans do with skipped tests. A Makefile with cheap targets stands in for the real one."""
+"""What `make long` remembers, and what the plans do with skipped tests. A Makefile with cheap targets stands in for the real one.
+
+These tests need git, and only `make long` runs them.
+"""
 import contextlib
 import os
 import pathlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -14,7 +16,6 @@ from nodes import PATIENCE, ROOT, wait_until
 
 sys.path.append(str(ROOT / "tests"))
 import plans
-from outcomes import Skipped
 
 RUNNER = "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "steps.py", "time_limit.py"
 # Each target notes that it ran. Then it runs the script of its name in build, if there is one.
@@ -27,6 +28,7 @@ Makefile: ;
 FILES = {"Makefile": MAKEFILE, ".gitignore": "/build/\n__pycache__/\n", "README.md": "", "CHANGELOG": "", "src/a.c": "", "src/README.md": "",
          "packaging/man/dlock-jobs.7.md": "", "packaging/man/dlockctl.1": ""}
 HOSTS = ["system", "system trixie"]
+STEPS = len(plans.steps_of(plans.long()))
 # What the two runners import, without daemons or hosts.
 STAND_INS = {
     "wire.py": f"PATIENCE = {PATIENCE}", "dlock.py": "def debs(): pass", "lab.py": "Lab = None", "layer.py": "", "lived_in.py": "apply = None",
@@ -105,22 +107,22 @@ class Tree:
 
 @contextlib.contextmanager
 def scratch_tree():
-    if not shutil.which("git"):
-        raise Skipped("it needs git")
     with tempfile.TemporaryDirectory() as root:
         yield Tree(pathlib.Path(root))
 
 
+@takes_long
 def test_a_second_run_does_only_what_has_not_passed():
     with scratch_tree() as tree:
         tree.write("build/lto.sh", "false")
-        assert "lto" in tree.run(status=1) and "\n21 of 22 steps have passed" in tree.said, tree.said
-        assert tree.run(status=1) == ["lto"] and tree.said.count("left out") == 21, tree.said
+        assert "lto" in tree.run(status=1) and f"\n{STEPS - 1} of {STEPS} steps have passed" in tree.said, tree.said
+        assert tree.run(status=1) == ["lto"] and tree.said.count("left out") == STEPS - 1, tree.said
         tree.write("build/lto.sh", "true")
         assert tree.run() == ["lto"]
-        assert tree.run() == [] and "\n22 of 22 steps have passed" in tree.said, tree.said
+        assert tree.run() == [] and f"\n{STEPS} of {STEPS} steps have passed" in tree.said, tree.said
 
 
+@takes_long
 def test_each_change_of_the_source_counts_although_it_is_not_committed():
     with scratch_tree() as tree:
         source = tree.root / "src/a.c"
@@ -133,6 +135,7 @@ def test_each_change_of_the_source_counts_although_it_is_not_committed():
         assert tree.run(STEPS="link-time") == []
 
 
+@takes_long
 def test_a_step_that_clones_the_last_commit_runs_again_after_a_commit():
     with scratch_tree() as tree:
         tree.write("src/a.c")
@@ -143,6 +146,7 @@ def test_a_step_that_clones_the_last_commit_runs_again_after_a_commit():
         assert tree.run() == []
 
 
+@takes_long
 def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
     of_manual = {"cluster", "system", "packages", "vm"}
     with scratch_tree() as tree:
@@ -157,11 +161,13 @@ def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
             assert {line.split()[0] for line in tree.run()} == targets, document
 
 
+@takes_long
 def test_each_document_that_a_step_names_exists():
     for step in plans.steps_of(plans.long()):
         assert all(any(ROOT.glob(pattern)) for pattern in step.documents), step
 
 
+@takes_long
 def test_a_step_during_which_the_source_changed_is_not_remembered():
     with scratch_tree() as tree:
         tree.write("build/lto.sh", "echo changed > src/a.c")
@@ -175,6 +181,7 @@ def is_sleep(comm):
     return comm and pathlib.Path(comm).read_text(encoding="utf-8") == "sleep\n"
 
 
+@takes_long
 def test_an_interrupted_run_resumes_with_the_step_that_was_running():
     with scratch_tree() as tree:
         for number in signal.SIGINT, signal.SIGKILL:
@@ -190,9 +197,10 @@ def test_an_interrupted_run_resumes_with_the_step_that_was_running():
             before = tree.ran()
             assert process.returncode and before[-1] == "lto", before
             tree.write("build/lto.sh", "true")
-            assert tree.run()[0] == "lto" and "\n22 of 22 steps have passed" in tree.said, tree.said
+            assert tree.run()[0] == "lto" and f"\n{STEPS} of {STEPS} steps have passed" in tree.said, tree.said
 
 
+@takes_long
 def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
     """The real files read these variables, so they are copied too."""
     with scratch_tree() as tree:
@@ -206,6 +214,7 @@ def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
         assert tree.run(STEPS="hosts", TERM="dumb", SLACK="") == []
 
 
+@takes_long
 def test_a_part_does_not_count_as_the_whole_step():
     with scratch_tree() as tree:
         assert tree.run(PART="3/8") == [f"{target} 3/8" for target in HOSTS]
@@ -280,6 +289,7 @@ def test_a_test_during_which_its_source_or_document_changed_is_not_remembered():
         assert runner.run() == {"opens"}
 
 
+@takes_long
 def test_a_whole_run_leaves_out_the_tests_that_passed_in_a_part():
     with scratch_tree() as tree:
         runner = Runner(tree, "system", "hosts on Debian 12")
@@ -288,6 +298,7 @@ def test_a_whole_run_leaves_out_the_tests_that_passed_in_a_part():
         assert runner.run() == SAMPLE_NAMES - {name}
 
 
+@takes_long
 def test_a_wrong_part_gets_one_line():
     with scratch_tree() as tree:
         for part in "0/8", "9/8", "3", "1/4", "x", "1,/8":
@@ -301,6 +312,7 @@ def booted_tests(*words, part=""):
                                    text=True, timeout=PATIENCE).splitlines()
 
 
+@takes_long
 def test_ci_and_the_eight_parts_run_each_booted_test_once():
     smoke = re.search(r"^SMOKE_TESTS := (.*)", (ROOT / "tests/system/system.mk").read_text(), re.M)[1].split()
     eighths = [booted_tests(*(f"-{word}" for word in smoke), part=f"{number}/8") for number in range(1, 9)]
@@ -308,6 +320,7 @@ def test_ci_and_the_eight_parts_run_each_booted_test_once():
     assert max(map(len, eighths)) - min(map(len, eighths)) <= 1
 
 
+@takes_long
 def test_a_skipped_test_is_a_failure_unless_another_step_runs_it():
     skip = "echo 'skipped  unit_a: b: it needs root'; echo 'unit_a: 2 passed, 0 failed, 1 skipped'"
     with scratch_tree() as tree:
