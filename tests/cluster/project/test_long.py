@@ -333,3 +333,16 @@ def test_a_skipped_test_is_a_failure_unless_another_step_runs_it():
         tree.run("ci", STEPS="make test", status=1)
         assert tree.said.endswith("  make test: skipped  unit_a: b: it needs root\n2 passed, 1 failed\n"), tree.said
         assert tree.run(STEPS="link-time", status=1) == tree.run(STEPS="link-time", status=1) == ["lto"]
+
+
+@takes_long
+def test_only_make_test_uses_the_python_of_the_user():
+    with scratch_tree() as tree:
+        tree.write("build/own/python3", "#!/bin/sh\necho own\n")
+        (tree.root / "build/own/python3").chmod(0o755)
+        for target in "unit", "test", "lto":
+            tree.write(f"build/{target}.sh", "python3 -c 'import os, sys; print(sys.executable, os.environ.get(\"PYTHONPATH\"))' >> build/ran")
+        own = {"PATH": f"{tree.root}/build/own:{os.environ['PATH']}", "PYTHONPATH": "/nowhere"}
+        assert tree.run("test", STEPS="unit tests", **own) == ["unit", "own"]
+        assert tree.run("ci", STEPS="make test", **own) == ["test", "/usr/bin/python3 None"]
+        assert tree.run("long", STEPS="link-time", **own) == ["lto", "/usr/bin/python3 None"]
