@@ -328,8 +328,8 @@ def test_a_skipped_test_is_a_failure_unless_another_step_runs_it():
             tree.write(f"build/{target}.sh", skip)
         tree.run("test", STEPS="unit tests")
         assert "skipped  unit_a: b: it needs root\n" in tree.said and tree.said.endswith("\n2 passed, 0 failed, 1 skipped\n"), tree.said
-        tree.run("ci", STEPS="README")
-        assert tree.said.endswith("\n2 passed, 0 failed\n"), tree.said
+        tree.run(STEPS="newcomer on Debian 13")
+        assert tree.said.endswith("\n2 passed, 0 failed, 1 skipped\n"), tree.said
         tree.run("ci", STEPS="make test", status=1)
         assert tree.said.endswith("  make test: skipped  unit_a: b: it needs root\n2 passed, 1 failed\n"), tree.said
         assert tree.run(STEPS="link-time", status=1) == tree.run(STEPS="link-time", status=1) == ["lto"]
