@@ -142,13 +142,14 @@ def measure(kind: type, count: int) -> None:
 
 
 def main() -> None:
+    items_max = int(sys.argv[1]) if len(sys.argv) > 1 else sys.maxsize
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     print("| items | processor time to add one, us | to remove one, us | memory of the leader for one, bytes | for all, MiB | afterwards, MiB |\n"
           "|---|---|---|---|---|---|")
     for kind in (Locks, Sessions, Clients, Waiters, Results):
         for factor in (1, 10):
-            measure(kind, factor * kind.COUNT)
+            measure(kind, min(factor * kind.COUNT, items_max))
 
 
 if __name__ == "__main__":

@@ -39,7 +39,7 @@ def take_picture(labs):
         web3.start("dlockctl run --wait deploy -- true")
         for text in ("wanted by root@web3", "backup", "running", "The cluster is healthy"):
             page.wait_for("body", text)
-        page.picture(ROOT / "packaging/dashboard.png")
+        page.picture(ROOT / os.environ.get("PICTURE", "packaging/dashboard.png"))
 
 
 if __name__ == "__main__":
