@@ -50,7 +50,9 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         host = Host(cluster)
         status, journal, (to, subject, *lines) = host.run("backup", "seq 99; echo no space >&2; exit 119")
         assert (status, to, subject) == (119, "ann", f"backup failed on {os.uname().nodename} with status 119")
-        assert lines == [*map(str, range(51, 100)), "no space"] and journal.decode().splitlines() == [*map(str, range(1, 100)), "no space"]
+        printed = journal.decode().splitlines()
+        printed.remove("dlockctl: backup failed with status 119")
+        assert lines == [*map(str, range(51, 100)), "no space"] and printed == [*map(str, range(1, 100)), "no space"]
         assert host.run("backup", "false")[::2] == (0, [])
         assert host.run("fine", "echo done") == (0, b"done\n", [])
         assert host.run("unwanted", "false", MAILTO="")[::2] == host.run("cron", "false", DLOCK_JOB_UNIT=None)[::2] == (1, [])
@@ -70,11 +72,19 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         assert b"no output is mailed\nran\n" in host.run("alone", "echo ran")[1]
 
 
+def test_the_journal_says_that_a_run_has_failed():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        assert host.run("backup", "exit 3", MAILTO="")[:2] == (3, b"dlockctl: backup failed with status 3\n")
+        assert b"failed" not in host.run("backup", "exit 3", MAILTO="")[1], "a skip is no failure"
+        assert host.run("cron", "exit 3", DLOCK_JOB_UNIT=None)[:2] == (3, b""), "cron would mail this line"
+
+
 @takes_long
 def test_a_mailer_that_hangs_changes_no_result_and_keeps_no_lock():
     with Cluster(followers=0) as cluster:
         start = Host(cluster, "echo hangs; trap '' TERM; exec sleep 600").start("backup", "exit 3")
-        assert start.stdout.readline() == b"hangs\n"
+        assert b"hangs\n" in start.stdout
         begin = time.monotonic()
         assert tool(cluster, "check", "backup")[0] == 1 and "failed, status 3" in tool(cluster, "jobs")[1]
         assert b"was not mailed to ann" in start.communicate(timeout=PATIENCE)[0] and start.returncode == 3
