@@ -5,36 +5,53 @@
 #include <spawn.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include "base/os/child.h"
 #include "base/phrase.h"
 #include "dlockctl/host/host.h"
 #include "dlockctl/unit_status.h"
 
-/* The script waits 2 seconds for the end of the output, and 9 for sendmail. */
-#define SCRIPT_MS 12000
+/* The script waits 2 seconds for the end of each stream, and 26 for sendmail. */
+#define SCRIPT_MS 31000
+
+/* Two streams that lead to one file share a pipe, which keeps their lines in order. */
+static bool are_streams_apart(void)
+{
+        struct stat output, errors;
+
+        return fstat(STDOUT_FILENO, &output) == 0 && fstat(STDERR_FILENO, &errors) == 0 &&
+               (output.st_dev != errors.st_dev || output.st_ino != errors.st_ino);
+}
+
+static const char *describe_descriptor(int fd)
+{
+        return phrase("/proc/%d/fd/%d", getpid(), fd);
+}
 
 struct mail mail_open(void)
 {
         const char *to = getenv("MAILTO") ?: "";
-        int output[2], ends[2], r;
+        int output[2], errors[2], ends[2], r;
 
         if (!unit_status_is_job() || !to[strspn(to, " \t")] || pipe2(output, O_CLOEXEC) < 0 ||
-            socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
-                return (struct mail){ -1, -1 };
-        r = child_wait(child_start((const char *[]){ host_helper("job-mail"), NULL },
-                                   (int[]){ output[0], STDOUT_FILENO, ends[1] }, POSIX_SPAWN_SETSID));
+            pipe2(errors, O_CLOEXEC) < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+                return (struct mail){ -1, -1, -1 };
+        r = child_wait(child_start((const char *[]){ host_helper("job-mail"), describe_descriptor(output[0]),
+                                                     describe_descriptor(errors[0]), NULL },
+                                   (int[]){ ends[1], STDOUT_FILENO, STDERR_FILENO }, POSIX_SPAWN_SETSID));
         (void)close(output[0]);
+        (void)close(errors[0]);
         (void)close(ends[1]);
         if (r != 0)
                 tool_warn("%s cannot be run, so no output is mailed", host_helper("job-mail"));
-        return r == 0 ? (struct mail){ output[1], ends[0] } : (struct mail){ -1, -1 };
+        return r == 0 ? (struct mail){ output[1], errors[1], ends[0] } : (struct mail){ -1, -1, -1 };
 }
 
 void mail_take_output(const struct mail *mail)
 {
+        (void)dup2(are_streams_apart() ? mail->errors : mail->output, STDERR_FILENO);
         (void)dup2(mail->output, STDOUT_FILENO);
-        (void)dup2(mail->output, STDERR_FILENO);
 }
 
 void mail_close(const struct mail *mail, const char *job, int status)
@@ -42,6 +59,7 @@ void mail_close(const struct mail *mail, const char *job, int status)
         const char *subject = status ? phrase("%s failed on %s with status %d\n", job, host_own_name(), status) : "";
 
         (void)close(mail->output);
+        (void)close(mail->errors);
         (void)send(mail->socket, subject, strlen(subject), MSG_NOSIGNAL);
         if (shutdown(mail->socket, SHUT_WR) == 0)
                 (void)poll(&(struct pollfd){ .fd = mail->socket, .events = POLLIN }, 1, SCRIPT_MS);

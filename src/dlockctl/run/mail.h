@@ -1,13 +1,13 @@
-/* mail.h - mails the end of a failed run's output to $MAILTO, for a job of "dlockctl job add" (L19).
+/* mail.h - mails the end of a failed run's output to $MAILTO, for a job with a timer (L19).
  *
  * The script job-mail copies the output to the journal, and keeps its end. Like dlockctl, it runs as the job's user.
  * A program of root could read the journal instead, but would get the job's variables, such as LD_LIBRARY_PATH. */
 #pragma once
 
-/* Both are -1 if no mail is wanted, or the script cannot be started. */
+/* All are -1 if no mail is wanted, or the script cannot be started. */
 struct mail {
-        int output; /* the pipe to the script */
-        int socket; /* takes the subject, and closes when the script ends */
+        int output, errors; /* the pipes to the script */
+        int socket;         /* takes the subject, and closes when the script ends */
 };
 
 /* Call it before this process adopts orphans, so that the script does not count as a part of the command. */

@@ -27,12 +27,12 @@ class Host:
         (self.helpers / "alarm-mail").write_text(f"#!/bin/sh\n{mailer}\n")
         (self.helpers / "alarm-mail").chmod(0o755)
 
-    def start(self, name, line, *options, **variables):
+    def start(self, name, line, *options, errors=subprocess.STDOUT, **variables):
         """As systemd does it."""
         variables = {"DLOCK_JOB_UNIT": "1", "MAILTO": "ann"} | variables
         environment = {name: value for name, value in environment_of(self.cluster, **variables).items() if value is not None}
         return subprocess.Popen(["sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh", self.program, "run", "--at=@yearly", *options, name, "sh", "-c", line],
-                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment)
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, env=environment)
 
     def run(self, *words, **variables):
         """The status, the journal, and the lines of the mail."""
@@ -72,6 +72,14 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         assert b"no output is mailed\nran\n" in host.run("alone", "echo ran")[1]
 
 
+def test_output_and_errors_stay_apart_if_they_lead_to_different_files():
+    with Cluster(followers=0) as cluster, open(cluster.directory / "errors", "w+b") as errors:
+        _, output, mail = Host(cluster, f"{RECORD}; echo accepted").run("backup", "echo rows; echo no space >&2; false", errors=errors)
+        errors.seek(0)
+        assert output == b"rows\n" and sorted(errors) == [b"accepted\n", b"dlockctl: backup failed with status 1\n", b"no space\n"]
+        assert sorted(mail[2:]) == ["no space", "rows"], mail
+
+
 def test_the_journal_says_that_a_run_has_failed():
     with Cluster(followers=0) as cluster:
         host = Host(cluster)
@@ -87,8 +95,8 @@ def test_a_mailer_that_hangs_changes_no_result_and_keeps_no_lock():
         assert b"hangs\n" in start.stdout
         begin = time.monotonic()
         assert tool(cluster, "check", "backup")[0] == 1 and "failed, status 3" in tool(cluster, "jobs")[1]
-        assert b"was not mailed to ann" in start.communicate(timeout=PATIENCE)[0] and start.returncode == 3
-        assert time.monotonic() - begin < 15
+        assert b"was not mailed to ann" in start.communicate(timeout=2 * PATIENCE)[0] and start.returncode == 3
+        assert time.monotonic() - begin < 31
 
 
 @takes_long
@@ -98,7 +106,7 @@ def test_neither_a_signal_to_the_whole_unit_nor_an_open_output_keeps_the_mail_ba
         start = host.start("backup", 'trap "echo signalled; exit 3" USR1; echo $$; while :; do sleep 0.05; done')
         command = int(start.stdout.readline())
         with open(f"/proc/{command}/fd/1", "wb"):
-            (tee,) = (int(each.parent.name) for each in pathlib.Path("/proc").glob("[0-9]*/comm") if is_tee_of(each, cluster))
+            tee = next(int(each.parent.name) for each in pathlib.Path("/proc").glob("[0-9]*/comm") if is_tee_of(each, cluster))
             os.killpg(os.getpgid(tee), signal.SIGUSR1)
             os.kill(command, signal.SIGUSR1)
             status, _, mail = host.finish(start)
