@@ -57,7 +57,9 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         assert host.run("fine", "echo done") == (0, b"done\n", [])
         assert host.run("unwanted", "false", MAILTO="")[::2] == host.run("cron", "false", DLOCK_JOB_UNIT=None)[::2] == (1, [])
         assert tool(cluster, "lock", "held")[0] == 0 and host.run("held", "false", "--try")[::2] == (119, [])
-        assert host.run("binary", r"printf 'a\0b\377c\033[31md\302\233\r\n\303\244\re'; false")[2][2:] == ["abcd", "\u00e4", "e"]
+        assert host.run("binary", r"printf 'a\0b\377c\033[31md\302\233\r\n\303\244\re'; false")[2][2:] == ["ab\\xffcd", "\u00e4", "e"]
+        mixed = b"Gr\xf6\xdfe \xe2\x82\xac \xe2\x82 \xed\xa0\x80 \xc0\xaf \xf0\x9f\x94\x92 \xf4\x90\x80\x80"
+        assert host.run("mixed", b"echo '%s'; false" % mixed, PERL_UNICODE="")[2][2:] == [mixed.decode(errors="backslashreplace")]
         assert 15000 < len("".join(host.run("wide", "seq -s , 100000; false")[2])) < 16384
 
         stopped = host.start("stopped", "echo begun; exec sleep 600")
