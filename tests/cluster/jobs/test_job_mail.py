@@ -82,6 +82,18 @@ def test_output_and_errors_stay_apart_if_they_lead_to_different_files():
         assert sorted(mail[2:]) == ["no space", "rows"], mail
 
 
+def test_mailfrom_sets_the_sender():
+    with Cluster(followers=0) as cluster:
+        sendmail = cluster.directory / "sendmail"
+        sendmail.write_text(f'#!/bin/sh\n(IFS="|"; echo "$*"; cat) >{cluster.directory}/libexec/dlock/sent\n')
+        sendmail.chmod(0o755)
+        host = Host(cluster, f'PATH={cluster.directory}:$PATH exec sh {ROOT}/src/dlockctl/alarm/alarm-mail "$@"')
+        assert host.run("none", "false")[2][:2] == ["-odi|-i|-F|dlock|--|ann", "To: ann"]
+        for number, (given, header) in enumerate([("cron@example.org",) * 2, ("The shop\n <cron@example.org>", "The shop <cron@example.org>")]):
+            assert host.run(f"job{number}", "false", MAILFROM=given)[2][:3] == [
+                "-odi|-i|-F|dlock|-f|cron@example.org|--|ann", f"From: {header}", "To: ann"]
+
+
 def test_the_journal_says_that_a_run_has_failed():
     with Cluster(followers=0) as cluster:
         host = Host(cluster)
