@@ -254,6 +254,23 @@ def test_a_line_with_every_and_one_with_at_share_the_nights():
         assert days.ctl(*every) == RAN and days.start() == SKIPPED
 
 
+def test_a_skip_names_the_period_of_an_earlier_line_if_that_outlasts_the_next_due_time():
+    def on_terminal(at):
+        reader, terminal = pty.openpty()
+        with days.in_background(at=at, stderr=terminal) as job:
+            assert job.finish()[:2] == SKIPPED[:2]
+        os.close(terminal)
+        with open(reader, "rb", buffering=0) as screen:
+            return screen.read(1000).decode().strip()
+
+    with Days() as days:
+        assert days.ctl("run", "--every", "1d", "backup", *ECHO) == RAN
+        assert "skipped: the next due time is" in on_terminal("0 11 * * *")
+        said = on_terminal("* * * * *")
+        assert "the period of an earlier --every" in said and "next due time" not in said, said
+        assert days.ctl(*said.partition("to end it: dlockctl ")[2].split())[0] == 0 and days.start(at="* * * * *") == RAN
+
+
 def test_a_start_that_skips_revives_a_removed_job():
     with Days() as days:
         assert days.start(command=FAILS)[0] == 3
