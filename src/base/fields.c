@@ -31,7 +31,7 @@ bool lock_fields_due_is_valid(const struct lock_fields *fields)
         const struct due_start *start = &due->start;
         struct holder holder;
 
-        if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_RESUME || !limit_period_is_valid(due->grace_ms))
+        if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_SET_COMMAND || !limit_period_is_valid(due->grace_ms))
                 return false;
         if ((due->kind == LOCK_DUE_RUN) != (fields->token != 0) || !holder_get(fields->holder, &holder) ||
             !*holder.note)
@@ -50,7 +50,7 @@ void lock_fields_code_due(struct codec codec, struct lock_fields *fields)
 {
         struct lock_due *due = &fields->due;
 
-        codec_enum(codec, LOCK_DUE_RUN, LOCK_DUE_RESUME, due->kind);
+        codec_enum(codec, LOCK_DUE_RUN, LOCK_DUE_SET_COMMAND, due->kind);
         codec_u64(codec, &due->start.before_wall_ms);
         codec_u64(codec, &due->start.due_wall_ms);
         codec_u64(codec, &due->start.now_wall_ms);
@@ -59,10 +59,12 @@ void lock_fields_code_due(struct codec codec, struct lock_fields *fields)
         codec_u64(codec, &due->grace_ms);
         codec_u32(codec, &due->missed);
         codec_u32(codec, &due->uid);
-        if (due->kind == LOCK_DUE_SET_HOST) {
+        if (lock_due_sets_host(due->kind)) {
                 lock_fields_code_zone(codec, &due->zone);
                 codec_bool(codec, &due->has_timer);
         }
+        if (due->kind == LOCK_DUE_SET_COMMAND)
+                codec_u32(codec, &due->command_hash);
         if (due->kind == LOCK_DUE_FORGET_HOST || due->kind == LOCK_DUE_RESUME)
                 codec_u64(codec, &due->id);
         codec_check(codec, lock_fields_due_is_valid(fields));

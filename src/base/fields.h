@@ -20,6 +20,7 @@ enum lock_due_kind {
         LOCK_DUE_FORGET_HOST = 5,
         LOCK_DUE_PAUSE = 6,
         LOCK_DUE_RESUME = 7,
+        LOCK_DUE_SET_COMMAND = 8, /* needs LEVEL_JOB_COMMANDS */
 };
 
 /* These kinds only change a job that exists. They need LEVEL_JOB_HOSTS. */
@@ -28,15 +29,21 @@ static inline bool lock_due_amends(enum lock_due_kind kind)
         return kind >= LOCK_DUE_SET_HOST;
 }
 
+static inline bool lock_due_sets_host(enum lock_due_kind kind)
+{
+        return kind == LOCK_DUE_SET_HOST || kind == LOCK_DUE_SET_COMMAND;
+}
+
 /* The fields of a DUE, which dlock.h explains. Its schedule is the note of the holder. */
 struct lock_due {
         struct due_start start;
         uint64_t grace_ms;
         uint32_t missed, uid;
         enum lock_due_kind kind;
-        struct due_zone zone; /* SET_HOST */
-        bool has_timer;       /* SET_HOST */
-        uint64_t id;          /* FORGET_HOST, RESUME */
+        struct due_zone zone;  /* SET_HOST, SET_COMMAND */
+        bool has_timer;        /* SET_HOST, SET_COMMAND */
+        uint32_t command_hash; /* SET_COMMAND */
+        uint64_t id;           /* FORGET_HOST, RESUME */
 };
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */

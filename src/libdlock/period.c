@@ -90,10 +90,12 @@ int request_set_due(struct dlock *dlock, const struct dlock_request *asked, stru
                 .uid = due->uid,
                 .kind = (enum lock_due_kind)due->kind,
         };
-        if (due->kind == DLOCK_DUE_SET_HOST) {
+        if (lock_due_sets_host(request->due.kind)) {
                 request->due.zone = (struct due_zone){ due->january_min, due->july_min };
                 request->due.has_timer = due->has_timer != 0;
         }
+        if (due->kind == DLOCK_DUE_SET_COMMAND)
+                request->due.command_hash = due->command_hash;
         if (due->kind == DLOCK_DUE_FORGET_HOST || due->kind == DLOCK_DUE_RESUME)
                 request->due.id = due->id;
         if (lock_fields_due_is_valid(&request->fields))

@@ -375,7 +375,7 @@ bool lock_job_amend_copy(const struct lock_table *table, const struct lock_field
 {
         if (!lock_job_read(lock_table_get_period(table, &asked->name), job) || !*job->state.schedule.text)
                 return false;
-        if (asked->due.kind == LOCK_DUE_SET_HOST)
+        if (lock_due_sets_host(asked->due.kind))
                 return lock_job_hosts_set(&job->hosts, asked, table->last_index, age_now_ms(table));
         if (asked->due.kind == LOCK_DUE_FORGET_HOST)
                 return lock_job_hosts_forget(&job->hosts, asked->due.id);

@@ -36,7 +36,7 @@ bool lock_job_hosts_forget(struct lock_job_hosts *hosts, uint64_t id)
 static bool is_same_setup(const struct lock_job_host *a, const struct lock_job_host *b)
 {
         return strcmp(a->schedule, b->schedule) == 0 && due_zone_equal(a->zone, b->zone) &&
-               a->has_timer == b->has_timer;
+               a->has_timer == b->has_timer && a->command_hash == b->command_hash;
 }
 
 bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *asked, uint64_t index, uint64_t now_ms)
@@ -52,6 +52,11 @@ bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *
         /* The request carries the host's schedule in the note of its holder. */
         (void)memcpy(host.schedule, holder.note, sizeof(host.schedule));
         old = find_name(hosts, host.name);
+        /* L21: a start of the job sends SET_HOST, and does not know the hash. So the hash stays while the timer does. */
+        if (asked->due.kind == LOCK_DUE_SET_COMMAND)
+                host.command_hash = asked->due.command_hash;
+        else if (old && host.has_timer)
+                host.command_hash = old->command_hash;
         if (!*host.name || (old && is_same_setup(old, &host)))
                 return false;
         /* Remove this host's earlier record. If it has none and the list is full, remove the oldest host. */

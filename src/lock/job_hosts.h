@@ -13,9 +13,10 @@ struct lock_job_host {
         uint64_t id;       /* the index of the entry that recorded this host */
         uint64_t since_ms; /* the age of the cluster at that entry */
         struct due_zone zone;
-        bool has_timer; /* a timer of "dlockctl job add" starts the job; false: cron or a person does */
+        bool has_timer; /* a timer of "dlockctl job" starts the job; false: cron or a person does */
         char name[LIMIT_HOST_BYTES + 1];
         char schedule[LIMIT_NOTE_BYTES + 1];
+        uint32_t command_hash; /* from SET_COMMAND; 0: none */
 };
 
 struct lock_job_hosts {
@@ -26,8 +27,9 @@ struct lock_job_hosts {
 /* The parameter "holder" describes a client, and includes the name of the client's host. Returns the id of that host,
  * or 0 if the host is not in the list. */
 uint64_t lock_job_hosts_find(const struct lock_job_hosts *hosts, struct holder_view holder);
-/* Records the host that sent a SET_HOST request, and replaces that host's earlier record. The parameters "index" and
- * "now_ms" become the fields id and since_ms of the new record. If the list is full, the oldest host is dropped.
+/* Records the host that sent a SET_HOST or SET_COMMAND request, and replaces that host's earlier record. The parameters
+ * "index" and "now_ms" become the fields id and since_ms of the new record. If the list is full, the oldest host is
+ * dropped.
  * Returns false and changes nothing if the host has no name, or if its earlier record has the same settings. */
 bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *asked, uint64_t index, uint64_t now_ms);
 /* Removes the host with this id. Returns false if the list has no such host. */

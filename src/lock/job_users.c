@@ -84,7 +84,7 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
 {
-        if (asked->due.kind != LOCK_DUE_SET_HOST || !lock_job_has_schedule_of(job, asked))
+        if (!lock_due_sets_host(asked->due.kind) || !lock_job_has_schedule_of(job, asked))
                 return false;
         return (principal_is_root(user->text) || strcmp(job->state.schedule.user, ROOT) != 0) &&
                (job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0);

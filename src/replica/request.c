@@ -166,7 +166,8 @@ static bool is_too_new(const struct replica *replica, const struct lock_request 
         return (is_new && level < LEVEL_JOBS) || (request->kind == LOCK_CHANGE_NOTE && level < LEVEL_NOTES) ||
                (request->kind == LOCK_CHANGE_STATE && level < LEVEL_STATE) || (request->fixed && level < LEVEL_FIXED) ||
                (lock_change_schedules(request->kind) && level < LEVEL_DUE) ||
-               (lock_due_amends(request->due.kind) && level < LEVEL_JOB_HOSTS);
+               (lock_due_amends(request->due.kind) && level < LEVEL_JOB_HOSTS) ||
+               (request->due.kind == LOCK_DUE_SET_COMMAND && level < LEVEL_JOB_COMMANDS);
 }
 
 /* H4: older members cannot read a state, and the client wants the lock also without it. */

@@ -123,7 +123,7 @@ static void fill_preempt(struct lock_request *request, unsigned level)
                 request->period_ms |= PERIOD_AT_BEGIN;
 }
 
-static void fill_amendment(struct lock_request *request)
+static void fill_amendment(struct lock_request *request, unsigned level)
 {
         struct lock_job_view view = { .job.run_count = 0 };
         struct lock_due *due = &request->due;
@@ -134,6 +134,10 @@ static void fill_amendment(struct lock_request *request)
         due->id = due->kind == LOCK_DUE_RESUME ? view.job.pause_id : view.job.hosts.all->id;
         due->zone = (struct due_zone){ -300, (int16_t)pick(2) };
         due->has_timer = pick(2);
+        if (due->kind == LOCK_DUE_SET_HOST && level >= LEVEL_JOB_COMMANDS && pick(2)) {
+                due->kind = LOCK_DUE_SET_COMMAND;
+                due->command_hash = (uint32_t)ONE_OF(0, 1, UINT32_MAX);
+        }
 }
 
 static void fill_due(struct lock_request *request, unsigned level, uint64_t now_ms)
@@ -148,7 +152,7 @@ static void fill_due(struct lock_request *request, unsigned level, uint64_t now_
         due->uid = (uint32_t)ONE_OF(0, 7);
         due->kind = (enum lock_due_kind)ONE_OF(LOCK_DUE_RUN, LOCK_DUE_RUN, LOCK_DUE_ADD, LOCK_DUE_REVIVE);
         if (level >= LEVEL_JOB_HOSTS && pick(2) == 0)
-                fill_amendment(request);
+                fill_amendment(request, level);
         if (due->kind == LOCK_DUE_RUN)
                 name_hold(request);
 }

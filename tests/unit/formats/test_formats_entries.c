@@ -67,6 +67,13 @@ static void expect_changes(void)
                         GRACE,
                         .zone = { -300, 60 },
                         .has_timer = true });
+        CHANGE(DUE, "set command", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_SET_COMMAND,
+                        .start = { DUE_TIMES },
+                        GRACE,
+                        .zone = { -300, 60 },
+                        .has_timer = true,
+                        .command_hash = 0x81828384 });
         CHANGE(DUE, "forget host", REQUEST_ID, LOCK, HOLDER,
                .due = { .kind = LOCK_DUE_FORGET_HOST, .start = { DUE_TIMES }, GRACE, .id = 13 });
         CHANGE(DUE, "pause", REQUEST_ID, LOCK, HOLDER,

@@ -236,8 +236,8 @@ static void expect_job_with_hosts(void)
                 .run_count = 3,
                 .runs = { { .was_signaled = true }, { .has_killed_processes = true }, { .is_for_other_user = true } },
                 .hosts = { 2,
-                           { { 11, 12, { -300, 60 }, false, "web1", "@daily" },
-                             { 13, 14, { 0, 0 }, true, "web2", "@hourly" } } },
+                           { { 11, 12, { -300, 60 }, false, "web1", "@daily", 0 },
+                             { 13, 14, { 0, 0 }, true, "web2", "@hourly", 0 } } },
                 .pause_id = 15,
                 .paused_wall_ms = 16000,
         };
@@ -245,6 +245,8 @@ static void expect_job_with_hosts(void)
         expect_image("hosts and pause", &job);
         (void)strcpy(job.runs[1].state, "killed=sleep");
         expect_image("states of runs", &job);
+        job.hosts.all[1].command_hash = 0x81828384;
+        expect_image("hash of a command", &job);
 }
 
 /* --- the store's own formats --- */
