@@ -1,8 +1,8 @@
 /* calendar.h - the due times of a schedule that is written as in Debian's crontab(5).
  *
- * Times are seconds since 1970. The zone is that of /etc/localtime, whatever TZ says. If the minute or the hour begins
- * with "*", the schedule follows a change of the clock. Otherwise a repeated time counts once, and a missing 02:30 is
- * due at 03:00. */
+ * Times are seconds since 1970. A schedule may begin with its zone, as in "CRON_TZ=Europe/Paris @daily". Otherwise the
+ * zone is that of /etc/localtime, whatever TZ says. If the minute or the hour begins with "*", the schedule follows a
+ * change of the clock. Otherwise a repeated time counts once, and a missing 02:30 is due at 03:00. */
 #pragma once
 
 #include <stdbool.h>
@@ -12,6 +12,8 @@
 
 #define CALENDAR_TEXT_BYTES 256
 #define CALENDAR_PROBLEM_BYTES 200
+#define CALENDAR_ZONE_WORD "CRON_TZ="
+#define CALENDAR_ZONE_BYTES 64
 
 enum calendar_field {
         CALENDAR_MINUTE,
@@ -26,12 +28,15 @@ struct calendar {
         char text[CALENDAR_TEXT_BYTES];   /* as it was given, with one space between the fields */
         uint64_t values[CALENDAR_FIELDS]; /* a bit for each value that matches; Sunday is 0 */
         bool has_star[CALENDAR_FIELDS];   /* the field begins with "*" */
-        const char *zone;                 /* for tests, as in TZ; NULL: /etc/localtime */
+        char own_zone[CALENDAR_ZONE_BYTES]; /* of CRON_TZ=; "": /etc/localtime */
+        const char *zone;                 /* as in TZ. It replaces both, unless it is NULL */
 };
 
 /* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too.
  * problem may be NULL. */
 bool calendar_parse(const char *text, struct calendar *ret_calendar, char problem[CALENDAR_PROBLEM_BYTES]);
+/* False: this host lacks the zone, so its due times would be those of UTC. "" is the zone of the host. */
+bool calendar_check_zone(const char *zone, char problem[CALENDAR_PROBLEM_BYTES]);
 
 /* The first due time after time_s, and the last one up to time_s. 0: there is none after 1970, or within 41 years. */
 int64_t calendar_next(const struct calendar *calendar, int64_t time_s);

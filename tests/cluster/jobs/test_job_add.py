@@ -38,6 +38,10 @@ def test_the_timer_has_the_minutes_in_utc():
         host = Host(days)
         host.add(at="5,45 2 * * *")
         assert "\nOnCalendar=*:15,35 UTC\n" in host.read(UNITS[1])
+        # When Paris skips 02:30, the job is due at 03:00.
+        for schedule, minutes in (("CRON_TZ=Asia/Kathmandu @daily", "15"), (f"CRON_TZ=Europe/Paris {NIGHTLY}", "00,30")):
+            host.add(at=schedule)
+            assert f"\nOnCalendar=*:{minutes} UTC\n" in host.read(UNITS[1]) and days.job()["schedule"] == schedule
 
 
 @needs_root

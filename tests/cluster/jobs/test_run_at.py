@@ -345,6 +345,32 @@ def test_under_faketime_each_night_has_one_run_when_the_clock_changes():
 
 
 @needs_root
+def test_with_cron_tz_each_night_has_one_run_when_the_clock_of_that_zone_changes():
+    paris = {"at": f"CRON_TZ=Europe/Paris {NIGHTLY}"}
+    with Days("Etc/UTC") as days:
+        for month, before, expected, after in ((3, "01:30", "01:30", "00:30"), (10, "00:30", "00:30", "01:30")):
+            sunday = last_sunday(month)
+            assert days.night(f"{month:02}-{sunday - 1} {before}", **paris) == 1
+            assert hourly_starts(days, f"{month:02}-{sunday - 1} 23:30", 4, **paris) == [expected]
+            monday = days.moment(f"{month:02}-{sunday} {after}") + 24 * HOUR
+            assert days.night(monday - 120, **paris) == 0 and days.night(monday, zone="Asia/Tokyo", **paris) == 1
+        assert not days.job()["hosts_differ"]
+
+
+def test_a_host_that_lacks_the_zone_runs_nothing_and_can_resume_the_job():
+    with Days() as days:
+        for zone in "Europe/Pari", "Europe", "leapseconds", "../zoneinfo/UTC", "/etc/localtime", "", "A" * 64:
+            status, out, error = days.start(at=f"CRON_TZ={zone} @daily")
+            assert (status, out) == (USAGE, "") and one_line(error) and "time zone" in error, (zone, error)
+        tokyo, lacking = "CRON_TZ=Asia/Tokyo @daily", {"TZDIR": str(days.directory)}
+        assert "no time zone Asia/Tokyo" in days.start(at=tokyo, **lacking)[2] and days.start(at=tokyo) == RAN
+        due = days.job()["next_wall_ms"]
+        assert due // 1000 % (24 * HOUR) == 15 * HOUR
+        assert days.ctl("job", "pause", "backup")[0] == days.ctl("job", "resume", "backup", **lacking)[0] == 0
+        assert days.job()["next_wall_ms"] == due
+
+
+@needs_root
 def test_under_faketime_an_hourly_job_follows_the_clock():
     with Days("Europe/Berlin", faketime) as days:
         assert hourly_starts(days, f"03-{last_sunday(3)} 01:30", 2, at="30 * * * *") == ["01:30", "03:30"]
