@@ -129,6 +129,14 @@ const struct command_verb *command_find_verb(const struct command *command, char
         return NULL;
 }
 
+bool command_takes_files(const struct command *command, const char *word)
+{
+        for (const struct command_verb *verb = command && word ? command->verbs : NULL; verb && verb->name; verb++)
+                if (strcmp(word, verb->name) == 0)
+                        return verb->takes_files;
+        return false;
+}
+
 static bool verb_has_option(const struct command_verb *verb, const char *name)
 {
         for (const char *const *own = verb->options; *own; own++)

@@ -17,6 +17,7 @@ struct completion {
         struct tool tool;
         const struct command_option *option; /* takes the next word as its value */
         int operands;                        /* after the command */
+        bool takes_files;                    /* the verb does */
         bool only_operands;                  /* no option follows */
         int command_at;                      /* where the command line of a run begins; 0: not yet */
         int at;                              /* number of the word that is typed; dlockctl is number 0 */
@@ -66,6 +67,8 @@ static void read_word(struct completion *line, const char *word, int at)
                 read_option(line, word);
         } else if (!line->command) {
                 line->command = command_find(word);
+        } else if (line->takes_files || (line->operands == 0 && command_takes_files(line->command, word))) {
+                line->takes_files = true;
         } else {
                 line->operands++;
                 if (line->operands == line->command->name_at)
@@ -241,6 +244,8 @@ static complete_word *choose_offer(struct completion *line)
         }
         if (!command)
                 return complete_commands;
+        if (line->takes_files)
+                return complete_files;
         if (line->operands + 1 == command->program_at)
                 return complete_program;
         if (line->operands < (int)ARRAY_SIZE(command->complete) && command->complete[line->operands])

@@ -377,8 +377,10 @@ static int read_command(struct command_line *line, const char *name)
 static int read_operand(struct command_line *line, char *word)
 {
         const struct command *command = line->tool.command;
+        bool is_file = command_takes_files(command, *line->operands);
 
-        if (!line->only_operands && begins_with_dash(word) && !(command && command->takes_dash))
+        if (!line->only_operands && begins_with_dash(word) && !(command && command->takes_dash) &&
+            !(is_file && strcmp(word, "-") == 0))
                 return tool_fail(EXIT_USAGE,
                                  "invalid argument %s: expected '-' in an option, or -- before a name "
                                  "that begins with a dash",
@@ -386,6 +388,8 @@ static int read_operand(struct command_line *line, char *word)
         if (!command)
                 return read_command(line, word);
         line->operands[line->count++] = word;
+        if (is_file)
+                return -1;
         if (line->count == command->name_at) {
                 if (line->only_operands && command->is_misplaced_program &&
                     command->is_misplaced_program(&line->tool, word))

@@ -7,8 +7,6 @@
 #include "program.h"
 #include "report/services.h"
 
-#define WORDS_MAX 13
-
 bool systemd_runs(void)
 {
         return access("/run/systemd/system", F_OK) == 0;
@@ -16,10 +14,10 @@ bool systemd_runs(void)
 
 int systemctl_try(const char *const words[], const char **ret_output)
 {
-        const char *argv[WORDS_MAX + 3] = { host_systemctl(), "--quiet" };
+        const char *argv[SYSTEMCTL_WORDS_MAX + 3] = { host_systemctl(), "--quiet" };
 
         for (size_t i = 0; words[i]; i++) {
-                assert(i < WORDS_MAX);
+                assert(i < SYSTEMCTL_WORDS_MAX);
                 argv[i + 2] = words[i];
         }
         return program_run(argv, NULL, ret_output);

@@ -3,6 +3,8 @@
 
 #include "host.h"
 
+#define SYSTEMCTL_WORDS_MAX 100
+
 bool systemd_runs(void);
 
 /* Gives an order, as in SYSTEMCTL("stop", unit). Returns 0, or the exit status after a message. */
