@@ -1,0 +1,240 @@
+#include "crontab.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <unictype.h>
+#include <unistr.h>
+
+#include "base/name.h"
+#include "base/text.h"
+#include "dlockctl/options.h"
+#include "command.h"
+
+#define BLANKS " \t"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
+
+/* --- variables --- */
+
+const char *crontab_get(const struct crontab_variables *variables, const char *name)
+{
+        size_t size = strcspn(name, "=");
+
+        for (size_t i = 0; i < variables->count; i++)
+                if (strncmp(variables->all[i], name, size) == 0 && variables->all[i][size] == '=')
+                        return variables->all[i] + size + 1;
+        return NULL;
+}
+
+bool crontab_set(struct crontab_variables *variables, const char *name, const char *value)
+{
+        const char *item = phrase("%s=%s", name, value ?: ""), **all = variables->all;
+        size_t at = 0, size = strlen(name) + 1;
+
+        while (at < variables->count && strncmp(all[at], item, size) < 0)
+                at++;
+        if (at < variables->count && strncmp(all[at], item, size) == 0)
+                (void)memmove(all + at, all + at + 1, (--variables->count - at) * sizeof(*all));
+        if (!value || variables->count == CRONTAB_VARIABLES_MAX)
+                return !value;
+        (void)memmove(all + at + 1, all + at, (variables->count++ - at) * sizeof(*all));
+        all[at] = item;
+        return true;
+}
+
+/* --- reading --- */
+
+const char *crontab_next_line(struct crontab *file)
+{
+        const char *line = text_after(file->rest, BYTE_ORDER_MARK) ?: file->rest, *end = line + strcspn(line, "\r\n");
+
+        if (!*line)
+                return NULL;
+        file->rest = text_after(end, "\r\n") ?: end + (*end != 0);
+        file->number++;
+        return phrase("%.*s", (int)(end - line), line);
+}
+
+char *crontab_take_word(const char **text)
+{
+        const char *at = *text + strspn(*text, BLANKS);
+        char *word = phrase("%s", "");
+
+        for (char quote = 0; *at && (quote || !strchr(BLANKS, *at)); at++) {
+                if (quote ? *at == quote : *at == '\'' || *at == '"')
+                        quote = quote ? 0 : *at;
+                else
+                        phrase_add(&word, "%c", *at == '\\' && at[1] && quote != '\'' ? *++at : *at);
+        }
+        *text = at + strspn(at, BLANKS);
+        return word;
+}
+
+/* Without the blanks at its ends. is_command: a blank behind a backslash stays, because the shell may need it. */
+static char *trim(const char *text, bool is_command)
+{
+        char *copy = phrase("%s", text + strspn(text, BLANKS));
+
+        for (size_t size = strlen(copy); size > 1 && strchr(BLANKS, copy[size - 1]); copy[--size] = 0)
+                if (is_command && copy[size - 2] == '\\')
+                        break;
+        return copy;
+}
+
+/* systemd ignores a whole file of variables if one value is not UTF-8, or has a noncharacter such as U+FFFE. */
+static bool is_clean(const char *text)
+{
+        ucs4_t letter;
+
+        for (const uint8_t *at = (const uint8_t *)text; (at = u8_next(&letter, at));)
+                if ((letter != '\t' && uc_is_cntrl(letter)) || uc_is_property_not_a_character(letter))
+                        return false;
+        return letter == 0;
+}
+
+/* value NULL: the line unsets it. */
+static const char *read_variable(struct crontab *file, const char *name, const char *value)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+
+        if (!*name || isdigit((unsigned char)*name) || name[strspn(name, NAME_LETTERS)])
+                return "invalid variable: expected letters, digits and _ in its name";
+        if (value && (*value == '"' || *value == '\'')) {
+                if (strchr(value + 1, *value) != value + strlen(value) - 1)
+                        return phrase("the value of %s begins with a quote: expected the next one at its end", name);
+                value = phrase("%.*s", (int)strlen(value) - 2, value + 1);
+        }
+        if (value && !is_clean(value))
+                return phrase("invalid value of %s: expected UTF-8 without control characters", name);
+        if (value && TEXT_IS_ONE_OF(name, "HOME", "SHELL") &&
+            (*value != '/' || strpbrk(value, "%\\") || strstr(value, "/..")))
+                return phrase("invalid %s: expected an absolute path without %%, \\ and ..", name);
+        if (strcmp(name, "CRON_TZ") == 0) {
+                if (!calendar_check_zone(value ?: "", problem))
+                        return phrase("%s", problem);
+                file->zone = value && *value ? phrase(CALENDAR_ZONE_WORD "%s ", value) : NULL;
+                return NULL;
+        }
+        /* cron lets no crontab change LOGNAME. */
+        if (strcmp(name, "LOGNAME") == 0 || crontab_set(&file->variables, name, value))
+                return NULL;
+        return phrase("too many variables: expected up to %d", CRONTAB_VARIABLES_MAX);
+}
+
+static const char *take_schedule(const struct crontab *file, const char **text)
+{
+        const char *zone = file->zone ?: "";
+        char *schedule = crontab_take_word(text);
+
+        if (text_after(schedule, CALENDAR_ZONE_WORD)) {
+                zone = phrase("%s ", schedule);
+                schedule = crontab_take_word(text);
+        }
+        for (int field = 1; field < CALENDAR_FIELDS && *schedule != '@'; field++)
+                phrase_add(&schedule, " %s", crontab_take_word(text));
+        return strcmp(schedule, "@reboot") == 0 ? NULL : phrase("%s%s", zone, schedule);
+}
+
+const char *crontab_read_options(const char **text, char *take_word(const char **text), struct job_options *options)
+{
+        for (char *value; text_after(*text, "--") && (value = take_word(text) + strlen("--"))[0];) {
+                const char *name = strsep(&value, "=");
+                const struct command_option *option = options_find(&job_command, name, &(bool){ false });
+
+                if (!TEXT_IS_ONE_OF(name, "exact-name", "ignore-leftovers", "late-after", "server", "standby", "ttl",
+                                    "until-success"))
+                        return phrase("unknown option --%.40s: expected one such as --standby or --late-after=3h",
+                                      name);
+                if (!value)
+                        value = option->word ? take_word(text) : "yes";
+                if (option->is_in_tool)
+                        options->servers = value;
+                else if (!value_parse(&option->value, value, options))
+                        return phrase("invalid --%s %.40s: expected %s", name, value,
+                                      option->value.expected ?: "no value");
+        }
+        return NULL;
+}
+
+/* As in cron, a backslash escapes only a percent sign and a backslash. */
+static const char *read_command(const char *text, struct job_setup *job)
+{
+        char *line = trim(text, true), *to = line;
+
+        for (const char *from = line; *from; *to++ = *from++) {
+                if (*from == '%')
+                        return "cron would end the command at %: expected \\% for a percent sign, or a pipe";
+                from += *from == '\\' && (from[1] == '%' || from[1] == '\\');
+        }
+        *to = 0;
+        job->line = line;
+        return *line ? NULL : "the command is missing";
+}
+
+static const char *read_job(const struct crontab *file, const char *text, struct job_setup *job)
+{
+        char *name = crontab_take_word(&text), wrong[CALENDAR_PROBLEM_BYTES];
+        const char *schedule = take_schedule(file, &text), *problem;
+        size_t size = strlen(name);
+
+        if (!schedule || strcmp(name, "@reboot") == 0)
+                return "@reboot concerns each host, so leave this line to cron";
+        if (size == 0 || name[size - 1] != ':')
+                return "expected NAME=VALUE, or a job as in \"backup: 30 2 * * * root backup.sh\", with a space after "
+                       "its name; dlockctl job export --from CRONTAB suggests names";
+        name[--size] = 0;
+        if (!lock_name_set(&(struct lock_name){ 0 }, name, size))
+                return "invalid name: expected 1 to 255 bytes of UTF-8 without control characters";
+        job->user = file->user ?: crontab_take_word(&text);
+        problem = crontab_read_options(&text, crontab_take_word, &job->options) ?: read_command(text, job);
+        if (!calendar_parse(schedule, &job->calendar, wrong) || !calendar_check_zone(job->calendar.own_zone, wrong))
+                return phrase("%s", wrong);
+        job->name = problem ? NULL : name;
+        return problem;
+}
+
+const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job)
+{
+        const char *name = text + strspn(text, BLANKS), *end = name + strcspn(name, BLANKS "='\"");
+        const char *next = end + strspn(end, BLANKS);
+
+        *ret_job = (struct job_setup){ .variables = file->variables, .is_applied = true, .sets_shell = true };
+        if (!*name || *name == '#')
+                return NULL;
+        if (strlen(name) >= JOB_UNIT_TEXT_BYTES)
+                return "the line is too long: put it into a script";
+        if (*next == '=')
+                return read_variable(file, phrase("%.*s", (int)(end - name), name), trim(next + 1, false));
+        if (text_after(name, "unset") == end)
+                return read_variable(file, trim(next, false), NULL);
+        return read_job(file, name, ret_job);
+}
+
+/* --- writing --- */
+
+static const char *format_variable(const char *item)
+{
+        const char *value = strchr(item, '=') + 1, *quote = "";
+
+        if (!*value || strchr("\"'", *value) || strcmp(trim(value, false), value) != 0)
+                quote = strchr(value, '"') ? "'" : "\"";
+        return phrase("%.*s%s%s%s\n", (int)(value - item), item, quote, value, quote);
+}
+
+const char *crontab_format(const struct crontab_variables *before, const struct job_setup *job)
+{
+        const struct crontab_variables *after = &job->variables;
+        char *text = "";
+
+        for (size_t i = 0; i < before->count; i++)
+                if (!crontab_get(after, before->all[i]))
+                        phrase_add(&text, "unset %.*s\n", (int)strcspn(before->all[i], "="), before->all[i]);
+        for (size_t i = 0; i < after->count; i++)
+                if (strcmp(crontab_get(before, after->all[i]) ?: "\n", strchr(after->all[i], '=') + 1) != 0)
+                        phrase_add(&text, "%s", format_variable(after->all[i]));
+        phrase_add(&text, "%s: %s %s%s %s", words_quote(job->name), job->calendar.text, words_quote(job->user),
+                   job_format_options(&job->options, words_quote), text_after(job->line, "--") ? "-- " : "");
+        for (const char *at = job->line; *at; at++)
+                phrase_add(&text, *at == '%' || (*at == '\\' && (at[1] == '%' || at[1] == '\\')) ? "\\%c" : "%c", *at);
+        return phrase_add(&text, "\n");
+}
