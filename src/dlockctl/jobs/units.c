@@ -1,0 +1,213 @@
+#include "units.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/name.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/text.h"
+
+/* The scripts that purge and uninstall dlock know the files by these lines. */
+#define ADDED "# Written by \"dlockctl job add\". \"dlockctl job remove\" deletes this file.\n"
+#define APPLIED "# Written by \"dlockctl job apply\", which also changes and deletes this file.\n"
+#define SETS_SHELL "Environment=SHELL=" CRONTAB_SHELL "\n"
+#define RUN " run --at "
+
+const char *units_variables_path(const char *name)
+{
+        return phrase(SERVICES_UNITS "/%s.env", basename(variables_path(name)));
+}
+
+/* --- writing --- */
+
+/* As systemd.syntax(7) says. The prefix ":" of the command line keeps each "$" as it is. */
+static const char *quote_word(const char *word)
+{
+        bool is_clean = name_is_clean_utf8(word, strlen(word));
+        char *text = phrase("\"");
+
+        for (; *word; word++) {
+                unsigned char letter = (unsigned char)*word;
+
+                if (letter == '%')
+                        phrase_add(&text, "%%%%");
+                else if (letter == '"' || letter == '\\')
+                        phrase_add(&text, "\\%c", letter);
+                else
+                        phrase_add(&text, is_clean || (letter >= ' ' && letter <= '~') ? "%c" : "\\x%02x", letter);
+        }
+        return phrase_add(&text, "\"");
+}
+
+const char *units_compose_start(const struct job_command *command)
+{
+        char *text = phrase("%s", quote_word(command->program));
+
+        for (const char *const *word = command->arguments; *word; word++)
+                phrase_join(&text, " ", quote_word(*word));
+        return text;
+}
+
+const char *units_compose_timer(const struct job_setup *setup)
+{
+        uint64_t minutes = calendar_utc_minutes(&setup->calendar, (int64_t)(clock_wall_ms() / 1000));
+        char *list = "";
+
+        for (int minute = 0; minute < 60; minute++)
+                if (minutes >> minute & 1)
+                        phrase_add(&list, "%s%02d", *list ? "," : "*:", minute);
+        return phrase(
+                "%s[Unit]\nDescription=Asks whether a dlock job is due: %s\nDocumentation=man:dlock-jobs(7)\n\n"
+                "[Timer]\nOnCalendar=%s UTC\nOnBootSec=1min\nAccuracySec=1s\n\n[Install]\nWantedBy=timers.target\n",
+                setup->is_applied ? APPLIED : ADDED, setup->calendar.text, list);
+}
+
+/* The condition keeps the service quiet after "apt remove". The prefix "-" keeps a failed job from blocking
+ * dlock-reboot. */
+const char *units_compose_service(const struct job_setup *setup)
+{
+        _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
+        const struct passwd *user = getpwnam(setup->user);
+        char *text;
+
+        if (!self || strpbrk(self, "\t\n\"'\\%"))
+                tool_die(EXIT_USAGE, "a unit cannot name this dlockctl: expected a path without quotes, \\ and %%");
+        text = phrase(
+                "%s[Unit]\nDescription=dlock job, if it is due\nDocumentation=man:dlock-jobs(7)\n"
+                "Wants=dlock-nodes.target\nAfter=network.target dlock-nodes.target\nConditionFileIsExecutable=%s\n"
+                "StartLimitIntervalSec=0\n\n"
+                "[Service]\nType=exec\nUser=%s\nWorkingDirectory=-%s\nDelegate=yes\nExecStart=-:",
+                setup->is_applied ? APPLIED : ADDED, self, setup->user, crontab_get(&setup->variables, "HOME") ?: "~");
+        for (const char *letter = self; *letter; letter++)
+                phrase_add(&text, *letter == ' ' ? "\\x%02x" : "%c", *letter);
+        phrase_add(&text, RUN "%s%s%s %s -- %s\n%s", quote_word(setup->calendar.text),
+                   job_format_options(&setup->options, quote_word), *setup->name == '-' ? " --" : "",
+                   quote_word(setup->name), setup->start, setup->sets_shell ? SETS_SHELL : "");
+        /* systemd sets no HOME for this user, so the job could get that of root. */
+        if (user && strcmp(user->pw_dir, "/nonexistent") == 0)
+                phrase_add(&text, "Environment=HOME=/nonexistent\n");
+        return strlen(text) < JOB_UNIT_TEXT_BYTES - 1 ? text : NULL;
+}
+
+/* As EnvironmentFile= reads them. */
+const char *units_compose_variables(const struct job_setup *setup)
+{
+        char *text = phrase(APPLIED);
+
+        for (size_t i = 0; i < setup->variables.count; i++) {
+                const char *item = setup->variables.all[i], *value = strchr(item, '=') + 1;
+
+                phrase_add(&text, "%.*s\"", (int)(value - item), item);
+                for (; *value; value++)
+                        phrase_add(&text, strchr("\"\\`$", *value) ? "\\%c" : "%c", *value);
+                phrase_add(&text, "\"\n");
+        }
+        return setup->variables.count > 0 ? text : NULL;
+}
+
+bool units_have_text(const char *path, const char *text)
+{
+        return text ? file_has_text(path, text) : access(path, F_OK) < 0;
+}
+
+/* file_replace keeps the mode of the old file, so that file becomes private first. */
+void units_write(const char *path, const char *text, bool is_private)
+{
+        int r = is_private && chmod(path, 0600) < 0 && errno != ENOENT ? -errno : 0;
+
+        if (r == 0 && !text && unlink(path) < 0 && errno != ENOENT)
+                r = -errno;
+        if (r == 0 && text && !file_has_text(path, text))
+                r = file_replace(SERVICES_UNITS, basename(path), text, strlen(text), is_private ? 0600 : 0644);
+        if (r < 0)
+                tool_die(EXIT_USAGE, "cannot %s %s: %s", text ? "write" : "delete", path, strerror(-r));
+}
+
+/* --- reading --- */
+
+/* Undoes quote_word, and moves *text to the next word. */
+static char *take_word(const char **text)
+{
+        const char *at = *text;
+        char end = *at == '"' ? *at++ : ' ', *word = phrase("%.*s", (int)strcspn(at, "\n"), at), *to = word;
+
+        for (; *at && *at != end; at++, to++) {
+                if (text_after(at, "\\x") && strnlen(at, 4) == 4) {
+                        *to = (char)strtoul((char[]){ at[2], at[3], 0 }, NULL, 16);
+                        at += 3;
+                } else {
+                        *to = at[1] && (*at == '\\' || *at == '%') ? *++at : *at;
+                }
+        }
+        *to = 0;
+        at += *at != 0;
+        *text = at + strspn(at, " ");
+        return word;
+}
+
+const char *units_quote_for_shell(const char *start)
+{
+        char *text = "";
+
+        while (*start)
+                phrase_join(&text, " ", words_quote(take_word(&start)));
+        return text;
+}
+
+/* NULL: it does not only give a line to the job's shell. */
+static const char *find_line(const struct job_setup *setup)
+{
+        const char *shell = crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL;
+        const char *rest = text_after(setup->start, phrase("%s \"-c\" ", quote_word(shell))),
+                   *line = rest ? take_word(&rest) : NULL;
+
+        return line && !*rest ? line : NULL;
+}
+
+static void read_variables(struct job_setup *setup)
+{
+        _cleanup_fclose_ FILE *file = fopen(units_variables_path(setup->name), "re");
+        _cleanup_free_ char *line = NULL;
+        size_t capacity = 0;
+
+        while (file && getline(&line, &capacity, file) > 0) {
+                const char *text = line;
+                char *value = crontab_take_word(&text);
+                const char *name = strsep(&value, "=");
+
+                if (value)
+                        (void)crontab_set(&setup->variables, name, phrase("%.*s", (int)strcspn(value, "\n"), value));
+        }
+}
+
+bool units_read(const char *path, struct job_setup *ret_setup)
+{
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
+        _cleanup_free_ char *line = NULL;
+        const char *start = NULL;
+        size_t capacity = 0;
+
+        *ret_setup = (struct job_setup){ .user = "root" };
+        while (file && getline(&line, &capacity, file) > 0) {
+                ret_setup->is_applied |= strcmp(line, APPLIED) == 0;
+                ret_setup->sets_shell |= strcmp(line, SETS_SHELL) == 0;
+                line[strcspn(line, "\n")] = 0;
+                if (text_after(line, "User="))
+                        ret_setup->user = phrase("%s", text_after(line, "User="));
+                if (text_after(line, "ExecStart=") && strstr(line, RUN))
+                        start = phrase("%s", strstr(line, RUN) + strlen(RUN));
+        }
+        if (!start || !calendar_parse(take_word(&start), &ret_setup->calendar, NULL) ||
+            crontab_read_options(&start, take_word, &ret_setup->options))
+                return false;
+        ret_setup->name = take_word(&start);
+        ret_setup->start = text_after(start, "-- ");
+        if (!ret_setup->start || strcmp(job_unit(ret_setup->name, "service") ?: "", basename(path)) != 0)
+                return false;
+        read_variables(ret_setup);
+        ret_setup->line = find_line(ret_setup) ?: units_quote_for_shell(ret_setup->start);
+        return true;
+}
