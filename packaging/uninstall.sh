@@ -25,7 +25,7 @@ done
 # These are empty unless needrestart is installed.
 rmdir "$root/etc/needrestart/conf.d" "$root/etc/needrestart" 2>/dev/null || true
 for file in "$root"/etc/systemd/system/dlock-job-*; do
-        grep -qs '^# Written by "dlockctl job add"' "$file" || continue
+        grep -Eqs '^# Written by "dlockctl job (add|apply)"' "$file" || continue
         rm "$file"
         printf 'uninstall: deleted %s, so its job no longer runs on this host\n' "$file"
 done

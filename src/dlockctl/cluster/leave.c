@@ -193,7 +193,9 @@ static int print_result(const struct tool *tool, const struct leave *leave, bool
                 tool_say("This host %s. Delete its crontab lines that use dlockctl.",
                          leave->standing == LEAVE_MEMBER ? "has left the cluster" : "runs no node now");
                 if (*leave->units)
-                        tool_say("If it joins again, repeat \"job add\", \"service add\" and \"alarm add\" here.");
+                        tool_say(
+                                "If it joins again, repeat \"job add\" or \"job apply\", "
+                                "\"service add\" and \"alarm add\" here.");
         }
         if (is_out)
                 return EXIT_YES;

@@ -1,0 +1,140 @@
+#include "apply.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "base/os/file.h"
+#include "dlockctl/host/systemctl.h"
+#include "hosts.h"
+
+/* --- for people --- */
+
+static void warn_of_job(const struct tool *tool, const struct apply_step *step, const struct job *job)
+{
+        const struct job_host *own = job_hosts_find(job, hosts_own_name(tool->dlock, job));
+        struct job_command command;
+
+        apply_get_command(&step->setup, &command);
+        variables_read(variables_path(step->setup.name), true, &command);
+        for (const struct job_host *host = job->hosts; own && host < job->hosts + job->host_count; host++)
+                if (!job_hosts_agree(own, host) && !tool->changes_nothing)
+                        tool_warn_once(
+                                phrase("%s has another command or schedule, so apply the newest file on all hosts",
+                                       host->name));
+        tool_set_place(step->place);
+        job_command_warn_of_work(&command);
+        if (job_command_sets_variable(&command))
+                tool_warn_once("every user can see a command with systemctl; give a secret variable its own line");
+        if (job->due.is_paused)
+                tool_warn_once("the job stays paused until dlockctl job resume");
+        tool_set_place(NULL);
+}
+
+static void report_change(const struct tool *tool, const struct apply_step *step, struct json_object *changes)
+{
+        const char *name = step->setup.name, *others;
+        struct json_object *hosts = json_object_new_array();
+        struct job job;
+
+        tool_require(jobs_read_one(tool, name, false, &job));
+        for (size_t i = 0; i < job.host_count; i++)
+                (void)json_object_array_add(hosts, json_object_new_string(job.hosts[i].name));
+        (void)json_object_array_add(changes, JSON_OBJECT(JSON_STRING("job", name), JSON_STRING("change", step->change),
+                                                         { "hosts", hosts }));
+        others = step->place ? "" : hosts_list_others(tool->dlock, &job);
+        if (!tool->json)
+                tool_say("%s: %s%s%s%s", name, tool->changes_nothing ? "would be " : "", step->change,
+                         *others ? ", but is still on " : "", others);
+        if (step->place)
+                warn_of_job(tool, step, &job);
+}
+
+/* --- the steps --- */
+
+static void write_units(const struct apply_plan *plan, const struct apply_step *step)
+{
+        struct declaration declaration;
+        struct job_command command;
+
+        apply_read(plan, step, &declaration);
+        declare_job(plan->tool, &declaration);
+        apply_get_command(&step->setup, &command);
+        units_write(job_unit_path(step->setup.name, "service"), step->service, job_command_sets_variable(&command));
+        units_write(job_unit_path(step->setup.name, "timer"), step->timer, false);
+}
+
+/* systemd reads the variables at each start, but a command only when it reloads. So the variables come just before
+ * that. "systemctl enable" would read all units for each job. */
+static void enable_job(const struct job_setup *setup)
+{
+        const char *link = phrase(APPLY_LINKS "%s", job_unit(setup->name, "timer"));
+
+        units_write(units_variables_path(setup->name), units_compose_variables(setup), true);
+        (void)file_make_directory(APPLY_LINKS, 0755);
+        if (symlink(job_unit_path(setup->name, "timer"), link) < 0 && errno != EEXIST)
+                tool_die(EXIT_USAGE, "cannot write %s: %s", link, strerror(errno));
+}
+
+/* L20. Hosts compare these hashes, so every version must compute the same one. */
+static void record_host(const struct tool *tool, const struct job_setup *setup)
+{
+        uint32_t hash = hash_text(hash_text(0, setup->user), setup->line) ?: 1;
+        struct job job;
+
+        tool_require(jobs_read_one(tool, setup->name, false, &job));
+        if (!hosts_record_command(tool->dlock, &job, &setup->calendar, hash))
+                tool_die(EXIT_UNKNOWN, "the cluster has not recorded %s; run this command again", setup->name);
+}
+
+/* It reloads and starts even if no file has changed, because an interrupted command may have left that undone. */
+static void set_up_jobs(const struct apply_plan *plan)
+{
+        for (size_t i = 0; i < plan->wanted; i++)
+                if (plan->steps[i].change)
+                        write_units(plan, &plan->steps[i]);
+        for (size_t i = 0; i < plan->wanted; i++)
+                enable_job(&plan->steps[i].setup);
+        systemctl_sync();
+        tool_require(SYSTEMCTL("daemon-reload"));
+        for (size_t next = 0; next < plan->wanted;) {
+                const char *words[SYSTEMCTL_WORDS_MAX + 1] = { "start" };
+
+                for (size_t i = 1; i < SYSTEMCTL_WORDS_MAX && next < plan->wanted; i++)
+                        words[i] = job_unit(plan->steps[next++].setup.name, "timer");
+                tool_require(systemctl_run(words, NULL));
+        }
+        for (size_t i = 0; i < plan->wanted; i++)
+                record_host(plan->tool, &plan->steps[i].setup);
+}
+
+void job_apply(struct tool *tool, char **operands)
+{
+        struct apply_plan plan = { .tool = tool, .options = tool->options };
+        struct json_object *changes = json_object_new_array();
+        bool has_changed;
+
+        apply_make_plan(&plan, operands);
+        /* L22: the old name of a job ends before the new one begins. */
+        for (size_t i = plan.wanted; i < plan.count; i++) {
+                if (!tool->changes_nothing)
+                        job_remove_applied(tool, plan.steps[i].setup.name);
+                report_change(tool, &plan.steps[i], changes);
+        }
+        if (!tool->changes_nothing)
+                set_up_jobs(&plan);
+        for (size_t i = 0; i < plan.wanted; i++)
+                if (plan.steps[i].change)
+                        report_change(tool, &plan.steps[i], changes);
+        has_changed = json_object_array_length(changes) > 0;
+        if (tool->json)
+                tool_put_json(JSON_OBJECT(JSON_BOOL("changed", has_changed), { "jobs", json_object_get(changes) }));
+        (void)fflush(stdout);
+        if (has_changed && plan.wanted > 0 && !tool->changes_nothing) {
+                variables_read(VARIABLES_OF_HOST, true, &(struct job_command){ 0 });
+                job_warn_of_host(tool->dlock);
+        }
+        (void)json_object_put(changes);
+        free(plan.steps);
+}

@@ -1,0 +1,36 @@
+/* apply.h - dlockctl job apply: makes the applied jobs of this host equal to those of some files.
+ *
+ * apply_plan.c checks everything, and changes nothing. apply.c carries the plan out. Each of its steps can be repeated,
+ * so the same command heals an interrupted one (L21). */
+#pragma once
+
+#include "declare.h"
+#include "units.h"
+
+struct apply_step {
+        struct job_setup setup;
+        const char *place;           /* "FILE, line N"; NULL: the job is in no file, and so goes */
+        const char *timer, *service; /* the texts of its units */
+        const char *variables_path;
+        const char *change; /* "added", "adopted", "changed" or "removed"; NULL: none */
+};
+
+struct apply_plan {
+        struct tool *tool;
+        const struct job_options *options;
+        struct apply_step *steps;
+        size_t count, capacity;
+        size_t wanted;     /* the steps of the files. Those of the jobs that go follow them */
+        const char *comes; /* a job that is new on this host; NULL: none */
+        bool has_errors;
+};
+
+/* The caller sets tool and options. A failure ends the command, after a line for each problem. Unless --print is given,
+ * no other "job apply" runs on this host from now on. */
+void apply_make_plan(struct apply_plan *plan, char **paths);
+/* Reads the job from the cluster, and compares its units. */
+void apply_read(const struct apply_plan *plan, const struct apply_step *step, struct declaration *ret_declaration);
+void apply_get_command(const struct job_setup *setup, struct job_command *ret_command);
+
+/* The links in this directory enable the timers. */
+#define APPLY_LINKS SERVICES_UNITS "/timers.target.wants/"

@@ -1,0 +1,277 @@
+#include "apply.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "base/alloc.h"
+#include "base/os/search.h"
+#include "base/text.h"
+#include "dlockctl/host/systemctl.h"
+#include "dlockctl/suggest.h"
+#include "cron.h"
+#include "hosts.h"
+
+/* Only root can open it, so nobody else can keep the command waiting. */
+#define LOCK_FILE "/run/dlock-job-apply.lock"
+
+#define refuse(plan, ...) ((plan)->has_errors = tool_fail(EXIT_USAGE, __VA_ARGS__))
+
+static void stop_after_errors(const struct apply_plan *plan)
+{
+        if (plan->has_errors)
+                tool_die(EXIT_USAGE, "nothing was changed");
+}
+
+static void add_step(struct apply_plan *plan, const struct apply_step *step)
+{
+        ARRAY_RESERVE(plan->steps, plan->capacity, plan->count + 1);
+        plan->steps[plan->count] = *step;
+        plan->steps[plan->count++].variables_path = units_variables_path(step->setup.name);
+}
+
+/* Finds the first job with this file of variables. That also finds dbx2fdump for db/dump, which would share it. */
+static const struct apply_step *find_step(const struct apply_plan *plan, const char *variables_path)
+{
+        for (size_t i = 0; i < plan->wanted; i++)
+                if (strcmp(plan->steps[i].variables_path, variables_path) == 0)
+                        return &plan->steps[i];
+        return NULL;
+}
+
+/* --- the files --- */
+
+static void read_file(struct apply_plan *plan, const char *path)
+{
+        struct crontab file = { .rest = cron_load(path), .user = plan->options->user };
+        bool is_empty = true;
+
+        for (const char *line, *problem; (line = crontab_next_line(&file));) {
+                struct apply_step step = { .place = phrase("%s, line %u", path, file.number) };
+
+                is_empty = is_empty && !line[strspn(line, " \t")];
+                if ((problem = crontab_read_line(&file, line, &step.setup)))
+                        refuse(plan, "%s: %s", step.place, problem);
+                else if (step.setup.name && !job_unit(step.setup.name, "timer"))
+                        refuse(plan, "%s: the name is too long: expected up to %d letters", step.place,
+                               JOB_ESCAPED_BYTES_MAX);
+                else if (step.setup.name)
+                        add_step(plan, &step);
+                if (plan->count > LIMIT_JOBS)
+                        tool_die(EXIT_USAGE, "too many jobs: a cluster takes up to %d", LIMIT_JOBS);
+        }
+        /* A pipe is empty if its first command has failed. That must not remove all jobs. */
+        if (is_empty)
+                refuse(plan, "%s is empty; if it is to have no jobs, put a comment into it", path);
+        plan->wanted = plan->count;
+}
+
+/* --- this host --- */
+
+void apply_get_command(const struct job_setup *setup, struct job_command *ret_command)
+{
+        *ret_command = (struct job_command){ .user = getpwnam(setup->user) };
+        job_command_set_line(ret_command, crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL, setup->line);
+}
+
+/* Also completes the job. */
+static void check_job(struct apply_plan *plan, struct job_setup *setup)
+{
+        struct job_command command;
+
+        apply_get_command(setup, &command);
+        setup->start = units_compose_start(&command);
+        if (!setup->options.servers)
+                setup->options.servers = plan->tool->servers ?: getenv("DLOCK_SERVER");
+        setup->options.exact_name |= plan->options->exact_name;
+        plan->has_errors |= !setup->options.exact_name && suggest_check_name(setup->name) > 0;
+        variables_read(VARIABLES_OF_HOST, false, &command);
+        command.path = crontab_get(&setup->variables, "PATH") ?: command.path;
+        variables_read(variables_path(setup->name), false, &command);
+        if (!command.user)
+                refuse(plan, "%.80s follows the schedule, but is no user; a file without users needs --user USER",
+                       setup->user);
+        else if (strstr(setup->line, "dlockctl run --at"))
+                refuse(plan, "a job has its own run --at, so this one would skip the work; write only its command");
+        else if (job_command_check(&command, crontab_get(&setup->variables, "HOME") ?: command.user->pw_dir) != 0)
+                plan->has_errors = true;
+}
+
+/* The line may also be as "job export" quotes it, or lack the directory of a program that is in PATH. */
+static bool is_same_work(const struct job_setup *old, const struct job_setup *setup)
+{
+        const char *path = crontab_get(&setup->variables, "PATH") ?: JOB_DEFAULT_PATH, *rest = setup->line;
+        const char *quoted = units_quote_for_shell(old->start);
+        char found[PATH_MAX];
+
+        if (strcmp(old->user, setup->user) != 0)
+                return false;
+        return strcmp(old->start, setup->start) == 0 || TEXT_IS_ONE_OF(setup->line, old->line, quoted) ||
+               (search_program_in(path, crontab_take_word(&rest), found) == 0 &&
+                strcmp(quoted, phrase("%s%s%s", found, *rest ? " " : "", rest)) == 0);
+}
+
+static void compare_units(struct apply_plan *plan, struct apply_step *step)
+{
+        struct job_setup *setup = &step->setup, old;
+
+        if (!job_has_units(setup->name)) {
+                step->change = "added";
+                plan->comes = setup->name;
+        } else if (!units_read(job_unit_path(setup->name, "service"), &old) ||
+                   (!old.is_applied && !is_same_work(&old, setup))) {
+                refuse(plan,
+                       "job add has set up %s with another user or command, which dlockctl job export shows. "
+                       "Write that, or first: dlockctl job remove %s",
+                       setup->name, jobs_quote(setup->name));
+        } else {
+                step->change = old.is_applied ? NULL : "adopted";
+                /* An adopted job keeps its arguments and its SHELL until its command changes. */
+                setup->sets_shell = old.sets_shell ||
+                                    !TEXT_IS_ONE_OF(setup->line, old.line, units_quote_for_shell(old.start)) ||
+                                    crontab_get(&setup->variables, "SHELL");
+                setup->start = setup->sets_shell ? setup->start : old.start;
+        }
+        step->timer = units_compose_timer(setup);
+        step->service = units_compose_service(setup);
+        if (!step->service)
+                refuse(plan, JOB_COMMAND_TOO_LONG);
+}
+
+static void check_step(struct apply_plan *plan, struct apply_step *step)
+{
+        const struct apply_step *first = find_step(plan, step->variables_path);
+
+        tool_set_place(step->place);
+        if (first != step) {
+                refuse(plan, "the name %s is taken, by %s", step->setup.name, first->place);
+        } else {
+                check_job(plan, &step->setup);
+                compare_units(plan, step);
+        }
+        tool_set_place(NULL);
+}
+
+static void compare_with_cron(const struct job_setup *job, const char *place, void *data)
+{
+        struct apply_plan *plan = data;
+
+        for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted; step++)
+                if (strcmp(step->setup.line, job->line) == 0 && strcmp(step->setup.user, job->user) == 0)
+                        refuse(plan, "%s: cron has the same user and command in %s; first delete that line",
+                               step->place, place);
+}
+
+/* A job of "job add" stays, even if the file has its work under a new name. */
+static void warn_of_twin(const struct apply_plan *plan, const struct job_setup *old)
+{
+        for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted; step++)
+                if (step->change && is_same_work(old, &step->setup))
+                        tool_warn_once(
+                                phrase("warning: %s of job add has the command of a new job, and runs too until "
+                                       "dlockctl job remove %s",
+                                       old->name, jobs_quote(old->name)));
+}
+
+static void find_gone(struct apply_plan *plan)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+        struct apply_step step = { .change = "removed" };
+
+        (void)glob(UNITS_ALL_SERVICES, 0, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                bool is_read = units_read(found.gl_pathv[i], &step.setup);
+                const struct apply_step *kept = is_read ? find_step(plan, units_variables_path(step.setup.name)) : NULL;
+
+                if (!is_read || (kept && strcmp(kept->setup.name, step.setup.name) == 0))
+                        continue;
+                if (!step.setup.is_applied)
+                        warn_of_twin(plan, &step.setup);
+                else if (plan->options->remove)
+                        add_step(plan, &step);
+                else
+                        refuse(plan, "%s is in none of these files; give all files, or add --remove to remove that job",
+                               step.setup.name);
+        }
+}
+
+/* --- the cluster --- */
+
+void apply_read(const struct apply_plan *plan, const struct apply_step *step, struct declaration *ret_declaration)
+{
+        ret_declaration->setup = &step->setup;
+        ret_declaration->has_timer = units_have_text(job_unit_path(step->setup.name, "timer"), step->timer);
+        ret_declaration->has_service = units_have_text(job_unit_path(step->setup.name, "service"), step->service);
+        declare_read(plan->tool, ret_declaration);
+}
+
+/* stopped: the list of the timers that do not run. */
+static bool is_changed(const struct apply_plan *plan, const struct declaration *declaration, const char *stopped)
+{
+        const struct job_setup *setup = declaration->setup;
+        const char *timer = job_unit(setup->name, "timer");
+
+        return !declaration->has_timer || !declaration->has_service ||
+               access(phrase(APPLY_LINKS "%s", timer), F_OK) < 0 || strstr(stopped, phrase("%s ", timer)) ||
+               declare_is_needed(plan->tool->dlock, declaration) ||
+               !units_have_text(units_variables_path(setup->name), units_compose_variables(setup));
+}
+
+/* L22: a job that goes while another comes may be the same work under a new name, and so under another lock. */
+static void check_rename(struct apply_plan *plan, const struct job *old)
+{
+        const char *others = hosts_list_others(plan->tool->dlock, old);
+
+        if (*others && !old->due.is_paused)
+                refuse(plan,
+                       "%s goes and %s comes. If that is a new name, %s would do the work a second time. "
+                       "First: dlockctl job pause %s",
+                       old->name, plan->comes, others, jobs_quote(old->name));
+        else if (old->due.is_running)
+                refuse(plan, "%s comes, but %s still runs on %s; try again when it has ended", plan->comes, old->name,
+                       old->runs->host);
+}
+
+static void check_cluster(struct apply_plan *plan)
+{
+        static const char *const list_stopped[] = {
+                "list-units", "-al", "--plain", "--state=inactive,failed", (JOB_UNIT_PREFIX "*.timer"), NULL
+        };
+        const char *stopped = "";
+
+        if (systemd_runs())
+                tool_require(systemctl_run(list_stopped, &stopped));
+        tool_require(tool_open(plan->tool));
+        for (struct apply_step *step = plan->steps; step < plan->steps + plan->count; step++) {
+                PHRASE_SCOPE;
+                struct declaration declaration;
+
+                apply_read(plan, step, &declaration);
+                if (!step->change && is_changed(plan, &declaration, stopped))
+                        step->change = "changed";
+                if (!step->place && plan->comes)
+                        check_rename(plan, &declaration.job);
+        }
+}
+
+void apply_make_plan(struct apply_plan *plan, char **paths)
+{
+        if (geteuid() != 0 || (!plan->options->print && !systemd_runs()))
+                tool_die(EXIT_USAGE, "only root can apply jobs, and only on a host where systemd runs");
+        while (*paths)
+                read_file(plan, *paths++);
+        tool_leave_directory();
+        /* The lock ends with the process. */
+        if (!plan->options->print && flock(open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX) < 0)
+                tool_die(EXIT_USAGE, "cannot lock %s", LOCK_FILE);
+        for (size_t i = 0; i < plan->wanted; i++)
+                check_step(plan, &plan->steps[i]);
+        cron_visit(compare_with_cron, plan);
+        /* The job of a bad line would seem to be gone. */
+        if (!plan->has_errors)
+                find_gone(plan);
+        stop_after_errors(plan);
+        check_cluster(plan);
+        stop_after_errors(plan);
+}
