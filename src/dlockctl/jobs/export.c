@@ -1,0 +1,144 @@
+/* export.c - dlockctl job export: prints a file for "job apply", from the jobs of this host or from a crontab. */
+#include <ctype.h>
+#include <glob.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/text.h"
+#include "cron.h"
+#include "units.h"
+
+#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
+
+/* --- the jobs of this host --- */
+
+/* Jobs with the same variables stand together, and those with fewer come first. So few lines need to set a variable. */
+static int compare_jobs(const void *one, const void *other)
+{
+        const struct job_setup *a = one, *b = other;
+        int order = (int)a->variables.count - (int)b->variables.count;
+
+        for (size_t i = 0; order == 0 && i < a->variables.count; i++)
+                order = strcmp(a->variables.all[i], b->variables.all[i]);
+        return order ?: strverscmp(a->name, b->name);
+}
+
+/* "job add" takes commands that no line of a crontab can have. */
+static bool reads_back(const struct job_setup *job)
+{
+        struct crontab file = { .rest = crontab_format(&job->variables, job) };
+        struct job_setup read;
+
+        return !crontab_read_line(&file, crontab_next_line(&file), &read) && read.name &&
+               strcmp(read.line, job->line) == 0;
+}
+
+static void warn_of_other_files(void)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+
+        (void)glob("{/etc/default/" JOB_UNIT_PREFIX "*," SERVICES_UNITS "/" JOB_UNIT_PREFIX "*.d/*.conf}", GLOB_BRACE,
+                   NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                tool_warn("%s stays behind, so copy it yourself", found.gl_pathv[i]);
+}
+
+static int export_host(const char *servers)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+        _cleanup_free_ struct job_setup *jobs = NULL;
+        const struct crontab_variables *before = &(struct crontab_variables){ 0 };
+        size_t count = 0;
+        int code = EXIT_YES;
+
+        if (geteuid() != 0)
+                tool_die(EXIT_USAGE, "only root can read all jobs and their variables");
+        (void)glob(UNITS_ALL_SERVICES, 0, NULL, &found);
+        jobs = alloc_zeroed(found.gl_pathc + 1, sizeof(*jobs));
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                struct job_setup *job = &jobs[count];
+                bool is_read = units_read(found.gl_pathv[i], job);
+
+                if (is_read && !reads_back(job))
+                        job->line = units_quote_for_shell(job->start);
+                /* Another host reaches the same cluster in its own way. */
+                if (job->options.servers && servers && strcmp(job->options.servers, servers) == 0)
+                        job->options.servers = NULL;
+                if (is_read && reads_back(job))
+                        count++;
+                else
+                        code = tool_fail(EXIT_NO, "%s is left out: it was edited, or its command has several lines",
+                                         found.gl_pathv[i]);
+        }
+        qsort(jobs, count, sizeof(*jobs), compare_jobs);
+        (void)puts("# The jobs for \"dlockctl job apply\": see dlock-jobs(7).");
+        for (size_t i = 0; i < count; before = &jobs[i++].variables)
+                (void)fputs(crontab_format(before, &jobs[i]), stdout);
+        warn_of_other_files();
+        return code;
+}
+
+/* --- a crontab --- */
+
+/* The first word that tells what the line is for. A test before the work does not, nor does a wrapper. */
+static const char *suggest_name(const char *line)
+{
+        for (char *rest = phrase("%s", line), *part; (part = strsep(&rest, "&|;(){}"));)
+                for (const char *text = part; *text;) {
+                        const char *word = crontab_take_word(&text), *name = basename(word);
+
+                        if (TEXT_IS_ONE_OF(name, "[", "cd", "command", "if", "sleep", "test", "."))
+                                break;
+                        if (isalpha((unsigned char)*name) && !strpbrk(word, "=<>$") && !strstr(word, ".lock") &&
+                            !TEXT_IS_ONE_OF(name, "bash", "chronic", "env", "exec", "flock", "ionice", "nice", "nohup",
+                                            "perl", "php", "python", "python3", "ruby", "sh", "then", "timeout"))
+                                return phrase("%.*s", (int)MIN(strspn(name, NAME_LETTERS), 40U), name);
+                }
+        return "job";
+}
+
+/* *taken has a space before and after each name. A suggested name has no dot, so "backup.2" cannot be one. */
+static const char *take_name(const char *name, char **taken)
+{
+        const char *word = phrase(" %s ", name);
+        unsigned number = 1;
+
+        for (const char *at = *taken; (at = strstr(at, word)); at++)
+                number++;
+        phrase_add(taken, "%s ", name);
+        return number > 1 ? phrase("%s.%u", name, number) : name;
+}
+
+static void export_crontab(const char *path, const char *user)
+{
+        struct crontab file = { .rest = cron_load(path) };
+        char *taken = phrase(" ");
+
+        for (const char *line; (line = crontab_next_line(&file));) {
+                const char *command = line, *first = crontab_take_word(&command), *column;
+
+                if (!*first || !strchr("0123456789*@", *first) || strchr(first, ':')) {
+                        (void)puts(line);
+                        continue;
+                }
+                for (int field = 1; field < CALENDAR_FIELDS && *first != '@'; field++)
+                        (void)crontab_take_word(&command);
+                column = command;
+                if (!user && getpwnam(crontab_take_word(&column)))
+                        command = column;
+                (void)printf("%s: %s\n", take_name(suggest_name(command), &taken), line);
+        }
+}
+
+void job_export(struct tool *tool, _unused_ char **operands)
+{
+        const struct job_options *options = tool->options;
+
+        if (tool->json || (options->user && !options->from))
+                tool_die(EXIT_USAGE, "job export prints a crontab: expected no --json, and --user only with --from");
+        if (options->from)
+                export_crontab(options->from, options->user);
+        else
+                tool_require(export_host(tool->servers ?: getenv("DLOCK_SERVER")));
+}
