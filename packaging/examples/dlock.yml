@@ -1,5 +1,5 @@
-# Makes each host join the cluster of first_host, and adds a job, a service and an alarm: see ANSIBLE in dlock-cluster(7).
-# Keep no_log. Without it, Ansible writes the secret code into the journal of each host.
+# Makes each host join the cluster of first_host, and adds jobs, a service and an alarm: see ANSIBLE in dlock-cluster(7).
+# Keep no_log. Without it, Ansible writes the secret code and the variables of jobs into the journal of each host.
 - hosts: all
   become: true
   any_errors_fatal: true
@@ -72,6 +72,21 @@
           loop: "{{ parts | selectattr('group', 'in', group_names) }}"
           register: done
           changed_when: *changed
+
+        - name: Apply the file of jobs, and remove its jobs from the other hosts
+          ansible.builtin.command:
+            cmd: dlockctl --json job apply {{ dry }} --remove -
+            stdin: "{{ lookup('file', 'site.jobs') if 'jobs' in group_names else '# No jobs.' }}"
+          when: "'jobs' in groups"
+          register: applied
+          changed_when: applied.stdout is search('"changed":true')
+          ignore_errors: true
+          no_log: true
+
+        - name: Show why the file of jobs was refused
+          ansible.builtin.fail:
+            msg: "{{ applied.stderr }}"
+          when: applied is failed
 
         - name: Remove the rest
           ansible.builtin.command: dlockctl --json {{ item.kind }} remove {{ dry }} {{ item.name }}

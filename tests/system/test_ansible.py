@@ -100,3 +100,11 @@ def test_the_play_removes_only_what_the_inventory_has_a_group_for(labs):
     a.run("cat >~/groups.ini", user="alice", stdin="[backup]\n[web]\n")
     _, _, failed = play(a, f"{command} -i groups.ini")
     assert (parts(), failed) == ({"alarm"}, [0]), (parts(), failed)
+
+    a.run("cat >~/groups.ini", user="alice", stdin=f"[jobs]\n{a.address}\n")
+    a.run("cat >~/site.jobs", user="alice", stdin="KEY=tr0ub{{ador}}\ndump: @yearly root true\n")
+    assert [play(a, f"{command} -i groups.ini {more}")[1] for more in ("--check", "", "")] == [[1], [1], [0]]
+    assert "KEY=tr0ub{{ador}}" in a.out("dlockctl job export") and "tr0ub" not in a.out("journalctl --sync; journalctl; cat ~alice/ansible.log")
+    a.run("echo 'date: @yearly root date +%F' >>~/site.jobs", user="alice")
+    said, _, failed = play(a, f"{command} -i groups.ini")
+    assert failed == [1] and "line 3: cron would end the command" in said, said[-4000:]
