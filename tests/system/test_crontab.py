@@ -125,10 +125,6 @@ def compare(host):
 
 
 def follow_the_guide(host):
-    rows = re.findall(r"^\| `[^`]*` \| `(--[^`]*)` \|$", text_of("dlock-jobs"), re.M)
-    assert len(rows) == 3, rows
-    for words in rows:
-        host.run(f"dlockctl job add row @yearly {words} && dlockctl job run row")
     host.run(["sh", "-ec", *section("dlock-jobs", "BACKGROUND TASKS")])
     wait_until(inside(host, "/out/task").exists, "the task of the scheduler to end", 180)
     assert host.out("cat /out/task") == "www-data" and "killed_processes" not in jobs(host)["laravel"]

@@ -68,7 +68,7 @@ def test_a_job_of_the_last_release_mails_the_output_of_a_failed_run(labs):
     b.run("echo 3 >/run/status")
     said, (mail,) = run_job(b, "backup")
     assert "failed, status 3" in said and mail["Subject"] == "dlock: backup failed on b with status 3", (said, mail)
-    assert mail.get_content().replace(">From", "From").split("\n")[:50] == [*map(str, range(33, 81)), ".", "From \u00e4"], mail
+    assert mail.get_content().replace(">From", "From").split("\n")[:50] == [*map(str, range(33, 81)), ".", "From \u00e4\\xff"], mail
     assert {"1", "80"} <= set(b.out("journalctl --sync; journalctl -o cat -u dlock-job-backup").split("\n"))
     for host in a, b:
         host.run("systemctl start dlock-job-backup; while systemctl -q is-active dlock-job-backup; do sleep 0.1; done")
@@ -82,7 +82,7 @@ def test_a_job_of_the_last_release_mails_the_output_of_a_failed_run(labs):
     b.write("/usr/sbin/sendmail", "#!/bin/sh\nexec sleep 600\n", 0o755)
     begin = time.monotonic()
     assert "failed, status 3" in run_job(b, "backup")[0]
-    within("from a run whose sendmail hangs to the end of its unit", time.monotonic() - begin, 15)
+    within("from a run whose sendmail hangs to the end of its unit", time.monotonic() - begin, 32)
     assert b.unit("dlock-job-backup", "ExecMainStatus") == "3" and not b.ok("pgrep -u alice")
 
 

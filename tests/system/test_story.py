@@ -166,6 +166,13 @@ def follow_jobs(story):
         for name in re.findall(r"job add (\w+)", text):
             type_in(first, f"dlockctl job run {name}")
             story.expect_job(name, story.hosts)
+    story.on_each_host(section("dlock-jobs", "ALL JOBS IN ONE FILE")[0])
+    for name in "dump", "index":
+        type_in(first, f"dlockctl job run {name}")
+        story.expect_job(name, story.hosts)
+    first.write("/usr/local/bin/certbot", "#!/bin/sh\n", 0o755)
+    first.write("/etc/systemd/system/certbot.service", section("dlock-jobs", "Keep your timer")[0] + "Type=oneshot\n")
+    type_in(first, "systemctl start certbot && dlockctl jobs certbot && dlockctl job remove certbot")
     # The hosts have no PHP, and the job only starts it.
     (scheduler,) = section("dlock-jobs", "BACKGROUND TASKS")
     first.write("/usr/local/bin/php", "#!/bin/sh\n", 0o755)
