@@ -25,11 +25,11 @@ enum calendar_field {
 };
 
 struct calendar {
-        char text[CALENDAR_TEXT_BYTES];   /* as it was given, with one space between the fields */
-        uint64_t values[CALENDAR_FIELDS]; /* a bit for each value that matches; Sunday is 0 */
-        bool has_star[CALENDAR_FIELDS];   /* the field begins with "*" */
+        char text[CALENDAR_TEXT_BYTES];     /* as it was given, with one space between the fields */
+        uint64_t values[CALENDAR_FIELDS];   /* a bit for each value that matches; Sunday is 0 */
+        bool has_star[CALENDAR_FIELDS];     /* the field begins with "*" */
         char own_zone[CALENDAR_ZONE_BYTES]; /* of CRON_TZ=; "": /etc/localtime */
-        const char *zone;                 /* as in TZ. It replaces both, unless it is NULL */
+        const char *zone;                   /* as in TZ. It replaces both, unless it is NULL */
 };
 
 /* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too.

@@ -52,7 +52,8 @@ bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *
         /* The request carries the host's schedule in the note of its holder. */
         (void)memcpy(host.schedule, holder.note, sizeof(host.schedule));
         old = find_name(hosts, host.name);
-        /* L21: a start of the job sends SET_HOST, and does not know the hash. So the hash stays while the timer does. */
+        /* L20: a start of the job sends SET_HOST, and does not know the hash. So the hash stays while the timer does.
+         */
         if (asked->due.kind == LOCK_DUE_SET_COMMAND)
                 host.command_hash = asked->due.command_hash;
         else if (old && host.has_timer)

@@ -25,6 +25,8 @@ def collect_fields(a, b):
         host.write("/usr/sbin/sendmail", "#!/bin/sh\ncat\n", 0o755)
         ask(host, "service add", "app")
         ask(host, "job add", "backup @yearly -- true")
+    a.write("/root/site.jobs", "dump: @yearly root true\n")
+    ask(a, "job apply", "/root/site.jobs")
     for title, rest in (("alarm add", "mail"), ("alarm test", ""), ("alarm remove", "mail"), ("job run", "backup"), ("job pause", "backup"),
                         ("job resume", "backup"), ("job forget", "backup b"), ("job remove", "backup"), ("service", ""), ("drain", ""),
                         ("undrain", ""), ("service move", "app a"), ("service stop", "app"), ("service start", "app"), ("backup", "/root/backup")):

@@ -141,6 +141,11 @@ def add_job(model, _):
     return model.change(model.working, has_job=True)
 
 
+def apply_jobs(model, _):
+    """The file has the same job, so it adopts that of "job add"."""
+    return model.change(model.working, has_job=True)
+
+
 def pause_job(model, number):
     return model._replace(is_paused=True) if model.hosts[number].has_job else None
 
@@ -246,7 +251,7 @@ def leave_a_shell(model, _):
 STEPS = {
     **{step.__name__: typed_on_a_working_host(step) for step in (
         add_service, change_service, prefer, start_service, remove_service, add_job, resume_job, remove_job, drain, undrain, join,
-        add_crashing, remove_crashing, fail_job, repair_job)},
+        apply_jobs, add_crashing, remove_crashing, fail_job, repair_job)},
     **{step.__name__: needs_a_majority(step) for step in (move, stop_service, pause_job, add_rule, leave)},
     **{step.__name__: step for step in (remove_node, recover, restore, upgrade, reboot, lose_power, lose_network, come_back, leave_a_shell)},
 }

@@ -163,11 +163,24 @@ def repair_job(turn):
     turn.type_in(f"dlockctl run --once-for second {turn.site.failed_jobs[-1][0]} true")
 
 
-def add_job(turn):
+def set_up_job(turn, is_from_file):
     if not turn.before.find(has_job=True):
         turn.site.new_jobs.append(time.time())
     for host in turn.hosts(turn.after.working):
-        turn.type_in(f"dlockctl job add --user bob backup '* * * * *' -- 'date +%s.%N >>{RUNS}'", host)
+        add = f"dlockctl job add --user bob backup '* * * * *' -- 'date +%s.%N >>{RUNS}'"
+        apply = rf"printf '%s\n' 'backup: * * * * * bob date +\%s.\%N >>{RUNS}' | dlockctl job apply -"
+        is_applied = host.ok("grep -q 'job apply' /etc/systemd/system/dlock-job-backup.service")
+        if is_applied and not is_from_file:
+            turn.type_in(add, host, fails=True)
+        turn.type_in(apply if is_from_file or is_applied else add, host)
+
+
+def add_job(turn):
+    set_up_job(turn, is_from_file=False)
+
+
+def apply_jobs(turn):
+    set_up_job(turn, is_from_file=True)
 
 
 def pause_job(turn):
