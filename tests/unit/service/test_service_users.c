@@ -77,7 +77,7 @@ TEST_LOOP(dlockctl_is_killed_only_after_its_whole_command_has_ended, 0, PARENTS)
         ck_assert(read(ends[0], &worker, sizeof(worker)) > 0);
         ended.fd = pidfd_open(worker, 0);
         users_end_one(dlockctl, &users);
-        ck_assert(poll(&ended, 1, -1) == 1 && users.all->pid == dlockctl && users.all->signal == 0);
+        ck_assert(poll(&ended, 1, 10000) == 1 && users.all->pid == dlockctl && users.all->signal == 0);
         while (waitpid(dlockctl, NULL, WNOHANG) == 0)
                 users_end_one(dlockctl, &users);
         free(users.all);
