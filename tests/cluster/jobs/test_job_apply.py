@@ -256,7 +256,8 @@ def random_file(dice, number):
         for name in dice.sample(["A", "A0", "AB", "b"], dice.randrange(3)):
             lines.append(f"{name}='{random_text(dice).replace(chr(39), '')}'" if dice.random() < 0.5 else f"{name} = x{random_text(dice)}")
         lines += dice.choice([[], [], ["CRON_TZ=Asia/Tokyo"], ["CRON_TZ="], ["SHELL=/bin/bash"], ["HOME=/var/my files"]])
-        name = shlex.quote(f"{random_text(dice).replace(chr(9), '')}{number}.{job}")
+        # Without quotes, a name with "=" would be a variable.
+        name = "''" + shlex.quote(f"{random_text(dice).replace(chr(9), '')}{number}.{job}")
         options = dice.sample(["--standby", "--ttl 1500ms", "--late-after=2d", "--until-success", "--ignore-leftovers"], dice.randrange(3))
         command = random_text(dice).replace("\\", "\\\\").replace("%", "\\%")
         lines.append(f"{name}: {dice.choice(['@daily', NIGHTLY])} {dice.choice(['root', 'daemon'])} --exact-name {' '.join(options)} : {command}")
