@@ -108,7 +108,7 @@ static bool is_acceptable(const struct file *file, const struct config_key *key,
         return strcmp(key->value.name, "join") == 0;
 }
 
-static int set_key(struct file *file, const char *section, const char *name, const char *value, char error[512])
+static int set_key(struct file *file, const char *section, const char *name, const char *value, char error[ERROR_BYTES])
 {
         const struct config_key *key = config_key_find(file->role, section, name);
         char now[CONFIG_VALUE_BYTES];
@@ -126,8 +126,9 @@ static int set_key(struct file *file, const char *section, const char *name, con
         }
         if (is_acceptable(file, key, value))
                 return 0;
-        (void)snprintf(error, 512, "%.200s has other settings: expected %s = %.100s; correct it, or move it away",
-                       file->path, name, value);
+        (void)snprintf(error, ERROR_BYTES,
+                       "%.200s has other settings: expected %s = %.100s; correct it, or move it away", file->path, name,
+                       value);
         return -EINVAL;
 }
 
@@ -149,7 +150,7 @@ bool edit_has_file(const struct edit *edit)
         return access(path, F_OK) == 0;
 }
 
-static int read_text(struct file *file, char error[512])
+static int read_text(struct file *file, char error[ERROR_BYTES])
 {
         size_t size = 0;
         int r;
@@ -169,7 +170,7 @@ static int read_text(struct file *file, char error[512])
         return 0;
 }
 
-static int prepare_file(const struct edit *edit, struct file *file, char error[512])
+static int prepare_file(const struct edit *edit, struct file *file, char error[ERROR_BYTES])
 {
         const char *const wanted[][3] = {
                 { "listen", "peers", edit->peers },
@@ -190,7 +191,7 @@ static int prepare_file(const struct edit *edit, struct file *file, char error[5
         return r < 0 ? r : config_settings_try(edit->directory, edit->number, file->path, file->text, &config, error);
 }
 
-int edit_check(const struct edit *edit, char error[512])
+int edit_check(const struct edit *edit, char error[ERROR_BYTES])
 {
         struct file file = { .text = NULL };
         int r = prepare_file(edit, &file, error);
@@ -200,7 +201,7 @@ int edit_check(const struct edit *edit, char error[512])
 }
 
 /* A link stays a link. */
-static int write_text(const struct file *file, char error[512])
+static int write_text(const struct file *file, char error[ERROR_BYTES])
 {
         _cleanup_free_ char *target = realpath(file->path, NULL);
         char directory[CONFIG_PATH_BYTES];
@@ -210,11 +211,11 @@ static int write_text(const struct file *file, char error[512])
         (void)snprintf(directory, sizeof(directory), "%s", path);
         r = file_replace(dirname(directory), strrchr(path, '/') + 1, file->text, strlen(file->text), 0644);
         if (r < 0)
-                (void)snprintf(error, 512, "cannot write %.300s: %s", file->path, strerror(-r));
+                (void)snprintf(error, ERROR_BYTES, "cannot write %.300s: %s", file->path, strerror(-r));
         return r;
 }
 
-int edit_write(const struct edit *edit, char error[512])
+int edit_write(const struct edit *edit, char error[ERROR_BYTES])
 {
         struct file file = { .text = NULL };
         int r = prepare_file(edit, &file, error);

@@ -14,6 +14,6 @@ struct edit {
 
 bool edit_has_file(const struct edit *edit);
 /* Loads the settings as they would be, and changes nothing. 0, or -errno and a line for people in error. */
-int edit_check(const struct edit *edit, char error[512]);
+int edit_check(const struct edit *edit, char error[ERROR_BYTES]);
 /* The same, and writes the file if it has to change. */
-int edit_write(const struct edit *edit, char error[512]);
+int edit_write(const struct edit *edit, char error[ERROR_BYTES]);

@@ -5,7 +5,7 @@
 bool host_next_key(const char *config_directory, unsigned *number, char ret_key[DIGEST_TEXT_BYTES])
 {
         struct config config;
-        char error[512];
+        char error[ERROR_BYTES];
 
         for (; *number <= CONFIG_INSTANCE_MAX; (*number)++)
                 if (config_load(config_directory, *number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, *number, &config,

@@ -37,7 +37,7 @@
 
 static int load_settings(struct config *config)
 {
-        char text[] = SETTINGS, error[512];
+        char text[] = SETTINGS, error[ERROR_BYTES];
         int r = config_settings_try("", 0, "--dev", text, config, error);
 
         if (r < 0)

@@ -21,7 +21,7 @@
 static bool find_other(const struct replaced *replaced, unsigned number, struct config *ret_config)
 {
         enum config_role role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER;
-        char error[512];
+        char error[ERROR_BYTES];
 
         return config_load(replaced->config_directory, role, number, ret_config, error) >= 0 &&
                strcmp(ret_config->directory, replaced->own->directory) != 0;

@@ -48,11 +48,12 @@ void salvage_tick(struct daemon *daemon)
 
 /* Copies the sound rows to a new file, and tries to load that file. Only if it loads does it replace the damaged file.
  * The parameter "kept" is the path under which the damaged file is then kept. */
-static int replace_database(struct daemon *daemon, struct store_content *ret_content, const char *kept, char error[512])
+static int replace_database(struct daemon *daemon, struct store_content *ret_content, const char *kept,
+                            char error[ERROR_BYTES])
 {
         const struct config *config = &daemon->config;
         int r = store_salvage_open(config->directory, config->name, daemon_describe, false, &daemon->store, error);
-        char ignored[512];
+        char ignored[ERROR_BYTES];
 
         if (r < 0)
                 return r;
@@ -69,12 +70,12 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
         return store_restore_close(TAKE_POINTER(daemon->store), true, error);
 }
 
-int salvage_database(struct daemon *daemon, char error[512])
+int salvage_database(struct daemon *daemon, char error[ERROR_BYTES])
 {
         static bool has_tried;
         const struct config *config = &daemon->config;
         struct store_content content;
-        char why[512], kept[RETIRE_STATE_PATH_BYTES];
+        char why[ERROR_BYTES], kept[RETIRE_STATE_PATH_BYTES];
         int r;
 
         daemon->store = store_close(daemon->store);

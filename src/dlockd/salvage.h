@@ -7,12 +7,14 @@
 
 #include <stdbool.h>
 
+#include "base/limits.h"
+
 struct daemon;
 
 /* Call it when the store has refused the database, and pass the store's message in the buffer "error". A process makes
  * only one attempt. If the function returns 0, daemon->store is open on a sound database, but not loaded yet. If it
  * returns -errno, the store is closed, and "error" has the reason. */
-int salvage_database(struct daemon *daemon, char error[512]);
+int salvage_database(struct daemon *daemon, char error[ERROR_BYTES]);
 /* Lists the damage as a problem. Pass false for needs_restart if the file has been replaced: the problem is then listed
  * for one day. Pass true if the running node has found damage that is still in the file: the problem then stays until
  * the node restarts. */

@@ -39,7 +39,7 @@ static int start_program(void *context)
 {
         struct program *program = context;
         struct requests *requests = &program->requests;
-        char client[DLOCK_CLIENT_MAX + 1], error[512] = "";
+        char client[DLOCK_CLIENT_MAX + 1], error[ERROR_BYTES] = "";
         const struct cluster_settings settings = { .client = client, .undos_of_one_max = REDIS_UNDOS_MAX };
         int r;
 

@@ -281,7 +281,7 @@ static int fill_target(struct salvage *salvage, struct database *target, const c
         return rc;
 }
 
-int salvage_copy(struct salvage *salvage, const char *path, char error[512])
+int salvage_copy(struct salvage *salvage, const char *path, char error[ERROR_BYTES])
 {
         /* Create the file here, because SQLite would make it readable for other users. */
         int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600), rc;

@@ -25,4 +25,4 @@ struct salvage {
  * even if this function succeeds. The caller finds that out when it loads the new database and checks the sum.
  *
  * Returns 0, or -errno with a message in error. -EBADMSG means that the damage is in a part that a node needs. */
-int salvage_copy(struct salvage *salvage, const char *path, char error[512]);
+int salvage_copy(struct salvage *salvage, const char *path, char error[ERROR_BYTES]);

@@ -6,7 +6,7 @@
 
 void hold_former_begin(struct hold *hold)
 {
-        char error[512];
+        char error[ERROR_BYTES];
 
         if (hold_read_former(hold, &hold->former.record))
                 (void)tool_make_handle(hold->tool, hold->former.record.client, &hold->former.dlock, error,

@@ -48,7 +48,7 @@ static bool renew_lease(struct hold *hold)
                                          .timeout_ms = ANSWER_MS };
         struct dlock_answer answer;
         struct service_state state;
-        char error[512];
+        char error[ERROR_BYTES];
 
         if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, error, sizeof(error)) < 0 ||
             dlock_ask(hold->lease.dlock, &request, &answer) < 0 || answer.count == 0 ||

@@ -92,7 +92,7 @@ struct top {
 
         unsigned round;            /* one each second */
         unsigned pending;          /* number of questions of this round without an answer */
-        char trouble[512];         /* why there are no answers; "": there are */
+        char trouble[ERROR_BYTES]; /* why there are no answers; "": there are */
         struct problems *problems; /* those of "status --problems"; NULL: not known */
 
         char leader[TOP_TEXT_BYTES]; /* "": there is no majority */

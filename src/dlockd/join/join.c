@@ -187,7 +187,7 @@ static unsigned number_of(const struct join *join, const struct node_message *re
 static int check_node(const struct join *join, const struct with_code_answer *entered, const struct place *place,
                       const char *name)
 {
-        char peers[LIMIT_ADDRESS_BYTES + 16], error[512];
+        char peers[LIMIT_ADDRESS_BYTES + 16], error[ERROR_BYTES];
         const struct edit edit = {
                 .directory = join->config_directory,
                 .number = place->config.instance,
@@ -275,7 +275,7 @@ static int write_database(const struct work *work, const struct with_code_answer
                                            .node = entered->reply.node,
                                            .incarnation = entered->incarnation };
         struct store *store;
-        char error[512];
+        char error[ERROR_BYTES];
         int r;
 
         memcpy(identity.name, entered->reply.name, sizeof(identity.name));
@@ -392,7 +392,7 @@ static int as_owner(struct work *work, int (*step)(struct work *work))
  * settings. */
 static bool find_joined(struct work *work)
 {
-        char error[512];
+        char error[ERROR_BYTES];
         unsigned number;
 
         for (unsigned i = 0; i <= CONFIG_INSTANCE_MAX; i++) {
@@ -412,7 +412,7 @@ static bool find_joined(struct work *work)
  * file. */
 static void take_address_from_others(const struct join *join, const struct edit *edit)
 {
-        char loopback[LIMIT_ADDRESS_BYTES + 16], error[512];
+        char loopback[LIMIT_ADDRESS_BYTES + 16], error[ERROR_BYTES];
         struct edit other = { .directory = edit->directory };
         struct address address;
         struct config config;
@@ -432,7 +432,7 @@ static void take_address_from_others(const struct join *join, const struct edit 
  * succeeds. Such a user may keep the settings elsewhere. */
 static int write_settings(const struct join *join, const struct edit *edit)
 {
-        char error[512];
+        char error[ERROR_BYTES];
 
         if (geteuid() != 0 && access(edit->directory, W_OK) < 0)
                 return EXIT_SUCCESS;

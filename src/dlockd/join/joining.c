@@ -98,18 +98,19 @@ bool joining_read(struct joining *joining, const void *data, size_t size, struct
         return false;
 }
 
-static const char *describe_used_code(const struct node_message *reply, char text[512])
+static const char *describe_used_code(const struct node_message *reply, char text[ERROR_BYTES])
 {
         struct address address;
 
         if (address_parse(reply->address, 0, &address))
-                (void)snprintf(text, 512, "%s (%s) has already used this code" NEW_CODE, reply->used_by, address.host);
+                (void)snprintf(text, ERROR_BYTES, "%s (%s) has already used this code" NEW_CODE, reply->used_by,
+                               address.host);
         else
-                (void)snprintf(text, 512, "%s has already used this code" NEW_CODE, reply->used_by);
+                (void)snprintf(text, ERROR_BYTES, "%s has already used this code" NEW_CODE, reply->used_by);
         return text;
 }
 
-static const char *describe_refusal(const struct node_message *reply, bool has_code, char text[512])
+static const char *describe_refusal(const struct node_message *reply, bool has_code, char text[ERROR_BYTES])
 {
         switch (reply->join) {
         case JOIN_NAME_TAKEN:
@@ -144,7 +145,7 @@ static const char *describe_refusal(const struct node_message *reply, bool has_c
 
 void joining_refused(struct joining *joining, const struct node_message *reply, bool has_code)
 {
-        char text[512];
+        char text[ERROR_BYTES];
 
         joining_fail(joining, describe_refusal(reply, has_code, text), true);
 }

@@ -56,7 +56,7 @@ static bool has_file(const char *directory, const char *name)
  * for a node that has never run. */
 static int read_settings(const struct join *join, unsigned number, struct config *config)
 {
-        char error[512];
+        char error[ERROR_BYTES];
 
         if (neighbour_settings(join, number, config, error) >= 0)
                 return EXIT_SUCCESS;

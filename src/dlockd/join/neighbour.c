@@ -21,7 +21,7 @@ char *neighbour_usual_directory(const struct join *join, unsigned number, char p
         return path;
 }
 
-int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512])
+int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[ERROR_BYTES])
 {
         int r;
 
@@ -180,7 +180,7 @@ bool neighbour_listens_at(const struct config *config, const struct address *add
  * each follower that has an ini file of its own. Returns false if none matches. */
 static bool find_config(const char *config_directory, const struct address *address, struct config *ret_config)
 {
-        char ini[CONFIG_PATH_BYTES], error[512];
+        char ini[CONFIG_PATH_BYTES], error[ERROR_BYTES];
 
         for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
                 (void)snprintf(ini, sizeof(ini), "%s/follower-%u.ini", config_directory, number);
@@ -205,7 +205,7 @@ char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN
 }
 
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
-                        char problem[512])
+                        char problem[ERROR_BYTES])
 {
         char text[LIMIT_ADDRESS_BYTES + 16], command[DAEMON_REOPEN_BYTES];
         struct listen_sockets sockets = { 0 };
@@ -215,14 +215,14 @@ bool neighbour_is_there(const char *config_directory, const struct address *addr
         if (r != -EADDRINUSE)
                 return false;
         if (find_config(config_directory, address, ret_config)) {
-                (void)snprintf(problem, 512,
+                (void)snprintf(problem, ERROR_BYTES,
                                "%.64s of this host already listens on %.100s; "
                                "run \"%.160s\", or set another [listen] peers in its file in %.60s",
                                ret_config->name, address_format(address, text),
                                neighbour_end_command(ret_config, command), config_directory);
         } else {
                 ret_config->name[0] = 0;
-                (void)snprintf(problem, 512,
+                (void)snprintf(problem, ERROR_BYTES,
                                "another process of this host already listens on %.200s; \"ss -ltnp\" names it",
                                address_format(address, text));
         }

@@ -25,7 +25,7 @@ enum neighbour_kind {
 
 struct neighbour {
         struct store_identity identity; /* set for NEIGHBOUR_MEMBER */
-        char error[512];                /* set for NEIGHBOUR_DAMAGED and NEIGHBOUR_UNREADABLE: a message for people */
+        char error[ERROR_BYTES];        /* set for NEIGHBOUR_DAMAGED and NEIGHBOUR_UNREADABLE: a message for people */
 };
 
 /* In the functions below, the parameter "number" selects a node: N for follower N, or 0 for dlock-leader. */
@@ -34,7 +34,7 @@ struct neighbour {
 char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES]);
 /* Loads the settings that the node would have under its unit. Returns what config_load returns. Even after an error,
  * *ret_config has the default state directory. */
-int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512]);
+int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[ERROR_BYTES]);
 /* Inspects the database in the node's state directory. */
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
 /* "member" is a stopped node of this host, and "cluster" is the cluster that a new node is about to join. Returns true
@@ -71,7 +71,7 @@ bool neighbour_listens_at(const struct config *config, const struct address *add
  * If a node of this host has the address in its settings, *ret_config gets those settings. Otherwise the name in
  * ret_config is empty. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
-                        char problem[512]);
+                        char problem[ERROR_BYTES]);
 /* Writes the command that stops and disables the node with these settings into "text", and returns "text". A node that
  * was only stopped would start again at the next boot. */
 char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES]);

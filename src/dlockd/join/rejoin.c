@@ -116,7 +116,7 @@ void rejoin_done(struct rejoin *rejoin)
 /* The advice is "dlockctl join" with a successor code if a voter is known and the file node.key is readable. That
  * command needs the file. There may be no such file, because systemd can pass the key as a credential, which only the
  * node itself can read. In all other cases the advice is "dlockctl invite". */
-void rejoin_add_advice(const struct daemon *daemon, char error[512])
+void rejoin_add_advice(const struct daemon *daemon, char error[ERROR_BYTES])
 {
         const struct rejoin_voter *voter = &daemon->rejoin.voter;
         char path[CONFIG_PATH_BYTES], letters[INVITE_CODE_TEXT_BYTES];
@@ -127,15 +127,15 @@ void rejoin_add_advice(const struct daemon *daemon, char error[512])
             tls_key_load(path_of(daemon->config.directory, "node.key", path), &key) >= 0) {
                 const struct invite_code code = invite_code_of_successor(&voter->key, tls_key_digest(key));
 
-                text_add(error, 512, ": replace this node with \"dlockctl join %s %s\" on this host",
+                text_add(error, ERROR_BYTES, ": replace this node with \"dlockctl join %s %s\" on this host",
                          address.port == INI_PORT_PEERS ? address.host : voter->address,
                          invite_code_format(&code, letters));
                 (void)tls_key_free(key);
         } else {
-                text_add(error, 512, ": replace this node with \"dlockctl invite %s\" on another host",
+                text_add(error, ERROR_BYTES, ": replace this node with \"dlockctl invite %s\" on another host",
                          daemon->config.name);
         }
-        text_add(error, 512,
+        text_add(error, ERROR_BYTES,
                  "; without a majority, run \"dlockctl recover\" on the best node, "
                  "or restore a backup with \"dlockctl restore\"");
 }

@@ -43,4 +43,4 @@ void rejoin_tick(struct daemon *daemon);
 void rejoin_done(struct rejoin *rejoin);
 /* "error" has a message about a database that cannot be used. Appends advice to it, on how to replace or recover this
  * node. */
-void rejoin_add_advice(const struct daemon *daemon, char error[512]);
+void rejoin_add_advice(const struct daemon *daemon, char error[ERROR_BYTES]);

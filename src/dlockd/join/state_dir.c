@@ -26,7 +26,7 @@
 
 int state_dir_find(const struct join *join, unsigned number, struct place *ret_place)
 {
-        char usual[CONFIG_PATH_BYTES], error[512];
+        char usual[CONFIG_PATH_BYTES], error[ERROR_BYTES];
 
         if (neighbour_settings(join, number, &ret_place->config, error) < 0)
                 return fail("%s; correct it, and run this command again", error);

@@ -37,8 +37,8 @@ struct attempt {
         struct joining joining;
         struct node_message request;
         uint64_t begin;
-        bool met;            /* a node has answered */
-        char waits_for[512]; /* the last reason that was printed */
+        bool met;                    /* a node has answered */
+        char waits_for[ERROR_BYTES]; /* the last reason that was printed */
         enum with_code_outcome outcome;
 };
 

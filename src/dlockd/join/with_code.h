@@ -55,7 +55,7 @@ struct with_code_answer {
          * host listens there, "neighbour" has the settings of that node. If some other program does, neighbour.name is
          * empty. "problem" is a message for people. */
         struct config neighbour;
-        char problem[512];
+        char problem[ERROR_BYTES];
 };
 
 enum with_code_outcome {
