@@ -119,7 +119,7 @@ static void find_stuck_links(struct peer_hub *hub)
         struct peer_link *link;
 
         TAILQ_FOREACH(link, &hub->links, link)
-                if (link->state == LINK_UP && (!link->is_reserve || hub->urgent_node != 0) &&
+                if (link->state == LINK_UP && (!link->is_probed_seldom || hub->urgent_node != 0) &&
                     stream_is_stuck(link->stream.fd))
                         link->suspect_until_ms = hub->now + SUSPECT_MS;
 }

@@ -50,7 +50,7 @@ void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, cons
                 return;
         member->key = *key;
         member->listed = member->was_listed = true;
-        member->gone_ms = 0;
+        member->removed_ms = 0;
         member->was_exposed = false;
         (void)snprintf(member->name, sizeof(member->name), "%s", name);
         if (strcmp(member->address, address ? address : "") != 0) {
@@ -117,9 +117,9 @@ static bool is_gone(struct peer_hub *hub, struct member *member)
 {
         if (member->listed || !member->was_listed)
                 return false;
-        if (member->gone_ms == 0)
-                member->gone_ms = hub->now;
-        return hub->now - member->gone_ms >= GONE_MS;
+        if (member->removed_ms == 0)
+                member->removed_ms = hub->now;
+        return hub->now - member->removed_ms >= GONE_MS;
 }
 
 static void review_links(struct peer_hub *hub)
@@ -183,5 +183,5 @@ bool peer_hub_is_removed_by(const struct peer_hub *hub, uint64_t node)
 {
         const struct member *member = hub_find_member((struct peer_hub *)hub, node);
 
-        return member && member->removed_self;
+        return member && member->has_removed_us;
 }

@@ -23,7 +23,7 @@ void peer_hub_reply(struct peer_hub *hub, uint64_t cookie, const void *data, siz
 
         if (!link || link->state != LINK_NEWCOMER)
                 return;
-        link->asked = false;
+        link->awaits_reply = false;
         if (refused)
                 peer_hub_complain(hub, "refused a new node from %s: %s", link->host, refused);
         peer_write_node(&link->stream.out, data, size);

@@ -25,7 +25,7 @@ static uint64_t time_left(struct peer_link *link, const struct member *member)
         struct peer_hub *hub = link->hub;
 
         /* Programs of version 1 do not say which process they are, so the other link may be that of a copy. */
-        if (member->links_up > 1 && link->version > 1 && link != hub_link_to(hub, link->node))
+        if (member->links_up > 1 && hub_names_process(link) && link != hub_link_to(hub, link->node))
                 return hub->self.node < link->node ? SPARE_MS : SPARE_LATER_MS;
         /* If the other node has dialled, it may know of a need that this one does not know yet. */
         return member->need == PEER_NEED_NONE && link->dialled ? SPARE_MS : 0;
@@ -34,13 +34,13 @@ static uint64_t time_left(struct peer_link *link, const struct member *member)
 void hub_review_link(struct peer_link *link, const struct member *member)
 {
         uint64_t left_ms = time_left(link, member);
-        bool is_reserve = member->need != PEER_NEED_VOTERS;
+        bool is_probed_seldom = member->need != PEER_NEED_VOTERS;
 
         if (left_ms == 0)
                 link->spare_until_ms = 0;
         else if (link->spare_until_ms == 0)
                 link->spare_until_ms = link->hub->now + left_ms;
-        if (link->is_reserve != is_reserve)
-                stream_probe_seldom(link->stream.fd, is_reserve);
-        link->is_reserve = is_reserve;
+        if (link->is_probed_seldom != is_probed_seldom)
+                stream_probe_seldom(link->stream.fd, is_probed_seldom);
+        link->is_probed_seldom = is_probed_seldom;
 }

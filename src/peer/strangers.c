@@ -100,7 +100,7 @@ static bool is_stranger(const struct peer_link *link)
 /* The kernel says that it is a process of this host which may speak for a node. */
 static bool is_own(const struct peer_link *link)
 {
-        return link->proof.is_local && !link->unwelcome;
+        return link->proof.is_local && !link->user_refusal;
 }
 
 static bool are_both_own(const struct peer_link *link, const struct peer_link *other)
@@ -177,7 +177,7 @@ static void accept_stranger(struct peer_hub *hub, int fd)
                 return;
         link->since_ms = hub->now;
         link->give_up_ms = hub->now + LIMIT_HELLO_MS;
-        link->unwelcome = hub_check_user(link);
+        link->user_refusal = hub_identify_user(link);
         (void)parse_host(link->host, &link->from);
         link->from_member = !link->proof.is_local && is_from_member(link);
         if (may_stay(link))
@@ -197,7 +197,7 @@ static void on_accept(void *context, _unused_ uint32_t events)
         const struct listener *listener = context;
         struct peer_hub *hub = listener->hub;
 
-        while (hub->accepts > 0) {
+        while (hub->accepts_left > 0) {
                 int fd = listen_accept(listener->fd);
 
                 if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
@@ -211,7 +211,7 @@ static void on_accept(void *context, _unused_ uint32_t events)
                 if (fd < 0)
                         return;
                 accept_stranger(hub, fd);
-                hub->accepts--;
+                hub->accepts_left--;
         }
         listen_for(hub, 0);
         hub->handler.crowded(hub->handler.context);
@@ -252,14 +252,14 @@ static bool begins_with_tls(const struct peer_link *link)
 
 static void begin_handshake(struct peer_link *link)
 {
-        link->waits = link->hub->handshakes == 0;
-        if (link->waits)
+        link->tls_is_delayed = link->hub->handshakes_left == 0;
+        if (link->tls_is_delayed)
                 return;
-        link->hub->handshakes--;
+        link->hub->handshakes_left--;
         stream_encrypt(&link->stream, tls_new(link->hub->key, false));
 }
 
-int hub_receive_early(struct peer_link *link)
+int hub_receive_before_hello(struct peer_link *link)
 {
         int waiting = 0, r;
 
@@ -270,19 +270,19 @@ int hub_receive_early(struct peer_link *link)
         r = stream_receive(&link->stream, EARLY_BYTES_MAX);
         if (r > 0 && begins_with_tls(link))
                 begin_handshake(link);
-        return r > 0 && link->waits ? -EAGAIN : r;
+        return r > 0 && link->tls_is_delayed ? -EAGAIN : r;
 }
 
 void hub_begin_iteration(struct peer_hub *hub)
 {
         struct peer_link *link;
 
-        if (hub->accepts == 0 && hub->accept_again == 0)
+        if (hub->accepts_left == 0 && hub->accept_again == 0)
                 listen_for(hub, EPOLLIN);
-        hub->accepts = ACCEPTS_PER_ITERATION;
-        hub->handshakes = HANDSHAKES_PER_ITERATION;
+        hub->accepts_left = ACCEPTS_PER_ITERATION;
+        hub->handshakes_left = HANDSHAKES_PER_ITERATION;
         TAILQ_FOREACH(link, &hub->links, link) {
-                if (!link->waits)
+                if (!link->tls_is_delayed)
                         continue;
                 begin_handshake(link);
                 hub_update_events(link);

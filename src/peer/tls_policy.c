@@ -59,7 +59,7 @@ static bool take_tls_request(struct peer_link *link)
         return wants_tls;
 }
 
-void hub_begin(struct peer_link *link)
+void hub_start_talking(struct peer_link *link)
 {
         uid_t uid;
         bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE; /* gone: not accepted yet */
@@ -85,7 +85,7 @@ static void close_unproved(struct peer_link *link, const char *reason)
         hub_close_link(link, reason);
 }
 
-bool hub_check_key(struct peer_link *link)
+bool hub_greet_if_key_fits(struct peer_link *link)
 {
         struct peer_pin pin = expected_key(link);
 
@@ -127,7 +127,7 @@ bool hub_lacks_proof(const struct peer_link *link)
         return link->dialled && !link->stream.tls && must_encrypt(link, link->proof.is_local);
 }
 
-bool hub_dial_encrypted(struct peer_link *link, const char *reason)
+bool hub_redial_with_tls(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
         struct member *member = hub_member_of(link);
