@@ -1,4 +1,4 @@
-/* dial.c - whom this node dials, and when. */
+/* dial.c - decides when this node dials a member or the join address, and starts these connections. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -17,9 +17,10 @@ void hub_schedule_redial(struct peer_hub *hub, struct member *member)
         member->redial_ms = hub->now + member->backoff_ms - random_u64() % (member->backoff_ms / 2);
 }
 
-/* Returns NULL on failure. *ret_reason then says why, or is NULL while the lookup of the host name runs.
- * While the name has no address, this dials last_host. That is NULL for the join address. */
-static struct peer_link *dial(struct peer_hub *hub, const char *text, const char *last_host, const char **ret_reason)
+/* Returns NULL on failure. *ret_reason then says why, or is NULL while the host name is still being looked up. If the
+ * name has no address, this dials fallback_host, unless that is "". *ret_errno gets the result of the connect. */
+static struct peer_link *dial(struct peer_hub *hub, const char *text, const char *fallback_host, int *ret_errno,
+                              const char **ret_reason)
 {
         struct address address;
         struct peer_link *link;
@@ -30,12 +31,11 @@ static struct peer_link *dial(struct peer_hub *hub, const char *text, const char
                 return NULL;
         }
         r = stream_connect(&hub->resolver, &address, &fd, ret_reason);
-        if ((r == -EAGAIN || r == -ENXIO || r == -EHOSTUNREACH) && last_host && *last_host) {
-                (void)snprintf(address.host, sizeof(address.host), "%s", last_host);
+        if ((r == -EAGAIN || r == -ENXIO || r == -EHOSTUNREACH) && *fallback_host) {
+                (void)snprintf(address.host, sizeof(address.host), "%s", fallback_host);
                 r = stream_connect(&hub->resolver, &address, &fd, ret_reason);
         }
-        if (!last_host)
-                hub->join_error = -r;
+        *ret_errno = -r;
         if (r == -EAGAIN)
                 *ret_reason = NULL;
         if (r < 0)
@@ -46,11 +46,13 @@ static struct peer_link *dial(struct peer_hub *hub, const char *text, const char
         return link;
 }
 
+/* If another member has found this one at a new address, the "hint", the two addresses are dialled in turn. */
 static void dial_member(struct peer_hub *hub, struct member *member)
 {
         const char *reason;
+        int ignored;
         bool by_hint = member->hint_is_next && member->hint[0];
-        struct peer_link *link = dial(hub, by_hint ? member->hint : member->address, member->host, &reason);
+        struct peer_link *link = dial(hub, by_hint ? member->hint : member->address, member->host, &ignored, &reason);
 
         member->hint_is_next = !by_hint;
         if (link) {
@@ -66,7 +68,7 @@ static void dial_join(struct peer_hub *hub)
 {
         const char *reason;
 
-        hub->join = dial(hub, hub->join_address, NULL, &reason);
+        hub->join = dial(hub, hub->join_address, "", &hub->join_error, &reason);
         if (!hub->join && !reason)
                 return;
         hub->join_due = false;
@@ -78,12 +80,8 @@ static void dial_join(struct peer_hub *hub)
 
 void peer_hub_join(struct peer_hub *hub, const char *address, const struct peer_pin *pin)
 {
-        if (hub->join) {
-                struct peer_link *link = hub->join;
-
-                hub->join = NULL;
-                hub_close_link(link, NULL);
-        }
+        if (hub->join)
+                hub_close_link(TAKE_POINTER(hub->join), NULL);
         (void)snprintf(hub->join_address, sizeof(hub->join_address), "%s", address ? address : "");
         hub->join_pin = pin ? *pin : (struct peer_pin){ .size = 0 };
         hub->join_wants_tls = hub->join_pin.always_encrypts;
@@ -112,9 +110,10 @@ bool hub_is_urgent(const struct peer_hub *hub, const struct member *member)
         return member->need == PEER_NEED_VOTERS || member->node == hub->urgent_node;
 }
 
-/* D4: each direction of a link resumes by a timer of its own, and a node sees only its own one. So a link that was
- * stuck stays suspect, also when bytes flow again. Any voter may become the urgent node. */
-static void find_stuck_links(struct peer_hub *hub)
+/* After a network cut, TCP resumes each direction of a link separately, and this node sees only its own direction. So a
+ * link that was stuck stays suspect for a while, even if bytes flow again (D4). A node that has an urgent member checks
+ * all its links, because any voter may become the urgent one. */
+static void mark_stuck_links(struct peer_hub *hub)
 {
         struct peer_link *link;
 
@@ -141,7 +140,7 @@ void hub_dial(struct peer_hub *hub)
 {
         if (hub->join_due)
                 dial_join(hub);
-        find_stuck_links(hub);
+        mark_stuck_links(hub);
         for (size_t i = 0; i < hub->member_count; i++) {
                 struct member *member = &hub->members[i];
 

@@ -1,4 +1,7 @@
-/* members.c - the hub's list of members, and the links of removed ones. */
+/* members.c - keeps the hub's list of members, and closes the links of removed ones.
+ *
+ * The node renews the list with peer_hub_members_begin, one peer_hub_member for each member, and peer_hub_members_end.
+ * A member that was listed before, and is not listed now, was removed. */
 #include <stdio.h>
 #include <string.h>
 
@@ -95,8 +98,8 @@ void peer_hub_set_host(struct peer_hub *hub, uint64_t node, const char *host)
                 (void)snprintf(member->host, sizeof(member->host), "%s", host);
 }
 
-/* Without a reason, this drops only the links that would be refused now. */
-static void drop_links(struct peer_hub *hub, uint64_t node, const char *reason)
+/* If "reason" is NULL, the handler judges each link again, and only the links that it rejects are refused. */
+static void refuse_links(struct peer_hub *hub, uint64_t node, const char *reason)
 {
         struct peer_link *link, *next;
 
@@ -110,16 +113,6 @@ static void drop_links(struct peer_hub *hub, uint64_t node, const char *reason)
                 if (why)
                         hub_refuse(link, why);
         }
-}
-
-/* True: the member was removed at least GONE_MS ago. */
-static bool is_gone(struct peer_hub *hub, struct member *member)
-{
-        if (member->listed || !member->was_listed)
-                return false;
-        if (member->removed_ms == 0)
-                member->removed_ms = hub->now;
-        return hub->now - member->removed_ms >= GONE_MS;
 }
 
 static void review_links(struct peer_hub *hub)
@@ -141,14 +134,20 @@ void peer_hub_members_end(struct peer_hub *hub)
 {
         review_links(hub);
         for (size_t i = 0; i < hub->member_count;) {
-                if (is_gone(hub, &hub->members[i]))
-                        drop_links(hub, hub->members[i].node, PEER_REASON_GONE);
-                else if (!hub->members[i].was_listed) /* it was let in before this node knew it */
-                        drop_links(hub, hub->members[i].node, NULL);
-                if (hub->members[i].listed || hub->members[i].links_up > 0 || hub->members[i].dialling)
+                struct member *member = &hub->members[i];
+                bool is_removed = member->was_listed && !member->listed;
+
+                if (is_removed && member->removed_ms == 0)
+                        member->removed_ms = hub->now;
+                if (is_removed && hub->now - member->removed_ms >= GONE_MS)
+                        refuse_links(hub, member->node, PEER_REASON_GONE);
+                else if (!member->was_listed) /* it has linked before this node knew it as a member */
+                        refuse_links(hub, member->node, NULL);
+
+                if (member->listed || member->links_up > 0 || member->dialling)
                         i++;
                 else
-                        hub->members[i] = hub->members[--hub->member_count];
+                        *member = hub->members[--hub->member_count];
         }
 }
 
@@ -176,7 +175,7 @@ const char *peer_hub_version(const struct peer_hub *hub, uint64_t node)
 
         if (!link)
                 return NULL;
-        return link->program[0] ? link->program : "1.0.0"; /* later versions say it */
+        return link->program[0] ? link->program : "1.0.0"; /* only 1.0.0 does not send its version */
 }
 
 bool peer_hub_is_removed_by(const struct peer_hub *hub, uint64_t node)

@@ -1,9 +1,10 @@
-/* spare.c - links that are up and not needed: a second one to a member, or one between two nodes that do not vote. */
+/* spare.c - marks spare links, which the hub then closes. A link is spare if it is the second one to a member, or if
+ * neither of its nodes needs it. */
 #include "peer/internal.h"
 
 /* A spare link is closed after this time. By then, both ends send on the other link, or have told their news. */
 #define SPARE_MS 1000
-/* The node with the lower id closes one of two links. The other node waits longer, in case that program is too old. */
+/* Of two links, the node with the lower id closes one. An older version does not, so the other node does it later. */
 #define SPARE_LATER_MS 3000
 
 static bool is_dialled_by_lower(const struct peer_link *link)
@@ -11,20 +12,20 @@ static bool is_dialled_by_lower(const struct peer_link *link)
         return link->dialled == (link->hub->self.node < link->hello.node);
 }
 
-/* The newest link carries the messages, because an older one may be dead. But if both nodes have dialled at the same
- * time, each may see another order. */
+/* Normally the newest link carries the messages, because an older one may be dead. But if both nodes dial at once, they
+ * may disagree on which link is newer. Both then use the link that the node with the lower id has dialled. */
 bool hub_link_gives_way(const struct peer_link *link, const struct peer_link *before)
 {
         return link->hub->now - before->since_ms < HANDSHAKE_MS && is_dialled_by_lower(before) &&
                !is_dialled_by_lower(link);
 }
 
-/* 0: the link stays. */
-static uint64_t time_left(struct peer_link *link, const struct member *member)
+/* Returns how long a spare link stays open, or 0 if the link is not spare. */
+static uint64_t spare_lifetime_ms(struct peer_link *link, const struct member *member)
 {
         struct peer_hub *hub = link->hub;
 
-        /* Programs of version 1 do not say which process they are, so the other link may be that of a copy. */
+        /* If the other end does not name its process, both links stay, because one may come from a copy. */
         if (member->links_up > 1 && hub_names_process(link) && link != hub_link_to(hub, link->node))
                 return hub->self.node < link->node ? SPARE_MS : SPARE_LATER_MS;
         /* If the other node has dialled, it may know of a need that this one does not know yet. */
@@ -33,7 +34,7 @@ static uint64_t time_left(struct peer_link *link, const struct member *member)
 
 void hub_review_link(struct peer_link *link, const struct member *member)
 {
-        uint64_t left_ms = time_left(link, member);
+        uint64_t left_ms = spare_lifetime_ms(link, member);
         bool is_probed_seldom = member->need != PEER_NEED_VOTERS;
 
         if (left_ms == 0)

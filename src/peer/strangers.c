@@ -24,8 +24,8 @@
 #define HANDSHAKES_PER_ITERATION 8
 /* The handshake and the hello take less than 3 KiB. */
 #define EARLY_BYTES_MAX 16384
-/* The loop ends an iteration only when no socket is ready, so in a flood it would never answer clients. These take some
- * 3 ms, and an answer takes about four iterations. */
+/* An iteration ends only when no socket is ready. Without this limit, the node would never answer its clients during a
+ * flood. Accepting this many takes about 3 ms, and an answer to a client takes about four iterations. */
 #define ACCEPTS_PER_ITERATION 32
 /* The pause in accepting when descriptors have run out. */
 #define ACCEPT_PAUSE_MS 1000
@@ -33,6 +33,7 @@
 #define CROWDED_MS 60000
 /* Strangers can connect at any rate, so messages about them are limited. */
 #define COMPLAINTS_PER_MINUTE 10
+#define MINUTE_MS 60000
 
 void peer_hub_complain(struct peer_hub *hub, const char *format, ...)
 {
@@ -42,7 +43,7 @@ void peer_hub_complain(struct peer_hub *hub, const char *format, ...)
         va_start(arguments, format);
         (void)vsnprintf(text, sizeof(text), format, arguments);
         va_end(arguments);
-        if (hub->now - hub->complaints_since >= 60000) {
+        if (hub->now - hub->complaints_since >= MINUTE_MS) {
                 hub->complaints_since = hub->now;
                 hub->complaints = 0;
         } else if (strcmp(text, hub->complaint) == 0) {
@@ -57,7 +58,7 @@ void peer_hub_complain(struct peer_hub *hub, const char *format, ...)
 
 /* --- where a connection comes from --- */
 
-/* False: not a numeric address. */
+/* Parses a numeric address. An IPv4 address is mapped to IPv6. */
 static bool parse_host(const char *text, struct in6_addr *ret_address)
 {
         char mapped[sizeof("::ffff:") + INET_ADDRSTRLEN];
@@ -91,36 +92,36 @@ static bool is_from_member(const struct peer_link *link)
 
 /* --- who may stay --- */
 
-/* Accepted, and not linked yet. */
 static bool is_stranger(const struct peer_link *link)
 {
         return !link->dialled && link->state != LINK_UP;
 }
 
-/* The kernel says that it is a process of this host which may speak for a node. */
-static bool is_own(const struct peer_link *link)
+/* True if the kernel says that root or this node's user has connected, from this host. */
+static bool is_trusted_local(const struct peer_link *link)
 {
         return link->proof.is_local && !link->user_refusal;
 }
 
-static bool are_both_own(const struct peer_link *link, const struct peer_link *other)
+static bool are_both_trusted_local(const struct peer_link *link, const struct peer_link *other)
 {
-        return is_own(link) && is_own(other);
+        return is_trusted_local(link) && is_trusted_local(other);
 }
 
-/* A host usually has 2^64 addresses of IPv6. But the members of a local network often share them with others. */
-static bool are_neighbours(const struct peer_link *link, const struct peer_link *other)
+/* One host usually has a whole IPv6 network, so only the first 64 bits count. But a member often shares its network
+ * with other hosts, so its address is compared in full. */
+static bool have_same_source(const struct peer_link *link, const struct peer_link *other)
 {
-        bool whole = link->from_member || other->from_member || IN6_IS_ADDR_V4MAPPED(&link->from);
+        bool compares_all_bits = link->from_member || other->from_member || IN6_IS_ADDR_V4MAPPED(&link->from);
 
-        return !is_own(other) &&
-               memcmp(&link->from, &other->from, whole ? sizeof(link->from) : sizeof(link->from) / 2) == 0;
+        return !is_trusted_local(other) &&
+               memcmp(&link->from, &other->from, compares_all_bits ? sizeof(link->from) : sizeof(link->from) / 2) == 0;
 }
 
-/* Others may not take the places that are kept for members. */
-static bool share_places(const struct peer_link *link, const struct peer_link *other)
+/* Only a connection from a member's address may displace another such connection. */
+static bool compete_for_place(const struct peer_link *link, const struct peer_link *other)
 {
-        return !is_own(other) && (link->from_member || !other->from_member);
+        return !is_trusted_local(other) && (link->from_member || !other->from_member);
 }
 
 static bool lacks_hello(const struct peer_link *link)
@@ -128,37 +129,38 @@ static bool lacks_hello(const struct peer_link *link)
         return link->state == LINK_ACCEPTED || link->state == LINK_REFUSED;
 }
 
-/* Finds a free place, or closes a rival: the oldest without an accepted hello, or else the oldest of all. */
-static bool find_place(struct peer_link *link,
-                       bool (*are_rivals)(const struct peer_link *link, const struct peer_link *other), size_t max,
-                       uint64_t patience_ms)
+/* Returns true if the group has a place for the new link. If it has "max" strangers already, this closes the oldest
+ * that lacks a hello, or else the oldest of all. A stranger is safe for patience_ms, unless it was refused. */
+static bool make_room_among(struct peer_link *link,
+                            bool (*is_in_group)(const struct peer_link *link, const struct peer_link *other),
+                            size_t max, uint64_t patience_ms)
 {
-        struct peer_link *other, *loser = NULL;
+        struct peer_link *other, *victim = NULL;
         size_t count = 0;
 
         TAILQ_FOREACH(other, &link->hub->links, link) {
-                if (other == link || !is_stranger(other) || !are_rivals(link, other))
+                if (other == link || !is_stranger(other) || !is_in_group(link, other))
                         continue;
                 count++;
                 if (other->state != LINK_REFUSED && link->hub->now - other->since_ms < patience_ms)
                         continue;
-                if (!loser || (lacks_hello(other) && !lacks_hello(loser)))
-                        loser = other;
+                if (!victim || (lacks_hello(other) && !lacks_hello(victim)))
+                        victim = other;
         }
         if (count < max)
                 return true;
-        if (loser)
-                hub_close_link(loser, "too many strangers");
-        return loser != NULL;
+        if (victim)
+                hub_close_link(victim, "too many strangers");
+        return victim != NULL;
 }
 
-static bool may_stay(struct peer_link *link)
+static bool make_room_for(struct peer_link *link)
 {
-        if (is_own(link))
-                return find_place(link, are_both_own, STRANGERS_MAX, 0); /* it says hello at once */
-        return find_place(link, are_neighbours, STRANGERS_OF_ADDRESS_MAX, PATIENCE_MS) &&
-               find_place(link, share_places, link->from_member ? STRANGERS_MAX : STRANGERS_MAX - RESERVED_MAX,
-                          PATIENCE_MS);
+        if (is_trusted_local(link))
+                return make_room_among(link, are_both_trusted_local, STRANGERS_MAX, 0); /* these greet at once */
+        return make_room_among(link, have_same_source, STRANGERS_OF_ADDRESS_MAX, PATIENCE_MS) &&
+               make_room_among(link, compete_for_place,
+                               link->from_member ? STRANGERS_MAX : STRANGERS_MAX - RESERVED_MAX, PATIENCE_MS);
 }
 
 /* --- accepting --- */
@@ -180,7 +182,7 @@ static void accept_stranger(struct peer_hub *hub, int fd)
         link->user_refusal = hub_identify_user(link);
         (void)parse_host(link->host, &link->from);
         link->from_member = !link->proof.is_local && is_from_member(link);
-        if (may_stay(link))
+        if (make_room_for(link))
                 return;
         if (hub->now >= hub->crowded_again) {
                 diag_notice(
@@ -201,7 +203,7 @@ static void on_accept(void *context, _unused_ uint32_t events)
                 int fd = listen_accept(listener->fd);
 
                 if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
-                        /* The socket stays ready: without a pause the loop would ask for ever. */
+                        /* The socket stays readable, so the loop would spin without a pause. */
                         listen_for(hub, 0);
                         hub->accept_again = hub->now + ACCEPT_PAUSE_MS;
                         peer_hub_complain(hub,
@@ -250,7 +252,7 @@ static bool begins_with_tls(const struct peer_link *link)
         return link->hub->key && !link->stream.tls && size >= 2 && data[1] == 3;
 }
 
-static void begin_handshake(struct peer_link *link)
+static void begin_or_delay_tls(struct peer_link *link)
 {
         link->tls_is_delayed = link->hub->handshakes_left == 0;
         if (link->tls_is_delayed)
@@ -261,15 +263,15 @@ static void begin_handshake(struct peer_link *link)
 
 int hub_receive_before_hello(struct peer_link *link)
 {
-        int waiting = 0, r;
+        int pending_bytes = 0, r;
 
-        (void)ioctl(link->stream.fd, FIONREAD, &waiting);
-        link->early_bytes += (size_t)waiting;
+        (void)ioctl(link->stream.fd, FIONREAD, &pending_bytes);
+        link->early_bytes += (size_t)pending_bytes;
         if (link->early_bytes > EARLY_BYTES_MAX)
                 return -EMSGSIZE;
         r = stream_receive(&link->stream, EARLY_BYTES_MAX);
         if (r > 0 && begins_with_tls(link))
-                begin_handshake(link);
+                begin_or_delay_tls(link);
         return r > 0 && link->tls_is_delayed ? -EAGAIN : r;
 }
 
@@ -284,7 +286,7 @@ void hub_begin_iteration(struct peer_hub *hub)
         TAILQ_FOREACH(link, &hub->links, link) {
                 if (!link->tls_is_delayed)
                         continue;
-                begin_handshake(link);
+                begin_or_delay_tls(link);
                 hub_update_events(link);
         }
 }

@@ -1,4 +1,7 @@
-/* tls_policy.c - which links are encrypted, and whose key the other end must prove. */
+/* tls_policy.c - decides which links are encrypted, and which key the other end must prove.
+ *
+ * A link to another host uses TLS if the member's key is known, or if the member has refused a plain link. A link that
+ * came up before the key was known is "exposed", and is replaced by an encrypted one. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,13 +11,13 @@
 #include "net/tls.h"
 #include "peer/internal.h"
 
-/* A plain link is closed so long after an encrypted one is up: by then, both ends send on the other one. */
+/* Once an encrypted link is up, the plain one is closed after this time. By then, both ends send on the new link. */
 #define REPLACED_MS 1000
 /* A plain link to a member whose key is known is closed after this time, even if no encrypted one is up. */
 #define EXPOSED_MS 30000
-/* A member that stops may close a link during the handshake. A program that cannot encrypt closes each one. */
+/* A member that is just stopping may hang up during a handshake. So a warning needs this many hang-ups. */
 #define HANGUPS 3
-/* A member is dialled every second. */
+/* The time between two warnings about one member. */
 #define WARN_AGAIN_MS 60000
 
 #define NO_TLS                                                            \
@@ -23,7 +26,7 @@
 
 /* --- dialled links --- */
 
-/* How the key of the other end must begin. size 0: it is not known. */
+/* Returns the first bytes of the hash of the key that the other end must have. The size is 0 if any key will do. */
 static struct peer_pin expected_key(const struct peer_link *link)
 {
         const struct member *member = hub_member_of(link);
@@ -43,7 +46,8 @@ static bool must_encrypt(const struct peer_link *link, bool is_local)
         return link->hub->key && (!is_local || link->hub->encrypts_all) && expected_key(link).size > 0;
 }
 
-/* One attempt: if it fails, the next one is plain again. */
+/* Returns true if TLS was requested for this attempt, and clears the request. If the attempt fails, the next one is
+ * plain again. */
 static bool take_tls_request(struct peer_link *link)
 {
         struct member *member = hub_member_of(link);
@@ -62,7 +66,8 @@ static bool take_tls_request(struct peer_link *link)
 void hub_start_talking(struct peer_link *link)
 {
         uid_t uid;
-        bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE; /* gone: not accepted yet */
+        /* OWNER_GONE counts as local: it means here that the other end has not accepted the connection yet. */
+        bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE;
 
         if (take_tls_request(link) || must_encrypt(link, is_local)) {
                 link->state = LINK_SECURING;
@@ -90,9 +95,10 @@ bool hub_greet_if_key_fits(struct peer_link *link)
         struct peer_pin pin = expected_key(link);
 
         if (!tls_peer(link->stream.tls, &link->proof.key))
-                return true;
+                return true; /* the handshake is not over yet */
         if (memcmp(pin.bytes, link->proof.key.bytes, pin.size) != 0) {
-                /* A complete handshake without a hello tells a member with a lost disk that its cluster lives. */
+                /* The member may have lost its disk, and its key with it. Finish the handshake, from which it learns
+                 * that its cluster is alive (hub_on_early_close). */
                 if (link->node != 0)
                         (void)stream_send(&link->stream);
                 close_unproved(link, PEER_REASON_OTHER_KEY);
@@ -131,12 +137,12 @@ bool hub_redial_with_tls(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
         struct member *member = hub_member_of(link);
+        bool can_redial = link->dialled && hub->key && (member || hub->join == link);
 
-        if (strcmp(reason, PEER_REASON_PLAIN) != 0 || !link->dialled || link->stream.tls || !hub->key ||
-            (!member && hub->join != link))
+        if (strcmp(reason, PEER_REASON_PLAIN) != 0 || link->stream.tls || !can_redial)
                 return false;
         if (hub->join == link) {
-                hub->join = NULL; /* the attempt goes on: no report of its end */
+                hub->join = NULL; /* keeps hub_close_link from reporting a failed join */
                 hub->join_due = hub->join_wants_tls = true;
         }
         hub_close_link(link, NULL);
