@@ -13,7 +13,7 @@
 
 /* How often the thread checks whether the main thread is still at the same work. */
 #define LOOK_MS 10
-/* After so many looks without any new work it sleeps until there is some. */
+/* After this many checks without new work, the thread sleeps until the main thread wakes it. */
 #define IDLE_LOOKS_MAX 100
 
 struct standby_thread {
@@ -22,10 +22,10 @@ struct standby_thread {
         pthread_t thread;
         pthread_mutex_t mutex; /* the standby thread holds it while it runs the loop */
         pthread_cond_t wake;
-        uint64_t begun; /* counts the calls of work */
-        bool busy;      /* the main thread is at work */
-        bool sleeps, ends;
-        atomic_bool is_done; /* the work has ended, so the main thread wants the loop back */
+        uint64_t work_number; /* counts the calls of work */
+        bool is_main_busy;
+        bool is_asleep, must_end;
+        atomic_bool wants_loop_back; /* the work has ended; set without the mutex, which the thread may hold */
 };
 
 static void wait_for_look(struct standby_thread *standby)
@@ -36,20 +36,21 @@ static void wait_for_look(struct standby_thread *standby)
         (void)pthread_cond_timedwait(&standby->wake, &standby->mutex, &at);
 }
 
+/* If the main thread is still at the same work as at the previous check, this thread runs the loop in its place. */
 static void *run_thread(void *argument)
 {
         struct standby_thread *standby = argument;
         unsigned idle_looks = 0;
-        uint64_t seen = 0;
+        uint64_t previous_number = 0;
 
         (void)pthread_mutex_lock(&standby->mutex);
-        while (!standby->ends) {
-                while (standby->busy && standby->begun == seen && !standby->is_done)
+        while (!standby->must_end) {
+                while (standby->is_main_busy && standby->work_number == previous_number && !standby->wants_loop_back)
                         standby->step(standby->context);
-                idle_looks = standby->begun == seen ? idle_looks + 1 : 0;
-                seen = standby->begun;
-                standby->sleeps = idle_looks > IDLE_LOOKS_MAX;
-                if (standby->sleeps)
+                idle_looks = standby->work_number == previous_number ? idle_looks + 1 : 0;
+                previous_number = standby->work_number;
+                standby->is_asleep = idle_looks > IDLE_LOOKS_MAX;
+                if (standby->is_asleep)
                         (void)pthread_cond_wait(&standby->wake, &standby->mutex);
                 else
                         wait_for_look(standby);
@@ -103,7 +104,7 @@ struct standby_thread *standby_thread_free(struct standby_thread *standby)
         if (!standby)
                 return NULL;
         (void)pthread_mutex_lock(&standby->mutex);
-        standby->ends = true;
+        standby->must_end = true;
         (void)pthread_cond_signal(&standby->wake);
         (void)pthread_mutex_unlock(&standby->mutex);
         (void)pthread_join(standby->thread, NULL);
@@ -114,15 +115,15 @@ struct standby_thread *standby_thread_free(struct standby_thread *standby)
 void standby_thread_during(struct standby_thread *standby, void (*work)(void *context), void *context)
 {
         (void)pthread_mutex_lock(&standby->mutex);
-        standby->is_done = false;
-        standby->busy = true;
-        standby->begun++;
-        if (standby->sleeps)
+        standby->wants_loop_back = false;
+        standby->is_main_busy = true;
+        standby->work_number++;
+        if (standby->is_asleep)
                 (void)pthread_cond_signal(&standby->wake);
         (void)pthread_mutex_unlock(&standby->mutex);
         work(context);
-        standby->is_done = true;
+        standby->wants_loop_back = true;
         (void)pthread_mutex_lock(&standby->mutex);
-        standby->busy = false;
+        standby->is_main_busy = false;
         (void)pthread_mutex_unlock(&standby->mutex);
 }

@@ -1,3 +1,5 @@
+/* tls.c - keys, signatures and TLS sessions, with GnuTLS. A session reads and writes the caller's buffers, and never a
+ * socket. */
 #include "net/tls.h"
 
 #include <assert.h>
@@ -20,16 +22,17 @@
 #define RECORD_BYTES 16384
 #define RECORD_HEADER_BYTES 5
 #define RECORD_BYTES_MAX (RECORD_HEADER_BYTES + RECORD_BYTES + 256)
-/* The header and one byte: there is no empty record. */
+/* A record begins with these bytes. No record is empty, so the first byte of the body is always there. */
+enum { AT_TYPE, AT_MAJOR, AT_MINOR, AT_SIZE_HIGH, AT_SIZE_LOW, AT_BODY };
 #define RECORD_START_BYTES (RECORD_HEADER_BYTES + 1)
 /* RFC 8446, section 5.5 allows 2^24.5 records for a key. Links stay up for weeks, so they change their keys. */
 #define KEY_RECORDS 65536
-/* A node sends about 600 bytes. GnuTLS would need 40 ms for some certificates of 15 KB, and 1.5 ms for 16 KB in the
- * smallest records. */
+/* A node's handshake has about 600 bytes. The limit keeps strangers from wasting time: GnuTLS needs 40 ms for some
+ * certificates of 15 KB, and 1.5 ms for 16 KB in the smallest records. */
 #define HANDSHAKE_BYTES_MAX 2048
 /* A key file has 119 bytes. */
 #define KEY_FILE_BYTES_MAX 4096
-/* Of Ed25519. An encoded key ends with the public key (RFC 8410, section 4). */
+/* The sizes of Ed25519. An encoded key ends with the public key (RFC 8410, section 4). */
 #define PUBLIC_KEY_BYTES 32
 #define SIGNATURE_BYTES 64
 #define ENCODED_KEY_BYTES (12 + PUBLIC_KEY_BYTES)
@@ -49,9 +52,9 @@ struct tls_key {
 struct tls {
         gnutls_session_t session;
         struct bytes partial;    /* the beginning of a record */
-        const uint8_t *received; /* what GnuTLS may read: during tls_take, and never a part of a record */
+        const uint8_t *received; /* during tls_take: the whole record that GnuTLS may read */
         size_t received_size;
-        struct bytes *wire;     /* only during a call */
+        struct bytes *wire;     /* the caller's buffer for encrypted output, during a call */
         struct bytes kept;      /* to send after the handshake */
         struct digest peer;     /* null: the handshake is not over */
         size_t handshake_bytes; /* received */
@@ -72,8 +75,8 @@ static void require_success(int r)
         assert(r == 0);
 }
 
-/* The settings of the system are for other programs, and must not break the links. Another library may start GnuTLS
- * first. */
+/* The system's GnuTLS settings are meant for other programs, and must not break the links. This runs before main(),
+ * because another library may start GnuTLS before this file does. */
 __attribute__((constructor)) static void ignore_settings(void)
 {
         require_success(setenv("GNUTLS_SYSTEM_PRIORITY_FILE", "/dev/null", 1));
@@ -255,7 +258,7 @@ static void write_statement(struct bytes *statement, struct id128 cluster, uint6
 void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, const struct digest *key,
                struct voucher *ret_voucher)
 {
-        struct bytes statement = { 0 };
+        _cleanup_(bytes_done) struct bytes statement = { 0 };
         gnutls_datum_t signature, signed_data;
         int r;
 
@@ -266,7 +269,6 @@ void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, c
         memcpy(ret_voucher->bytes, own->encoded + ENCODED_KEY_BYTES - PUBLIC_KEY_BYTES, PUBLIC_KEY_BYTES);
         memcpy(ret_voucher->bytes + PUBLIC_KEY_BYTES, signature.data, SIGNATURE_BYTES);
         gnutls_free(signature.data);
-        bytes_done(&statement);
 }
 
 bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_t node, const struct digest *key,
@@ -276,7 +278,7 @@ bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_
         const gnutls_datum_t signature = datum_of(voucher->bytes + PUBLIC_KEY_BYTES, SIGNATURE_BYTES);
         _cleanup_(free_public_key) gnutls_pubkey_t signer = NULL;
         uint8_t encoded[ENCODED_KEY_BYTES];
-        struct bytes statement = { 0 };
+        _cleanup_(bytes_done) struct bytes statement = { 0 };
         gnutls_datum_t signed_data;
         bool is_good;
 
@@ -287,7 +289,6 @@ bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_
                   gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) == 0 &&
                   gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) >= 0 &&
                   encode_key(signer, encoded);
-        bytes_done(&statement);
         if (is_good)
                 tls_digest(encoded, sizeof(encoded), ret_signer);
         return is_good;
@@ -320,7 +321,8 @@ static ssize_t on_write(gnutls_transport_ptr_t pointer, const void *data, size_t
 
 /* --- links --- */
 
-/* No side asks for one (RFC 8879, section 4). GnuTLS 3.8 refuses it, too, but never frees its memory. */
+/* No node asks for a compressed certificate (RFC 8879, section 4). GnuTLS 3.8 would refuse one too, but leaks its
+ * memory. */
 static int refuse_compressed_certificate(_unused_ gnutls_session_t session, _unused_ unsigned type,
                                          _unused_ unsigned when, _unused_ unsigned is_incoming,
                                          _unused_ const gnutls_datum_t *message)
@@ -356,6 +358,11 @@ struct tls *tls_free(struct tls *tls)
                 free(tls);
         }
         return NULL;
+}
+
+static bool is_in_handshake(const struct tls *tls)
+{
+        return digest_is_null(&tls->peer);
 }
 
 static void fail_session(struct tls *tls, int error)
@@ -410,25 +417,28 @@ static void decrypt(struct tls *tls, struct bytes *plain)
                 fail_session(tls, (int)count);
 }
 
-/* RFC 8446, sections 4 and 5. GnuTLS would wait for the end of a first message that is no hello. */
+/* Checks the start of a record (RFC 8446, sections 4 and 5). The first record must be a hello or an alert. Given
+ * anything else, GnuTLS would wait for the end of the message before it fails. */
 static bool is_record(const struct tls *tls, const uint8_t start[RECORD_START_BYTES])
 {
-        const bool is_alert = start[0] == 21, is_hello = start[0] == 22 && (start[5] == 1 || start[5] == 2);
+        enum { ALERT = 21, HANDSHAKE = 22, DATA = 23, MAJOR = 3, MINOR = 3, CLIENT_HELLO = 1, SERVER_HELLO = 2 };
+        bool is_hello =
+                start[AT_TYPE] == HANDSHAKE && (start[AT_BODY] == CLIENT_HELLO || start[AT_BODY] == SERVER_HELLO);
 
-        if (!digest_is_null(&tls->peer))
-                return start[0] == 23 && start[1] == 3 && start[2] == 3;
-        return tls->handshake_bytes > 0 || (start[1] == 3 && (is_alert || is_hello));
+        if (!is_in_handshake(tls))
+                return start[AT_TYPE] == DATA && start[AT_MAJOR] == MAJOR && start[AT_MINOR] == MINOR;
+        return tls->handshake_bytes > 0 || (start[AT_MAJOR] == MAJOR && (start[AT_TYPE] == ALERT || is_hello));
 }
 
-/* The size of the first record. 0: it is not complete, or it is too large or no record, and the link has failed. */
-static size_t find_record(struct tls *tls, const uint8_t *data, size_t size)
+/* Returns the size of the first record, or 0 if it is incomplete. A bad record fails the session, and also gives 0. */
+static size_t check_first_record(struct tls *tls, const uint8_t *data, size_t size)
 {
-        size_t size_max = digest_is_null(&tls->peer) ? HANDSHAKE_BYTES_MAX - tls->handshake_bytes : RECORD_BYTES_MAX;
+        size_t size_max = is_in_handshake(tls) ? HANDSHAKE_BYTES_MAX - tls->handshake_bytes : RECORD_BYTES_MAX;
         size_t record_size;
 
         if (size < RECORD_START_BYTES)
                 return 0;
-        record_size = RECORD_HEADER_BYTES + (size_t)(data[3] << 8 | data[4]);
+        record_size = RECORD_HEADER_BYTES + (size_t)(data[AT_SIZE_HIGH] << 8 | data[AT_SIZE_LOW]);
         if (!is_record(tls, data) || record_size > size_max)
                 fail_session(tls, GNUTLS_E_UNEXPECTED_PACKET);
         return tls->failed || record_size > size ? 0 : record_size;
@@ -439,11 +449,11 @@ static size_t take_records(struct tls *tls, const uint8_t *data, size_t size, st
 {
         size_t taken = 0, record_size;
 
-        while ((record_size = find_record(tls, data + taken, size - taken)) > 0) {
+        while ((record_size = check_first_record(tls, data + taken, size - taken)) > 0) {
                 tls->received = data + taken;
                 tls->received_size = record_size;
                 taken += record_size;
-                if (digest_is_null(&tls->peer)) {
+                if (is_in_handshake(tls)) {
                         tls->handshake_bytes += record_size;
                         continue_handshake(tls);
                 } else {
@@ -462,7 +472,7 @@ int tls_take(struct tls *tls, const void *data, size_t size, struct bytes *plain
                 return -EPROTO;
         tls->wire = wire;
         if (size == 0) {
-                if (digest_is_null(&tls->peer))
+                if (is_in_handshake(tls))
                         continue_handshake(tls);
         } else if (tls->partial.size == 0) {
                 size_t taken = take_records(tls, data, size, plain);
@@ -489,7 +499,7 @@ static void send_record(struct tls *tls, const uint8_t *data, size_t size)
 
 void tls_put(struct tls *tls, const void *data, size_t size, struct bytes *wire)
 {
-        if (digest_is_null(&tls->peer)) {
+        if (is_in_handshake(tls)) {
                 bytes_put(&tls->kept, data, size);
                 return;
         }
@@ -500,7 +510,7 @@ void tls_put(struct tls *tls, const void *data, size_t size, struct bytes *wire)
 
 bool tls_peer(const struct tls *tls, struct digest *ret_key)
 {
-        if (digest_is_null(&tls->peer))
+        if (is_in_handshake(tls))
                 return false;
         *ret_key = tls->peer;
         return true;
