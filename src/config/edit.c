@@ -1,3 +1,4 @@
+/* edit.c - changes single keys in the text of an ini file, and keeps all other lines. See edit.h. */
 #include "config/edit.h"
 
 #include <errno.h>
@@ -17,37 +18,38 @@ struct file {
         enum config_role role;
         char path[CONFIG_PATH_BYTES];
         char *text;
-        bool is_foreign, has_changed;
-        struct config config; /* as it was */
+        bool is_hand_written; /* a follower's file that no join has made: its values must stay */
+        bool has_changed;
+        struct config before; /* the settings before the edit */
 };
 
 /* --- one key --- */
 
-/* Lines, counted from 1. 0: there is none. */
+/* Where a key is in the file. Lines are counted from 1, and 0 means that there is no such line. */
 struct place {
         const struct config_key *key;
-        unsigned first;      /* the first key of its section */
-        unsigned line, next; /* the key itself, and the key after it */
+        unsigned key_line, next_key_line;
+        unsigned section_line; /* the line of the first key in the key's section */
 };
 
-static bool take_section(_unused_ void *user, _unused_ const char *section, _unused_ char problem[READER_ERROR_BYTES])
+static bool ignore_section(_unused_ void *user, _unused_ const char *section, _unused_ char problem[READER_ERROR_BYTES])
 {
         return true;
 }
 
-static bool take_value(void *user, unsigned line, const char *section, const char *name, _unused_ const char *value,
-                       _unused_ char problem[READER_ERROR_BYTES])
+static bool note_key_line(void *user, unsigned line, const char *section, const char *name, _unused_ const char *value,
+                          _unused_ char problem[READER_ERROR_BYTES])
 {
         struct place *place = user;
 
-        if (place->line != 0 && place->next == 0)
-                place->next = line;
+        if (place->key_line != 0 && place->next_key_line == 0)
+                place->next_key_line = line;
         if (strcasecmp(section, place->key->value.section) != 0)
                 return true;
-        if (place->first == 0)
-                place->first = line;
+        if (place->section_line == 0)
+                place->section_line = line;
         if (strcasecmp(name, place->key->value.name) == 0)
-                place->line = line;
+                place->key_line = line;
         return true;
 }
 
@@ -58,38 +60,48 @@ static struct place find_key(char *text, const struct config_key *key)
         char error[READER_ERROR_BYTES];
 
         if (stream)
-                (void)ini_read(stream, "", &(struct reader_target){ take_section, take_value, &place }, error);
+                (void)ini_read(stream, "", &(struct reader_target){ ignore_section, note_key_line, &place }, error);
         return place;
 }
 
-/* True if this line between two keys is not empty, a comment or a section. */
-static bool is_item(const char *line)
+/* False for an empty line, a comment and the heading of a section. An IPv6 address begins with "[" like a heading, but
+ * has a colon before its "]". */
+static bool has_value(const char *line)
 {
         line += strspn(line, " \t");
         return *line == '[' ? line[strcspn(line, ":]")] == ':' : !strchr(";#\r\n", *line);
 }
 
-static void write_value(struct file *file, const struct place *place, const char *value)
+static size_t length_with_newline(const char *line)
 {
-        unsigned at = place->line != 0 ? place->line : place->first, number = 1;
-        const char *line = file->text;
+        size_t length = strcspn(line, "\r\n");
+
+        if (strncmp(line + length, "\r\n", 2) == 0)
+                return length + 2;
+        return line[length] ? length + 1 : length;
+}
+
+/* The old value may continue over several lines, up to the next key. A new key goes to the top of its section, and a
+ * new section to the end of the file. */
+static void replace_value(struct file *file, const struct place *place, const char *value)
+{
+        unsigned insert_at = place->key_line != 0 ? place->key_line : place->section_line, number = 1;
         char *text = NULL;
         size_t size;
         FILE *out = open_memstream(&text, &size);
 
         if (!out)
                 abort();
-        for (size_t length; *line; line += length, number++) {
-                bool is_old = place->line != 0 && number >= place->line && (place->next == 0 || number < place->next);
+        for (const char *line = file->text; *line; line += length_with_newline(line), number++) {
+                bool is_in_old_value = place->key_line != 0 && number >= place->key_line &&
+                                       (place->next_key_line == 0 || number < place->next_key_line);
 
-                length = strcspn(line, "\r\n");
-                length += strncmp(line + length, "\r\n", 2) == 0 ? 2 : line[length] != 0;
-                if (number == at)
+                if (number == insert_at)
                         (void)fprintf(out, "%s = %s\n", place->key->value.name, value);
-                if (!is_old || !is_item(line))
-                        (void)fwrite(line, 1, length, out);
+                if (!is_in_old_value || !has_value(line))
+                        (void)fwrite(line, 1, length_with_newline(line), out);
         }
-        if (at == 0)
+        if (insert_at == 0)
                 (void)fprintf(out, "\n[%s]\n%s = %s\n", place->key->value.section, place->key->value.name, value);
         if (fclose(out) != 0)
                 abort();
@@ -98,33 +110,35 @@ static void write_value(struct file *file, const struct place *place, const char
         file->has_changed = true;
 }
 
-/* Any member will do in join, and a node that listens on all addresses is reached at the wanted one. */
-static bool is_acceptable(const struct file *file, const struct config_key *key, const char *value)
+/* A hand-written value may differ from the wanted one in two cases. "peers" may be a wildcard with the right port, and
+ * "join" may name any members. */
+static bool may_keep_old_value(const struct file *file, const struct config_key *key, const char *value)
 {
         struct address wanted;
 
-        if (strcmp(key->value.name, "peers") == 0 && address_is_any(&file->config.peers))
-                return address_parse(value, 0, &wanted) && wanted.port == file->config.peers.port;
+        if (strcmp(key->value.name, "peers") == 0 && address_is_any(&file->before.peers))
+                return address_parse(value, 0, &wanted) && wanted.port == file->before.peers.port;
         return strcmp(key->value.name, "join") == 0;
 }
 
 static int set_key(struct file *file, const char *section, const char *name, const char *value, char error[ERROR_BYTES])
 {
         const struct config_key *key = config_key_find(file->role, section, name);
-        char now[CONFIG_VALUE_BYTES];
+        char current[CONFIG_VALUE_BYTES];
         struct place place;
 
         if (!key || !value)
                 return 0;
         place = find_key(file->text, key);
-        config_key_format(key, &file->config, now);
-        if (strcmp(now, value) == 0 && (place.line != 0 || strcmp(name, "name") == 0))
+        config_key_format(key, &file->before, current);
+        /* A value that is right only by default is still written, except for the node's name. */
+        if (strcmp(current, value) == 0 && (place.key_line != 0 || strcmp(name, "name") == 0))
                 return 0;
-        if (place.line == 0 || !file->is_foreign) {
-                write_value(file, &place, value);
+        if (place.key_line == 0 || !file->is_hand_written) {
+                replace_value(file, &place, value);
                 return 0;
         }
-        if (is_acceptable(file, key, value))
+        if (may_keep_old_value(file, key, value))
                 return 0;
         (void)snprintf(error, ERROR_BYTES,
                        "%.200s has other settings: expected %s = %.100s; correct it, or move it away", file->path, name,
@@ -134,7 +148,7 @@ static int set_key(struct file *file, const char *section, const char *name, con
 
 /* --- the file --- */
 
-static void name_file(const struct edit *edit, char path[CONFIG_PATH_BYTES])
+static void format_path(const struct edit *edit, char path[CONFIG_PATH_BYTES])
 {
         if (edit->number == 0)
                 (void)snprintf(path, CONFIG_PATH_BYTES, "%s/leader.ini", edit->directory);
@@ -146,7 +160,7 @@ bool edit_has_file(const struct edit *edit)
 {
         char path[CONFIG_PATH_BYTES];
 
-        name_file(edit, path);
+        format_path(edit, path);
         return access(path, F_OK) == 0;
 }
 
@@ -159,7 +173,7 @@ static int read_text(struct file *file, char error[ERROR_BYTES])
         if (!stream && r != -ENOENT)
                 return r;
         if (stream && getdelim(&file->text, &size, 0, stream) > 0) {
-                file->is_foreign =
+                file->is_hand_written =
                         file->role == CONFIG_FOLLOWER && strncmp(file->text, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) != 0;
                 return 0;
         }
@@ -170,9 +184,11 @@ static int read_text(struct file *file, char error[ERROR_BYTES])
         return 0;
 }
 
-static int prepare_file(const struct edit *edit, struct file *file, char error[ERROR_BYTES])
+static int edit_in_memory(const struct edit *edit, struct file *file, char error[ERROR_BYTES])
 {
-        const char *const wanted[][3] = {
+        const struct {
+                const char *section, *name, *value;
+        } wanted[] = {
                 { "listen", "peers", edit->peers },
                 { "cluster", "join", edit->join },
                 { "node", "name", edit->name },
@@ -182,25 +198,25 @@ static int prepare_file(const struct edit *edit, struct file *file, char error[E
         int r;
 
         file->role = edit->number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER;
-        name_file(edit, file->path);
-        r = config_load(edit->directory, file->role, edit->number, &file->config, error);
+        format_path(edit, file->path);
+        r = config_load(edit->directory, file->role, edit->number, &file->before, error);
         if (r == 0)
                 r = read_text(file, error);
         for (size_t i = 0; i < ARRAY_SIZE(wanted) && r == 0; i++)
-                r = set_key(file, wanted[i][0], wanted[i][1], wanted[i][2], error);
+                r = set_key(file, wanted[i].section, wanted[i].name, wanted[i].value, error);
         return r < 0 ? r : config_settings_try(edit->directory, edit->number, file->path, file->text, &config, error);
 }
 
 int edit_check(const struct edit *edit, char error[ERROR_BYTES])
 {
         struct file file = { .text = NULL };
-        int r = prepare_file(edit, &file, error);
+        int r = edit_in_memory(edit, &file, error);
 
         free(file.text);
         return r;
 }
 
-/* A link stays a link. */
+/* If the path is a symbolic link, the file behind it is replaced, so that the link stays. */
 static int write_text(const struct file *file, char error[ERROR_BYTES])
 {
         _cleanup_free_ char *target = realpath(file->path, NULL);
@@ -218,7 +234,7 @@ static int write_text(const struct file *file, char error[ERROR_BYTES])
 int edit_write(const struct edit *edit, char error[ERROR_BYTES])
 {
         struct file file = { .text = NULL };
-        int r = prepare_file(edit, &file, error);
+        int r = edit_in_memory(edit, &file, error);
 
         if (r == 0 && file.has_changed)
                 r = write_text(&file, error);

@@ -1,3 +1,4 @@
+/* table.c - looks up the sections and keys of an ini file in a table, and lists the known ones after a mistake. */
 #include "config/table.h"
 
 #include <stdarg.h>
@@ -25,6 +26,7 @@ static bool take_section(void *user, const char *section, char problem[READER_ER
                 if (strcasecmp(key->section, section) == 0)
                         return true;
         (void)ini_refuse(problem, "unknown section [%.60s]: expected [%s]", section, table->keys->section);
+        /* Each further section is named once, at its first key. */
         for (key = table->keys + 1; key <= last; key++)
                 if (strcmp(key->section, key[-1].section) != 0)
                         text_add(problem, READER_ERROR_BYTES, "%s[%s]",
@@ -36,17 +38,19 @@ static bool take_value(void *user, unsigned line, const char *section, const cha
                        char problem[READER_ERROR_BYTES])
 {
         const struct ini_table *table = user;
-        const struct value *first = table->keys, *end;
+        const struct value *keys = table->keys; /* becomes the first key of this section */
+        size_t count = 0;
 
-        while (first->name && strcasecmp(first->section, section) != 0)
-                first++;
-        for (end = first; end->name && strcmp(end->section, first->section) == 0; end++)
-                if (strcasecmp(end->name, name) == 0)
-                        return table->take(table->user, line, end, text, problem);
+        while (keys->name && strcasecmp(keys->section, section) != 0)
+                keys++;
+        for (; keys[count].name && strcmp(keys[count].section, keys->section) == 0; count++)
+                if (strcasecmp(keys[count].name, name) == 0)
+                        return table->take(table->user, line, &keys[count], text, problem);
+
         (void)ini_refuse(problem, "unknown key %.60s in [%.60s]: expected %s", name, section,
-                         first < end ? first->name : "");
-        for (const struct value *key = first + 1; key < end; key++)
-                text_add(problem, READER_ERROR_BYTES, "%s%s", key + 1 == end ? table->before_last : ", ", key->name);
+                         count > 0 ? keys->name : "");
+        for (size_t i = 1; i < count; i++)
+                text_add(problem, READER_ERROR_BYTES, "%s%s", i == count - 1 ? table->before_last : ", ", keys[i].name);
         return false;
 }
 
