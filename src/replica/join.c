@@ -26,12 +26,11 @@
  * timeouts. */
 #define NAME_KEPT_TIMEOUTS 3
 
-/* A request to join that waits for its entry to commit. "reply" is the kind of message that will answer it, and "node"
- * is the new member's id. */
+/* A request to join that waits for its entry to commit. */
 struct join {
         struct question question;
-        enum node_message_kind reply;
-        uint64_t node;
+        enum node_message_kind request_kind;
+        uint64_t new_member;
 };
 
 static const struct question_kind join_kind;
@@ -45,23 +44,29 @@ struct candidate {
         bool has_given_name;                /* its invite, or an earlier node of its host, determines its name */
 };
 
-static void answer_join(struct replica *replica, const struct replica_origin *origin, enum node_message_kind kind,
-                        const struct node_message *reply)
+static void answer_join(struct replica *replica, const struct replica_origin *origin,
+                        enum node_message_kind request_kind, const struct node_message *reply)
 {
         struct replica_answer *answer = replica_add_answer(replica);
 
         *answer = (struct replica_answer){
                 .kind = REPLICA_ANSWER_JOIN, .origin = *origin, .outcome = LOCK_YES, .join = *reply
         };
-        answer->join.kind = kind;
+        answer->join.kind = request_kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
         answer->join.cluster = replica->settings.cluster;
         /* NODE_JOIN is the request of older versions, and NODE_ENTER is its replacement. The outcomes after
          * JOIN_CLUSTER_FULL were added later. */
-        if (kind == NODE_JOIN_REPLY && reply->join > JOIN_CLUSTER_FULL)
+        if (request_kind == NODE_JOIN && reply->join > JOIN_CLUSTER_FULL)
                 answer->join.join = JOIN_LATER; /* older versions do not know these refusals */
 }
 
 /* --- the leader decides. A function with a join_outcome returns JOIN_WELCOME, or the reason for a refusal --- */
+
+/* A null key finds nobody, although old members may have a null key too. */
+static const struct raft_member *find_by_key(const struct replica *replica, const struct digest *key)
+{
+        return digest_is_null(key) ? NULL : raft_configuration_find_key(raft_configuration(replica->raft), key);
+}
 
 /* Refuses a key that was revoked, or that a member has already. JOIN_COPY means that the candidate seems to run on a
  * copy of that member's files. */
@@ -94,13 +99,18 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
         return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
 }
 
-/* A restore or a recovery makes a new cluster from the data of an old one. True if a member of the old cluster had this
- * name. The name is kept for that member's host, which may still join again (K7). Such former members are in the list
- * revoked[], with a null key. */
+/* A restore or a recovery makes a new cluster from the data of an old one. The list revoked[] then has the members of
+ * the old cluster, with a null key, besides the members that were removed. */
+static bool is_of_old_cluster(const struct raft_revoked *former)
+{
+        return digest_is_null(&former->key);
+}
+
+/* The name of a member of the old cluster is kept for its host, which may still join again (K7). */
 static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
 {
         for (size_t i = 0; i < configuration->revoked_count; i++)
-                if (digest_is_null(&configuration->revoked[i].key) && strcmp(configuration->revoked[i].name, name) == 0)
+                if (is_of_old_cluster(&configuration->revoked[i]) && strcmp(configuration->revoked[i].name, name) == 0)
                         return true;
         return false;
 }
@@ -110,23 +120,24 @@ static bool is_name_of_removed(const struct raft_configuration *configuration, c
 {
         for (size_t i = configuration->revoked_count; i-- > 0;)
                 if (strcmp(configuration->revoked[i].name, name) == 0)
-                        return !digest_is_null(&configuration->revoked[i].key);
+                        return !is_of_old_cluster(&configuration->revoked[i]);
         return false;
 }
 
 /* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
  * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
  *
- * It skips the names of members, and the names for which is_kept_name is true. Without a stem, it skips the numbers
- * that other nodes on the candidate's host use, which message->followers has as a bitmap. It also skips a name to which
- * a rule gives rights, as "@web-3" does, because the candidate would get those rights by accident (G6). */
+ * It also skips a name to which a rule gives rights, as "@web-3" does, because the candidate would get those rights by
+ * accident (G6). */
 static bool choose_name(const struct replica *replica, const struct candidate *candidate,
                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
         const char *stem = candidate->invite->stem;
 
         for (unsigned i = 0; i < 8 * FOLLOWERS_BYTES; i++) {
-                if (!*stem && candidate->message->followers[i / 8] & 1u << i % 8)
+                bool is_used_on_host = candidate->message->followers[i / 8] & (1u << (i % 8));
+
+                if (!*stem && is_used_on_host)
                         continue;
                 (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
                 if (!raft_configuration_find_name(raft_configuration(replica->raft), name) &&
@@ -169,7 +180,7 @@ static bool is_on_host_of(const struct replica *replica, const struct candidate 
 
 /* Checks that the candidate can have its name. If a member has that name, the candidate would replace it. That is
  * allowed only if the member is not connected, as when it has lost its disk. */
-static enum join_outcome take_place(struct replica *replica, struct candidate *candidate)
+static enum join_outcome claim_name(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *holder = raft_configuration_find_name(configuration, candidate->member.name);
@@ -187,11 +198,9 @@ static enum join_outcome take_place(struct replica *replica, struct candidate *c
         return JOIN_WELCOME;
 }
 
-/* Returns the member with this key, if that member is not connected. Otherwise it returns NULL. */
-static const struct raft_member *find_former(const struct replica *replica, const struct digest *key)
+static const struct raft_member *find_absent_member(const struct replica *replica, const struct digest *key)
 {
-        const struct raft_member *member =
-                digest_is_null(key) ? NULL : raft_configuration_find_key(raft_configuration(replica->raft), key);
+        const struct raft_member *member = find_by_key(replica, key);
 
         return member && !is_connected(replica, member) ? member : NULL;
 }
@@ -233,13 +242,18 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
 {
         const struct raft_revoked *former = find_earlier_member(configuration, candidate);
 
-        /* Only the members of the old cluster have a null key in revoked[]. A former member with a key was removed from
-         * this cluster, and its name is not kept for it. A host may have both kinds of entry, if it has joined again
-         * after a rescue, and was removed later. */
-        if (!former || !digest_is_null(&former->key) || is_name_of_removed(configuration, former->name) ||
+        /* A host of the old cluster may have joined again, and have been removed later. It then loses its name. */
+        if (!former || !is_of_old_cluster(former) || is_name_of_removed(configuration, former->name) ||
             raft_configuration_find_name(configuration, former->name))
                 return NULL;
         return former->name;
+}
+
+/* A guest may not choose its name, because that name is shown as the host of its users. */
+static bool may_choose_name(const struct candidate *candidate)
+{
+        return candidate->invite && !candidate->has_given_name && !candidate->invite->guest &&
+               !*candidate->invite->stem;
 }
 
 /* Finds the name of an invited candidate. The first of these that applies gives the name:
@@ -247,29 +261,32 @@ static const char *find_earlier_name(const struct raft_configuration *configurat
  * - The candidate has signed its new key with the key of a member that is not connected, such as an earlier node of
  *   its host. The candidate takes that member's name.
  * - The candidate's host had a name before a restore or a recovery.
- * - The candidate asks for a name, and the invite has no stem. A guest may not ask, because its name is shown as the
- *   host of its users.
+ * - The candidate asks for a name, and may choose one.
  * - Otherwise the leader chooses a name. */
 static enum join_outcome name_invited(const struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        const struct raft_member *former = find_former(replica, &candidate->proof->signer);
+        const struct raft_member *former = find_absent_member(replica, &candidate->proof->signer);
         const char *given = former ? former->name : find_earlier_name(configuration, candidate);
         char *name = candidate->member.name;
 
         if (candidate->invite->name[0])
                 given = candidate->invite->name;
         candidate->has_given_name = given != NULL;
-        if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
+        if (given) {
+                memcpy(name, given, sizeof(candidate->member.name));
+                return JOIN_WELCOME;
+        }
+        if (!may_choose_name(candidate) || !candidate->message->wants_name)
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
-        memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
+
+        memcpy(name, candidate->message->name, sizeof(candidate->member.name));
         /* In its first request, which wants an offer, a host asks for the name of its old node. If that node was
          * removed, a restore or a recovery must not give the host its rights back (K7). It then asks again, for any
          * name. */
-        if (!given && candidate->message->wants_offer && is_name_of_removed(configuration, name))
+        if (candidate->message->wants_offer && is_name_of_removed(configuration, name))
                 return JOIN_NAME_TAKEN;
-        /* A name that the candidate has chosen itself must not be the name of a member. */
-        return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
+        return raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }
 
 static bool has_preferred(const struct raft_configuration *configuration)
@@ -285,7 +302,7 @@ static bool has_preferred(const struct raft_configuration *configuration)
  * At most one member is "preferred", which means that it should lead. A candidate inherits that flag from the member
  * that it replaces. A new member named "leader" gets the flag if its invite gave it that name, or if no member has the
  * flag yet. A guest or a witness never gets it. */
-static enum join_outcome make_invited(struct replica *replica, struct candidate *candidate)
+static enum join_outcome prepare_invited(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_invite *invite = candidate->invite;
         struct raft_member *member = &candidate->member;
@@ -294,7 +311,7 @@ static enum join_outcome make_invited(struct replica *replica, struct candidate 
         member->witness = invite->witness;
         member->guest = invite->guest;
         if (outcome == JOIN_WELCOME)
-                outcome = take_place(replica, candidate);
+                outcome = claim_name(replica, candidate);
         if (candidate->replaced)
                 member->preferred = candidate->replaced->preferred;
         else if (strcmp(member->name, "leader") == 0)
@@ -304,12 +321,12 @@ static enum join_outcome make_invited(struct replica *replica, struct candidate 
 }
 
 /* A candidate without an invite gets the name and the role that it asks for. */
-static enum join_outcome make_uninvited(struct replica *replica, struct candidate *candidate)
+static enum join_outcome prepare_uninvited(struct replica *replica, struct candidate *candidate)
 {
         candidate->member.witness = candidate->message->witness;
         candidate->member.preferred = candidate->message->preferred;
         memcpy(candidate->member.name, candidate->message->name, sizeof(candidate->member.name));
-        return take_place(replica, candidate);
+        return claim_name(replica, candidate);
 }
 
 /* A member can invite its own successor (K6). The successor then shows two things: a code that names the member's key,
@@ -319,18 +336,16 @@ static enum join_outcome make_uninvited(struct replica *replica, struct candidat
  * has a limited size. By replacing itself again and again, a guest could push all other keys out of the list. */
 static const struct raft_member *find_predecessor(const struct replica *replica, const struct candidate *candidate)
 {
-        const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct digest *signer = &candidate->proof->signer;
-        const struct raft_member *member =
-                digest_is_null(signer) ? NULL : raft_configuration_find_key(configuration, signer);
+        const struct raft_member *member = find_by_key(replica, signer);
 
         return member && !member->guest && invite_code_replaces(candidate->message->secret, signer) ? member : NULL;
 }
 
 /* The candidate takes over the name and the role of the former member. That member was stopped only a moment ago, so
  * its link may still be open. In that case the candidate is told to ask again. */
-static enum join_outcome make_successor(const struct replica *replica, struct candidate *candidate,
-                                        const struct raft_member *former)
+static enum join_outcome prepare_successor(const struct replica *replica, struct candidate *candidate,
+                                           const struct raft_member *former)
 {
         candidate->replaced = former;
         candidate->member.witness = former->witness;
@@ -343,7 +358,7 @@ static enum join_outcome make_successor(const struct replica *replica, struct ca
  * and with its old key. */
 static bool has_lost_database(const struct replica *replica, const struct candidate *candidate)
 {
-        const struct raft_member *former = find_former(replica, &candidate->member.key);
+        const struct raft_member *former = find_absent_member(replica, &candidate->member.key);
 
         return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
 }
@@ -351,8 +366,8 @@ static bool has_lost_database(const struct replica *replica, const struct candid
 /* Decides whether the candidate may join, and fills in candidate->member. "secret" is the hash of the secret in the
  * candidate's code, and identifies the invite. */
 static enum join_outcome judge_candidate(struct replica *replica, struct candidate *candidate,
-                                         const struct link_proof *proof, const struct digest *secret,
-                                         bool allow_insecure, struct node_message *reply)
+                                         const struct digest *secret, bool may_join_uninvited,
+                                         struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *predecessor = find_predecessor(replica, candidate);
@@ -363,9 +378,9 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
         if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
         if (!candidate->message->invited)
-                return proof->is_local || allow_insecure ? make_uninvited(replica, candidate) : JOIN_NO_INVITE;
+                return may_join_uninvited ? prepare_uninvited(replica, candidate) : JOIN_NO_INVITE;
         if (predecessor)
-                return make_successor(replica, candidate, predecessor);
+                return prepare_successor(replica, candidate, predecessor);
         candidate->invite = raft_configuration_find_invite(configuration, secret);
         outcome = check_invite(replica, candidate->invite, reply);
         if (outcome != JOIN_WELCOME)
@@ -377,21 +392,21 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
                                                                      .host = candidate->message->host };
         return raft_configuration_is_barred(configuration, &candidate->member.entrance)
                        ? JOIN_BARRED
-                       : make_invited(replica, candidate);
+                       : prepare_invited(replica, candidate);
 }
 
 /* Proposes the entry that adds the candidate as a learner. Returns the new member's id, or 0 if the configuration
  * cannot change now. */
-static uint64_t admit_candidate(struct replica *replica, struct candidate *candidate, const struct link_proof *proof)
+static uint64_t admit_candidate(struct replica *replica, struct candidate *candidate)
 {
         const struct users_newcomer newcomer = {
                 .member = &candidate->member,
                 .replaced = candidate->replaced,
                 .place = candidate->invite ? candidate->invite->name : "",
                 .machine = candidate->message->machine,
-                .address = proof->address,
+                .address = candidate->proof->address,
         };
-        const char *uninvited = proof->is_local ? "" : " without an invite";
+        const char *uninvited = candidate->proof->is_local ? "" : " without an invite";
         char cause[RAFT_CAUSE_BYTES + 1];
 
         if (!raft_may_change(replica->raft))
@@ -408,7 +423,7 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
 }
 
 /* Tells the candidate to ask the leader instead, if this node knows the leader's address. */
-static void name_leader(const struct replica *replica, struct node_message *reply)
+static void redirect_to_leader(const struct replica *replica, struct node_message *reply)
 {
         uint64_t leader = raft_leader(replica->raft);
         const struct directory_change *known = leader != 0 ? directory_find(&replica->directory, leader) : NULL;
@@ -444,13 +459,6 @@ static void add_member_address(const struct replica *replica, const struct raft_
         (void)snprintf(reply->address, sizeof(reply->address), "%s", address ? address : "");
 }
 
-/* True if the candidate may ask for another name than the one that the leader has proposed. */
-static bool may_choose_name(const struct candidate *candidate)
-{
-        return candidate->invite && !candidate->has_given_name && !candidate->invite->guest &&
-               !*candidate->invite->stem;
-}
-
 /* The candidate's database belongs to a member already, so this is a repeated request. The candidate gets JOIN_WELCOME
  * again, unless its key differs from that member's. */
 static enum join_outcome check_same_key(const struct raft_member *member, const struct digest *key)
@@ -459,65 +467,67 @@ static enum join_outcome check_same_key(const struct raft_member *member, const 
                                                                                                       : JOIN_COPY;
 }
 
+/* Makes the candidate wait for its JOIN_WELCOME until the entry at this index is committed. */
+static void welcome_after_commit(struct replica *replica, const struct replica_origin *origin,
+                                 const struct node_message *message, uint64_t new_member, uint64_t index)
+{
+        struct join *join;
+
+        replica_propose_address(replica, new_member, message->address, "", false);
+        join = question_add(replica, &join_kind, sizeof(*join), 0, origin, replica->now + LIMIT_HELLO_MS);
+        join->request_kind = message->kind;
+        join->new_member = new_member;
+        question_wait(replica, &join->question, FOR_COMMIT, index);
+}
+
 void replica_enter(struct replica *replica, const struct replica_origin *origin, const struct node_message *message,
                    const struct link_proof *proof, const struct digest *secret, bool allow_insecure)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        /* An incarnation identifies a database. So "member" is set if the candidate was admitted before, and asks
-         * again. */
-        const struct raft_member *member = raft_configuration_find_incarnation(configuration, message->incarnation);
-        enum node_message_kind kind = message->kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
-        struct candidate candidate = { .message = message,
-                                       .proof = proof,
-                                       .member = { .incarnation = message->incarnation } };
+        /* An incarnation identifies a database, so this finds a candidate that was admitted before, and asks again. */
+        const struct raft_member *admitted = raft_configuration_find_incarnation(configuration, message->incarnation);
+        struct candidate candidate = { .message = message, .proof = proof, .member.incarnation = message->incarnation };
         struct node_message reply = { .join = JOIN_LATER };
-        /* "id" becomes the candidate's member id, and stays 0 if the candidate is not admitted. The answer waits for
-         * the commit of the entry at "index". For a repeated request, that is the newest configuration, because the
-         * entry that admitted the candidate may still be uncommitted. */
-        uint64_t id = 0, index = configuration->index;
-        struct join *join;
 
         /* The new member gets the key that its link has proved. A candidate on this host may link without proving a
          * key, and is then believed when it names its key in the message. */
         if (configuration->level >= LEVEL_KEYS)
                 candidate.member.key = proof->is_local && digest_is_null(&proof->key) ? message->key : proof->key;
-        if (raft_role(replica->raft) != RAFT_LEADER) {
-                name_leader(replica, &reply);
-        } else if (replica_may_decide(replica) && member) {
-                reply.join = check_same_key(member, &candidate.member.key);
-                id = reply.join == JOIN_WELCOME ? member->id : 0;
-        } else if (replica_may_decide(replica)) {
-                reply.join = judge_candidate(replica, &candidate, proof, secret, allow_insecure, &reply);
-                /* The candidate can first ask for an "offer". That reply says which name and role the candidate would
-                 * get, and does not admit it yet. */
-                if (reply.join == JOIN_WELCOME && message->wants_offer) {
-                        reply = describe_member(&candidate.member, JOIN_OFFER);
-                        reply.name_is_free = may_choose_name(&candidate);
-                }
-                /* A member's id is the index of the entry that admits it, and the answer waits for the commit of that
-                 * entry. */
-                id = index = reply.join == JOIN_WELCOME ? admit_candidate(replica, &candidate, proof) : 0;
-                if (reply.join == JOIN_WELCOME && id == 0)
-                        reply.join = JOIN_LATER;
-        }
-        if (reply.join == JOIN_COPY)
-                add_member_address(replica, raft_configuration_find_key(configuration, &candidate.member.key), &reply);
-        if (id == 0) {
-                answer_join(replica, origin, kind, &reply);
+
+        if (raft_role(replica->raft) != RAFT_LEADER)
+                redirect_to_leader(replica, &reply);
+        else if (replica_may_decide(replica) && admitted)
+                reply.join = check_same_key(admitted, &candidate.member.key);
+        else if (replica_may_decide(replica))
+                reply.join = judge_candidate(replica, &candidate, secret, proof->is_local || allow_insecure, &reply);
+
+        if (reply.join == JOIN_COPY) {
+                add_member_address(replica, find_by_key(replica, &candidate.member.key), &reply);
+        } else if (reply.join == JOIN_WELCOME && admitted) {
+                /* The entry that admitted it may still be uncommitted, so wait for the newest configuration. */
+                welcome_after_commit(replica, origin, message, admitted->id, configuration->index);
                 return;
+        } else if (reply.join == JOIN_WELCOME && message->wants_offer) {
+                /* An offer says which name and role the candidate would get, and does not admit it yet. */
+                reply = describe_member(&candidate.member, JOIN_OFFER);
+                reply.name_is_free = may_choose_name(&candidate);
+        } else if (reply.join == JOIN_WELCOME) {
+                uint64_t id = admit_candidate(replica, &candidate); /* a member's id is the index of its entry */
+
+                if (id != 0) {
+                        welcome_after_commit(replica, origin, message, id, id);
+                        return;
+                }
+                reply.join = JOIN_LATER;
         }
-        replica_propose_address(replica, id, message->address, "", false);
-        join = question_add(replica, &join_kind, sizeof(*join), 0, origin, replica->now + LIMIT_HELLO_MS);
-        join->reply = kind;
-        join->node = id;
-        question_wait(replica, &join->question, FOR_COMMIT, index);
+        answer_join(replica, origin, message->kind, &reply);
 }
 
 /* --- when the entry is committed --- */
 
 static void answer_question(struct replica *replica, struct question *question, const struct node_message *reply)
 {
-        answer_join(replica, &question->origin, ((struct join *)question)->reply, reply);
+        answer_join(replica, &question->origin, ((struct join *)question)->request_kind, reply);
         question_drop(replica, question);
 }
 
@@ -525,7 +535,8 @@ static void answer_question(struct replica *replica, struct question *question, 
 static void answer_welcome(struct replica *replica, struct question *question)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
-        const struct raft_member *member = raft_configuration_find(configuration, ((struct join *)question)->node);
+        const struct raft_member *member =
+                raft_configuration_find(configuration, ((struct join *)question)->new_member);
         struct node_message reply = { .join = JOIN_LATER };
 
         if (member) { /* the new member may have been removed again already */
