@@ -14,7 +14,7 @@
 
 /* Returns the record of this voter. A voter without a record gets an unused one, or takes over the record of a node
  * that no longer votes. Returns NULL if all records are in use. */
-static struct voter_memory *memory_of(struct raft *raft, uint64_t node)
+static struct voter_memory *find_or_add_memory(struct raft *raft, uint64_t node)
 {
         struct voter_memory *all = raft->memories, *place = NULL;
 
@@ -35,7 +35,7 @@ void raft_remember(struct raft *raft, const struct progress *progress)
 {
         uint64_t index = MIN(progress->match, raft->commit), term = 0;
         bool votes = raft_configuration_votes(raft_configuration(raft), progress->node);
-        struct voter_memory *memory = votes ? memory_of(raft, progress->node) : NULL;
+        struct voter_memory *memory = votes ? find_or_add_memory(raft, progress->node) : NULL;
 
         if (!memory || index <= memory->promise.index)
                 return;
@@ -117,7 +117,7 @@ static bool is_behind(uint64_t log_term, uint64_t index, const struct raft_acked
  * node learns the ends of all logs. */
 void raft_hear_candidate(struct raft *raft, const struct raft_message *message)
 {
-        struct voter_memory *memory = raft->doubts_log ? memory_of(raft, message->node) : NULL;
+        struct voter_memory *memory = raft->doubts_log ? find_or_add_memory(raft, message->node) : NULL;
 
         if (!memory)
                 return;
@@ -153,7 +153,7 @@ bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
 
                 if (member->standing != RAFT_VOTER || member->id == raft->id)
                         continue;
-                memory = memory_of(raft, member->id);
+                memory = find_or_add_memory(raft, member->id);
                 if (!memory || !memory->has_asked || is_behind(log_term, index, &memory->log))
                         return false;
         }

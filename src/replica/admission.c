@@ -84,7 +84,7 @@ void replica_tell_members(struct replica *replica, uint64_t node)
 {
         const struct raft_configuration *newest = raft_configuration_at(replica->raft, raft_commit(replica->raft));
         struct node_message message = { .kind = NODE_MEMBERS };
-        struct bytes body = { 0 };
+        _cleanup_(bytes_done) struct bytes body = { 0 };
 
         if (replica->heard_members && replica->heard_members->index > newest->index)
                 newest = replica->heard_members;
@@ -95,7 +95,6 @@ void replica_tell_members(struct replica *replica, uint64_t node)
         message.configuration = body.data;
         message.configuration_size = body.size;
         replica_send(replica, node, &message);
-        bytes_done(&body);
 }
 
 /* --- who may link --- */
@@ -115,17 +114,17 @@ static bool is_vouched_for(const struct replica *replica, const struct link_proo
 }
 
 /* Judges another node that claims an id that is not in the configuration. A node's id is the index of the entry that
- * admitted it. The variable "known" is the index up to which this node knows all committed changes of the members.
+ * admitted it. known_index is the index up to which this node knows all committed changes of the members.
  *
- * If the id is at most "known", the other node has joined and was removed since. If the id is higher, the other node
- * may have joined while this node was off. It may then link if the cluster uses no keys yet, if it runs on this host,
- * or if a member has signed its key. */
+ * If the id is at most known_index, the other node has joined and was removed since. If the id is higher, the other
+ * node may have joined while this node was off. It may then link if the cluster uses no keys yet, if it runs on this
+ * host, or if a member has signed its key. */
 static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
-        uint64_t known = MAX(raft_commit(replica->raft), uses_heard_members(replica) ? members->index : 0);
+        uint64_t known_index = MAX(raft_commit(replica->raft), uses_heard_members(replica) ? members->index : 0);
 
-        if (node <= known)
+        if (node <= known_index)
                 return REPLICA_GONE;
         return members->level < LEVEL_KEYS || proof->is_local || is_vouched_for(replica, proof) ? REPLICA_LINK
                                                                                                 : REPLICA_NOT_YET;

@@ -36,24 +36,23 @@
 void replica_keep_time(struct replica *replica)
 {
         uint64_t now = replica_cluster_ms(replica);
-        uint64_t most = now < lock_table_quiet_until(replica->table) ? QUIET_ENTRY_MS : IDLE_ENTRY_MS;
+        uint64_t interval_ms = now < lock_table_quiet_until(replica->table) ? QUIET_ENTRY_MS : IDLE_ENTRY_MS;
 
         if (replica_may_decide(replica) && replica->applied == raft_last(replica->raft) &&
-            now - replica->applied_cluster_ms >= most)
+            now - replica->applied_cluster_ms >= interval_ms)
                 (void)raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
 /* True if the age according to the leader can be trusted. The first entry of a term adds the time without a leader, so
- * this node must have applied an entry of the current term. Its table must not be damaged either, because told_age_ms
- * computes the age from the table. */
+ * this node must have applied an entry of the current term. Its table must not be damaged either, because
+ * age_by_leader_ms computes the age from the table. */
 static bool leader_is_settled(const struct replica *replica)
 {
         return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft) &&
                replica->damage == DAMAGE_NONE;
 }
 
-/* Returns the age according to the leader. */
-static uint64_t told_age_ms(const struct replica *replica)
+static uint64_t age_by_leader_ms(const struct replica *replica)
 {
         return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 }
@@ -67,11 +66,11 @@ static uint64_t told_age_ms(const struct replica *replica)
 static uint64_t corrected_age_ms(const struct replica *replica)
 {
         const struct age *age = &replica->age;
-        uint64_t told = told_age_ms(replica);
+        uint64_t of_leader = age_by_leader_ms(replica);
 
-        if (!leader_is_settled(replica) || told == age->told_ms)
+        if (!leader_is_settled(replica) || of_leader == age->told_ms)
                 return age->ms;
-        return replica->now < age->wary_until ? MAX(age->ms, told) : told;
+        return replica->now < age->wary_until ? MAX(age->ms, of_leader) : of_leader;
 }
 
 /* Advances this node's own count of the age, and recomputes the birth. "wall" is the wall-clock time.
@@ -89,7 +88,7 @@ void replica_count_age(struct replica *replica, uint64_t wall)
         age->at_ms = replica->now;
         age->ms = corrected_age_ms(replica);
         if (leader_is_settled(replica))
-                age->told_ms = told_age_ms(replica);
+                age->told_ms = age_by_leader_ms(replica);
         age->born_ms = wall > age->ms ? wall - age->ms : 0;
         raft_set_age(replica->raft, age->ms);
 }
@@ -127,9 +126,9 @@ void replica_load_born(struct replica *replica, const struct raft_record *record
 bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
 {
         struct age *age = &replica->age;
-        uint64_t differs = MAX(age->born_ms, age->written_ms) - MIN(age->born_ms, age->written_ms);
+        uint64_t moved_ms = MAX(age->born_ms, age->written_ms) - MIN(age->born_ms, age->written_ms);
 
-        if (age->at_ms == 0 || differs < BORN_DIFFERS_MS ||
+        if (age->at_ms == 0 || moved_ms < BORN_DIFFERS_MS ||
             raft_configuration_at(replica->raft, replica->applied)->level < LEVEL_AGE)
                 return false;
         age->written_ms = age->born_ms;

@@ -103,7 +103,7 @@ static void compare_sums(struct replica *replica)
 
 /* Computes this node's sum, and remembers who the voters are at this index. All nodes count the same voters for one
  * index, so only one sum can have a majority there. */
-static void note_sum(struct replica *replica)
+static void compute_and_compare_sum(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
         struct comparison *comparison = &replica->comparison;
@@ -137,7 +137,7 @@ void compare_after_entry(struct replica *replica, const struct raft_entry *entry
          * feature level, and each no-op entry. A leader appends a no-op when its term begins, and sometimes for a
          * repair. */
         if (begins_span || entry->kind == RAFT_ENTRY_NOOP || raises_level(replica, entry))
-                note_sum(replica);
+                compute_and_compare_sum(replica);
 }
 
 void compare_reset(struct replica *replica)
@@ -175,7 +175,7 @@ void compare_tick(struct replica *replica)
         bool is_quiet = replica->now - comparison->applied_ms >= configuration->count * QUIET_MS_PER_MEMBER;
 
         if (is_quiet && !comparison->own.is_damaged && comparison->own.index != replica->applied)
-                note_sum(replica);
+                compute_and_compare_sum(replica);
         if (replica->now < comparison->next_report_ms)
                 return;
         /* A healthy node sends each report once. A damaged node repeats its report until it is repaired. */
@@ -201,7 +201,7 @@ void compare_link(struct replica *replica, uint64_t node)
 }
 
 /* Returns the member's report, and adds an empty one if it has none. Returns NULL if the array is full. */
-static struct table_report *find_place(struct comparison *comparison, uint64_t node)
+static struct table_report *find_or_add_report(struct comparison *comparison, uint64_t node)
 {
         for (size_t i = 0; i < comparison->other_count; i++)
                 if (comparison->others[i].node == node)
@@ -215,7 +215,7 @@ static struct table_report *find_place(struct comparison *comparison, uint64_t n
 void compare_message(struct replica *replica, uint64_t node, const struct node_sum *told)
 {
         struct table_report *report =
-                raft_is_linked(replica->raft, node) ? find_place(&replica->comparison, node) : NULL;
+                raft_is_linked(replica->raft, node) ? find_or_add_report(&replica->comparison, node) : NULL;
 
         if (!report)
                 return;

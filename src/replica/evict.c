@@ -62,18 +62,17 @@ static void propose_eviction(struct replica *replica, struct eviction *eviction,
 }
 
 /* True if a record belongs to the evicted user, and is not newer than eviction->until. id is the index of the entry
- * that created the record. eviction->until is where the log ended when the eviction began. For periods, it is where the
- * log ended when their stage began. */
-static bool is_evicted(const struct eviction *eviction, const char *principal, uint64_t id)
+ * that created the record. */
+static bool must_evict(const struct eviction *eviction, const char *principal, uint64_t id)
 {
         return principal && id <= eviction->until &&
                principal_pattern_matches(eviction->change.evicted.text, principal);
 }
 
-/* True if this session of a waiter or hold is ending. The leader then frees the session's locks with entries of its
- * own, and nothing else may touch them (T7). So this function also raises eviction->from, which makes the eviction wait
- * until all entries that are now in the log are applied. The caller then looks at the same record again. */
-static bool is_being_freed(const struct replica *replica, struct eviction *eviction, uint64_t session)
+/* The leader frees the locks of an ending session with entries of its own, and nothing else may touch them (T7). For
+ * such a session, this returns true, and pauses the eviction until the whole log is applied. The caller then looks at
+ * the same record again. */
+static bool wait_if_session_ends(const struct replica *replica, struct eviction *eviction, uint64_t session)
 {
         if (!lock_flight_is_ending(replica->flight, replica->table, session))
                 return false;
@@ -81,16 +80,16 @@ static bool is_being_freed(const struct replica *replica, struct eviction *evict
         return true;
 }
 
-/* Each look_at_ function handles the next record of its stage. It then moves past that record, unless it has to look at
- * it again later. It returns false if the stage has no records left. */
-static bool look_at_session(struct replica *replica, struct eviction *eviction)
+/* Each evict_next_ function handles the next record of its stage. It then moves past that record, unless it has to look
+ * at it again later. It returns false if the stage has no records left. */
+static bool evict_next_session(struct replica *replica, struct eviction *eviction)
 {
         struct lock_session_view session;
 
         if (!lock_table_next_session(replica->table, eviction->after, &session))
                 return false;
         eviction->after = session.id;
-        if (is_evicted(eviction, session.principal, session.id) && !session.ended &&
+        if (must_evict(eviction, session.principal, session.id) && !session.ended &&
             !lock_flight_ends(replica->flight, session.id))
                 propose_eviction(replica, eviction, session.client, session.id, 0, NULL);
         return true;
@@ -98,15 +97,15 @@ static bool look_at_session(struct replica *replica, struct eviction *eviction)
 
 /* The previous stage has ended the sessions that the user opened before the eviction began, and their waiters go with
  * them. This stage finds the user's waiters in sessions of other users. */
-static bool look_at_waiter(struct replica *replica, struct eviction *eviction)
+static bool evict_next_waiter(struct replica *replica, struct eviction *eviction)
 {
         struct lock_waiter_view waiter;
         bool is_target;
 
         if (!lock_table_next_waiter(replica->table, eviction->after, &waiter))
                 return false;
-        is_target = is_evicted(eviction, waiter.principal, waiter.id);
-        if (is_target && is_being_freed(replica, eviction, waiter.session))
+        is_target = must_evict(eviction, waiter.principal, waiter.id);
+        if (is_target && wait_if_session_ends(replica, eviction, waiter.session))
                 return true;
         eviction->after = waiter.id;
         if (is_target)
@@ -115,7 +114,7 @@ static bool look_at_waiter(struct replica *replica, struct eviction *eviction)
 }
 
 /* This finds the user's holds that have no session, or that are in a session of another user. */
-static bool look_at_hold(struct replica *replica, struct eviction *eviction)
+static bool evict_next_hold(struct replica *replica, struct eviction *eviction)
 {
         struct lock_view lock;
         bool is_target;
@@ -125,12 +124,12 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
                 return false;
         /* A waiter from before the eviction may have got its lock since. The token of that hold is above
          * eviction->until, but the hold must go too. So such a hold is judged by the id of its waiter. */
-        is_target = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
+        is_target = must_evict(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
         /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They stay, because only
          * "dlockctl service start" may start such a service again (V11). */
         is_target = is_target && !(principal_is_root(lock.principal) && lock.name_size > strlen(RULE_STOPPED) &&
                                    memcmp(lock.name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0);
-        if (is_target && is_being_freed(replica, eviction, lock.session))
+        if (is_target && wait_if_session_ends(replica, eviction, lock.session))
                 return true;
         (void)lock_name_set(&eviction->after_name, lock.name, lock.name_size);
         eviction->after = lock.token;
@@ -139,7 +138,7 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
         return true;
 }
 
-static bool look_at_period(struct replica *replica, struct eviction *eviction)
+static bool evict_next_period(struct replica *replica, struct eviction *eviction)
 {
         struct lock_period_view period;
         struct lock_view lock;
@@ -148,7 +147,7 @@ static bool look_at_period(struct replica *replica, struct eviction *eviction)
                 return false;
         /* If the hold that began the period still exists, the previous stage has decided to keep that hold. Then its
          * period stays too. */
-        if (is_evicted(eviction, period.principal, period.token) &&
+        if (must_evict(eviction, period.principal, period.token) &&
             !lock_table_find_hold(replica->table, &eviction->after_name, period.token, &lock))
                 propose_eviction(replica, eviction, period.client, 0, period.token, &eviction->after_name);
         return true;
@@ -170,11 +169,12 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
 /* Does the work of one iteration. Returns 0 if the eviction is not finished yet. */
 enum admin_outcome replica_eviction_iterate(struct replica *replica, struct eviction *eviction)
 {
-        static bool (*const looks[])(struct replica * replica,
-                                     struct eviction * eviction) = { [SESSIONS] = look_at_session,
-                                                                     [WAITERS] = look_at_waiter,
-                                                                     [HOLDS] = look_at_hold,
-                                                                     [PERIODS] = look_at_period };
+        static bool (*const evict_next[])(struct replica *, struct eviction *) = {
+                [SESSIONS] = evict_next_session,
+                [WAITERS] = evict_next_waiter,
+                [HOLDS] = evict_next_hold,
+                [PERIODS] = evict_next_period,
+        };
 
         if (!replica_may_decide(replica))
                 return 0;
@@ -182,7 +182,7 @@ enum admin_outcome replica_eviction_iterate(struct replica *replica, struct evic
         for (unsigned i = 0; i < LOOKS_PER_ITERATION && eviction->proposed < ENTRIES_PER_ITERATION &&
                              eviction->stage != COMMIT && replica->applied >= eviction->from;
              i++)
-                if (!looks[eviction->stage](replica, eviction))
+                if (!evict_next[eviction->stage](replica, eviction))
                         begin_stage(replica, eviction, eviction->stage + 1);
         if (eviction->stage != COMMIT || replica->applied < eviction->from)
                 return 0;

@@ -32,29 +32,29 @@
  * If all records are in use, it takes over the record of the member that has been unlinked longest. That is the last
  * resort, because the other member may just have been accepted, and be about to link. Returns NULL if all records
  * belong to linked members. */
-static struct member_process *find_process(struct replica *replica, uint64_t node)
+static struct member_process *find_or_add_process(struct replica *replica, uint64_t node)
 {
-        struct member_process *place = NULL;
+        struct member_process *spare = NULL;
 
         for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
                 struct member_process *process = &replica->processes[i];
 
                 if (process->node == node)
                         return process;
-                if (!raft_is_linked(replica->raft, process->node) &&
-                    (!place || (place->node != 0 && (process->node == 0 || process->seen_ms < place->seen_ms))))
-                        place = process;
+                if (raft_is_linked(replica->raft, process->node) || (spare && spare->node == 0))
+                        continue;
+                if (!spare || process->node == 0 || process->seen_ms < spare->seen_ms)
+                        spare = process;
         }
-        if (!place)
-                return NULL;
-        *place = (struct member_process){ .node = node };
-        return place;
+        if (spare)
+                *spare = (struct member_process){ .node = node };
+        return spare;
 }
 
 /* Call this when the last link to the member has ended. process->seen_ms records that time. */
 void replica_process_gone(struct replica *replica, uint64_t node)
 {
-        struct member_process *process = find_process(replica, node);
+        struct member_process *process = find_or_add_process(replica, node);
 
         if (process)
                 process->seen_ms = replica->now;
@@ -81,7 +81,7 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
  * before the member's link ended (seen_ms), because both processes then ran at the same time. A shorter overlap proves
  * nothing: after a crash, the old link can seem to be up for DEAD_LINK_MS while the restarted member already asks. The
  * factor 2 is a margin. */
-static bool has_copy(const struct member_process *process)
+static bool is_stray_a_copy(const struct member_process *process)
 {
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
@@ -94,12 +94,13 @@ static bool has_copy(const struct member_process *process)
  * - The new process is at home.
  * - The waiting process has not asked for STRAY_MS, or no process waits.
  * - The waiting process is a known copy. The new process may then be the real member at a new address. */
-static bool is_next(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
+static bool claim_waiting_place(const struct replica *replica, struct member_process *process, struct id128 run,
+                                bool at_home)
 {
         bool is_silent = replica->now - process->asked_ms >= STRAY_MS || id128_is_null(process->stray);
 
         if (!id128_equal(process->stray, run)) {
-                if (!at_home && !is_silent && !has_copy(process))
+                if (!at_home && !is_silent && !is_stray_a_copy(process))
                         return false;
                 process->stray = run;
                 process->stray_ms = replica->now;
@@ -114,27 +115,26 @@ static bool is_next(const struct replica *replica, struct member_process *proces
 enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct id128 run, bool at_home,
                                   bool linked_at_home)
 {
-        struct member_process *process = find_process(replica, node);
-        uint64_t waited;
-        bool next;
+        struct member_process *process = find_or_add_process(replica, node);
+        uint64_t waited_ms, silence_ms;
+        bool has_place;
 
         if (process && process->accepted && id128_equal(process->run, run))
                 return REPLICA_MEET;
         if (!process)
                 return REPLICA_REFUSE;
-        next = is_next(replica, process, run, at_home);
-        waited = replica->now - process->stray_ms;
+        has_place = claim_waiting_place(replica, process, run, at_home);
+        waited_ms = replica->now - process->stray_ms;
         if (raft_is_linked(replica->raft, node) && at_home && !linked_at_home) {
                 process->accepted = false; /* otherwise the displaced process could link again first */
                 return REPLICA_REPLACE;
         }
         if (raft_is_linked(replica->raft, node))
-                return at_home && waited < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
-        /* No process is linked now. A process at home is accepted at once. A stray must be the one that is remembered
-         * as waiting, and must have waited for STRAY_MS. The member's last link must also have ended STRAY_MS ago, or
-         * COPY_MS ago if the stray is a known copy. */
-        if (!at_home &&
-            (!next || waited < STRAY_MS || replica->now - process->seen_ms < (has_copy(process) ? COPY_MS : STRAY_MS)))
+                return at_home && waited_ms < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
+        /* No process is linked now. A process at home is accepted at once. A stray must have waited, and the member
+         * must have been silent. */
+        silence_ms = is_stray_a_copy(process) ? COPY_MS : STRAY_MS;
+        if (!at_home && (!has_place || waited_ms < STRAY_MS || replica->now - process->seen_ms < silence_ms))
                 return REPLICA_WAIT;
         process->run = run;
         process->accepted = true;

@@ -67,7 +67,7 @@ void question_wait(struct replica *replica, struct question *question, enum wait
 
 /* Returns the lap for a new question: the lap after that of the same user's previous question, but not earlier than the
  * current lap. A question without a user gets lap 0, and so goes first. */
-static uint64_t next_lap(struct replica *replica, const struct question *question)
+static uint64_t take_next_lap(struct replica *replica, const struct question *question)
 {
         uint64_t *last = &replica->users[question->user].last_lap;
 
@@ -80,14 +80,14 @@ static uint64_t next_lap(struct replica *replica, const struct question *questio
 uint64_t question_queue(struct replica *replica, struct question *question, enum waits_for waits)
 {
         question_wait(replica, question, waits,
-                      waits == FOR_LEADER ? next_lap(replica, question) : replica->number_next++);
+                      waits == FOR_LEADER ? take_next_lap(replica, question) : replica->number_next++);
         return question->number;
 }
 
 /* Hashes a user to an index of replica->users, with the multiplier of FNV-1a. The index is never 0, which means "no
  * user". Users with the same hash count as one user in the laps. So do users who share an account, such as the users of
  * one guest. */
-static unsigned user_of(const struct replica *replica, const struct principal *principal)
+static unsigned hash_user(const struct replica *replica, const struct principal *principal)
 {
         struct principal account = principal_account(principal);
         uint64_t hash = replica->settings.raft.seed;
@@ -99,7 +99,7 @@ static unsigned user_of(const struct replica *replica, const struct principal *p
 
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal)
 {
-        question->user = user_of(replica, principal);
+        question->user = hash_user(replica, principal);
         /* More than one user is active. So until company_until, each user may have fewer entries in flight; see
          * has_capacity. */
         if (replica->last_user != 0 && replica->last_user != question->user)
@@ -111,7 +111,7 @@ void question_share_leader(struct replica *replica, struct question *question, c
 
 bool question_share_is_full(const struct replica *replica, const struct principal *principal)
 {
-        return replica->users[user_of(replica, principal)].questions >= LIMIT_USER_QUESTIONS;
+        return replica->users[hash_user(replica, principal)].questions >= LIMIT_USER_QUESTIONS;
 }
 
 void question_drop(struct replica *replica, struct question *question)
@@ -214,14 +214,14 @@ void questions_done(struct replica *replica)
  * of each recent entry. */
 static bool has_capacity(struct replica *replica, const struct question *question)
 {
-        uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
+        uint64_t commit = raft_commit(replica->raft), uncommitted = raft_last(replica->raft) - commit;
         uint64_t share = replica->now < replica->company_until ? LIMIT_USER_AHEAD_IN_COMPANY : LIMIT_USER_AHEAD;
 
         replica->committed_lap = MAX(replica->committed_lap, replica->entry_laps[commit % LIMIT_REQUESTS_AHEAD]);
         /* If all entries are committed, the lap is not checked. The first question can be many laps ahead, as when its
          * user's earlier questions were dropped. It would then wait for a commit that never comes. */
-        return replica_may_decide(replica) && ahead < LIMIT_REQUESTS_AHEAD &&
-               (ahead == 0 || question->number <= replica->committed_lap + share);
+        return replica_may_decide(replica) && uncommitted < LIMIT_REQUESTS_AHEAD &&
+               (uncommitted == 0 || question->number <= replica->committed_lap + share);
 }
 
 void questions_ask(struct replica *replica)
@@ -247,7 +247,7 @@ void questions_ask(struct replica *replica)
 }
 
 /* Wakes each question in this queue whose number is at most the parameter "reached". */
-static void wake(struct replica *replica, enum waits_for waits, uint64_t reached)
+static void wake_up_to(struct replica *replica, enum waits_for waits, uint64_t reached)
 {
         struct question *question;
 
@@ -270,14 +270,14 @@ void questions_wake(struct replica *replica)
         /* A damaged node answers nothing from its table (U5). It passes on only the leader's replies to renewals. Those
          * do not depend on the table, so they wait in FOR_INDEX with the number 0. */
         if (replica->damage != DAMAGE_NONE) {
-                wake(replica, FOR_INDEX, 0);
+                wake_up_to(replica, FOR_INDEX, 0);
                 return;
         }
-        wake(replica, FOR_INDEX, replica->applied);
-        wake(replica, FOR_ROUND, raft_round_confirmed(replica->raft));
-        wake(replica, FOR_COMMIT, replica->applied);
-        wake(replica, FOR_START, is_fresh ? UINT64_MAX : replica->now);
-        wake(replica, FOR_INDEX, replica->applied);
+        wake_up_to(replica, FOR_INDEX, replica->applied);
+        wake_up_to(replica, FOR_ROUND, raft_round_confirmed(replica->raft));
+        wake_up_to(replica, FOR_COMMIT, replica->applied);
+        wake_up_to(replica, FOR_START, is_fresh ? UINT64_MAX : replica->now);
+        wake_up_to(replica, FOR_INDEX, replica->applied);
 }
 
 void questions_sweep(struct replica *replica)
@@ -320,8 +320,8 @@ void questions_leader_changed(struct replica *replica, bool was_leader)
 /* Abandons all questions of a client whose connection has closed. */
 void replica_forget(struct replica *replica, uint64_t connection)
 {
-        struct question probe = { .origin = { .connection = connection } },
-                        *question = RB_NFIND(origin_tree, &replica->by_origin, &probe), *next;
+        struct question probe = { .origin.connection = connection };
+        struct question *question = RB_NFIND(origin_tree, &replica->by_origin, &probe), *next;
 
         for (; question && question->node == 0 && question->origin.connection == connection; question = next) {
                 next = RB_NEXT(origin_tree, NULL, question);

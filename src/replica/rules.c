@@ -29,13 +29,13 @@ static const char *name_of(const struct replica *replica, uint64_t node)
  * asker.node. */
 void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
 {
-        bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
+        bool is_ruled = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
 
         request->asker.node = 0;
-        if (is_known)
+        if (is_ruled)
                 request->asker.node = node != 0 ? node : raft_id(replica->raft);
         request->asker.host = NULL;
-        if (is_known && lock_rules_may_cover(lock_table_rules(replica->table), request))
+        if (is_ruled && lock_rules_may_cover(lock_table_rules(replica->table), request))
                 request->asker.host = name_of(replica, node);
 }
 

@@ -6,11 +6,12 @@
 
 #include "format/principal.h"
 
-/* --- what a new member inherits. A guest's own word is never enough, because it could lie (K4) --- */
+/* --- what a new member inherits --- */
 
 /* True if a member other than "except" has this guest id. The guest id is the node id that appears in the principals of
  * a guest's users. */
-static bool has_guest(const struct raft_configuration *configuration, uint64_t guest, const struct raft_member *except)
+static bool is_guest_id_taken(const struct raft_configuration *configuration, uint64_t guest,
+                              const struct raft_member *except)
 {
         for (size_t i = 0; i < configuration->count; i++)
                 if (&configuration->members[i] != except && raft_member_guest(&configuration->members[i]) == guest)
@@ -23,10 +24,10 @@ static bool has_guest(const struct raft_configuration *configuration, uint64_t g
  *
  * The newcomer keeps the first guest id that it inherits. It gets none that a current member still has, unless it
  * replaces that member. It inherits the machine id only if it reports the same one itself. */
-static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
-                    uint64_t guest, uint32_t machine, struct raft_users *users)
+static void inherit_into(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
+                         uint64_t guest, uint32_t machine, struct raft_users *users)
 {
-        if (users->guest == 0 && !has_guest(configuration, guest, newcomer->replaced))
+        if (users->guest == 0 && !is_guest_id_taken(configuration, guest, newcomer->replaced))
                 users->guest = guest;
         if (machine == newcomer->machine)
                 users->machine = machine;
@@ -44,8 +45,9 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
 {
         const struct raft_member *replaced = newcomer->replaced;
         struct raft_users users = { 0 };
-        const char *place = replaced ? "" : newcomer->place;
+        bool seeks_name = !replaced && *newcomer->place;
 
+        /* A guest could lie about its machine id (K4), so it can only inherit one. */
         if (!newcomer->member->guest)
                 users.machine = newcomer->machine;
         else if (newcomer->address)
@@ -56,15 +58,15 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
          * - If it replaces no member: the former member with the name that the invite gives to the newcomer
          *   ("place"). */
         if (replaced)
-                inherit(configuration, newcomer, raft_member_guest(replaced), replaced->users.machine, &users);
+                inherit_into(configuration, newcomer, raft_member_guest(replaced), replaced->users.machine, &users);
         for (size_t i = configuration->revoked_count; i-- > 0;) {
                 const struct raft_revoked *former = &configuration->revoked[i];
-                bool had_place = *place && strcmp(former->name, place) == 0;
+                bool is_named = seeks_name && strcmp(former->name, newcomer->place) == 0;
 
-                if (had_place || is_same_host(former, newcomer->member))
-                        inherit(configuration, newcomer, former->users.guest, former->users.machine, &users);
-                if (had_place)
-                        place = ""; /* only the newest member of that name counts; older ones may be other hosts */
+                if (is_named || is_same_host(former, newcomer->member))
+                        inherit_into(configuration, newcomer, former->users.guest, former->users.machine, &users);
+                if (is_named)
+                        seeks_name = false; /* older members of that name may have been other hosts */
         }
         return users;
 }
@@ -93,7 +95,7 @@ const struct raft_member *users_find_member(const struct raft_configuration *con
 
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner)
 {
-        bool is_same = principal_is_root(principal) || principal_has_same_number(principal, owner);
+        bool is_root_or_same = principal_is_root(principal) || principal_has_same_number(principal, owner);
 
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
@@ -103,7 +105,7 @@ bool users_inherits(const struct raft_configuration *configuration, const char *
                 /* principal_is_from is true if "owner" is a TCP client from this guest's address. Then any user of the
                  * guest may use the client id. That gives those users no new rights, because each of them could connect
                  * over TCP and use the id anyway. */
-                if ((is_same && is_user_of(member, owner)) || principal_is_from(owner, member->users.address))
+                if ((is_root_or_same && is_user_of(member, owner)) || principal_is_from(owner, member->users.address))
                         return true;
         }
         return false;
