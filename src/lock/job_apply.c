@@ -14,6 +14,9 @@
 
 #define ROOT PRINCIPAL_ROOT
 
+/* As the length of a period: leave the start and the end of the current period as they are. */
+#define KEEP_PERIOD 0
+
 static uint64_t age_now_ms(const struct lock_table *table)
 {
         return lock_table_age_ms(table, table->last_cluster_ms);
@@ -43,10 +46,9 @@ static void charge_period(struct lock_table *table, struct period_record *period
         lock_account_add(period->account, LOCK_LIMIT_JOBS, period->job != NULL);
 }
 
-/* The parameter "lock" is a hold. Stores its client, token and user in the period of the lock, and begins a new period
- * of period_ms. If period_ms is 0, the period keeps its start and its end. Returns the record of the period, which is
- * created if there is none. */
-struct period_record *lock_period_use(struct lock_table *table, const struct lock_record *lock,
+/* Stores the client, token and user of the hold in the period of its lock, and begins a new period of period_ms.
+ * Returns the record of the period, which is created if there is none. */
+struct period_record *lock_period_use(struct lock_table *table, const struct lock_record *hold,
                                       const struct lock_name *name, uint64_t period_ms)
 {
         struct period_record *period = lock_table_get_period(table, name);
@@ -54,12 +56,12 @@ struct period_record *lock_period_use(struct lock_table *table, const struct loc
 
         if (!period)
                 period = lock_table_add_period(table, name, 0);
-        charge_period(table, period, &lock->account->principal);
+        charge_period(table, period, &hold->account->principal);
         /* names_user says that the period's row in the database includes the user. */
         period->names_user = table->level >= LEVEL_USERS || period->job;
-        period->client = lock->owner->id;
-        period->token = lock->token;
-        if (period_ms != 0) {
+        period->client = hold->owner->id;
+        period->token = hold->token;
+        if (period_ms != KEEP_PERIOD) {
                 period->age_ms = age_ms;
                 period->end_ms = age_ms + period_ms;
         }
@@ -74,7 +76,7 @@ struct period_record *lock_period_use(struct lock_table *table, const struct loc
  * is NULL, there is nothing to save. */
 static void prepare_undo(const struct period_record *period, struct lock_job *job)
 {
-        job->can_undo = period;
+        job->can_undo = period != NULL;
         if (!period)
                 return;
         job->undo.state = job->state;
@@ -84,18 +86,20 @@ static void prepare_undo(const struct period_record *period, struct lock_job *jo
         job->undo.end_ms = period->end_ms;
 }
 
-/* Adds a run for the hold "lock" as job->runs[0]. If the list is full, the oldest run is dropped. */
-static void add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *lock)
+/* Adds a run for the hold as job->runs[0]. If the list is full, the oldest run is dropped. */
+static void add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *hold,
+                    bool is_for_other_user)
 {
         struct holder holder;
 
         job->run_count = MIN(job->run_count + 1, (uint64_t)LIMIT_JOB_RUNS);
         (void)memmove(job->runs + 1, job->runs, (size_t)(job->run_count - 1) * sizeof(job->runs[0]));
-        job->runs[0] = (struct lock_run){ .token = lock->token, .wall_ms = table->last_wall_ms };
-        job->state.holder = holder_view_without_state(lock_record_holder(lock));
+        job->runs[0] = (struct lock_run){ .token = hold->token, .wall_ms = table->last_wall_ms };
+        job->runs[0].is_for_other_user = is_for_other_user;
+        job->state.holder = holder_view_without_state(lock_record_holder(hold));
         (void)holder_get(job->state.holder, &holder);
-        (void)memcpy(job->runs->host, holder.host, sizeof(holder.host));
-        (void)lock_job_user_of(&lock->account->principal, job->runs->user);
+        (void)memcpy(job->runs[0].host, holder.host, sizeof(holder.host));
+        (void)lock_job_user_of(&hold->account->principal, job->runs[0].user);
 }
 
 /* The first run after a reset is a repeat. It does not begin a new period, but continues the period that was reset
@@ -104,7 +108,7 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
  * For example, a period of 20 hours began at 01:00, and is reset and repeated at 09:00. It then still ends at 21:00. If
  * the old period would be over by now, the repeat begins a new period like any other run.
  *
- * period_ms is the length of the period that the repeat asks for. If it is 0, the old period is not continued. */
+ * period_ms is the length of the period that the repeat asks for, or KEEP_PERIOD. */
 static void resume_period(const struct lock_table *table, struct period_record *period, struct lock_job_state *state,
                           uint64_t period_ms)
 {
@@ -121,7 +125,7 @@ static void resume_period(const struct lock_table *table, struct period_record *
  * longer watched. */
 static void drop_expectation(const struct lock_table *table, struct lock_job_state *state, bool has_every)
 {
-        if (*state->schedule.text || !has_every)
+        if (lock_job_is_scheduled(state) || !has_every)
                 note_unwatched(table, state);
         if (!has_every)
                 state->expect_ms = 0;
@@ -129,28 +133,38 @@ static void drop_expectation(const struct lock_table *table, struct lock_job_sta
         state->is_removed = false;
 }
 
+/* Lateness is normally measured from the last success. For a new job, or one that is watched only from now on, it is
+ * measured from the start of this run. */
+static void set_expectation(struct lock_job *job, const struct lock_fields *begin, bool was_watched)
+{
+        if (job->run_count == 1 || (!was_watched && (begin->run & RUN_EVERY)))
+                job->state.expected_since_ms = job->state.changed_ms;
+        if (begin->run & RUN_EVERY)
+                job->state.expect_ms = begin->period_ms;
+}
+
 void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
 {
-        const struct lock_record *lock = lock_table_get_hold(table, &begin->name, begin->token);
+        const struct lock_record *hold = lock_table_get_hold(table, &begin->name, begin->token);
         struct period_record *period = lock_table_get_period(table, &begin->name);
         uint64_t period_ms = run_period_ms(begin->run, begin->period_ms);
         char user[LIMIT_PRINCIPAL_BYTES + 1];
         struct lock_job job;
-        bool retries, was_watched, is_for_other_user;
+        bool is_retry, was_watched, is_for_other_user;
 
-        assert(lock);
+        assert(hold);
         /* A retry belongs to the period of the first run, and does not begin a new one (L5). */
-        retries = lock_job_read(period, &job) &&
-                  lock_job_is_repeated(table, period, &job, lock, begin, table->last_cluster_ms);
+        is_retry = lock_job_read(period, &job) &&
+                   lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
         prepare_undo(period, &job);
         /* A reset may have cleared expect_ms, but it has then set may_repeat. Such a job still counts as watched here.
          * So its lateness is measured from the last success, and not from this run (L10). */
         was_watched = job.state.expect_ms != 0 || job.state.may_repeat;
-        is_for_other_user =
-                lock_job_repeats_for_other_user(table, &job, lock_job_user_of(&lock->account->principal, user));
+        (void)lock_job_user_of(&hold->account->principal, user);
+        is_for_other_user = lock_job_repeats_for_other_user(table, &job, user);
         if (table->level >= LEVEL_DUE && lock_job_may_change(table, period, &job, user))
                 drop_expectation(table, &job.state, begin->run & RUN_EVERY);
-        period = lock_period_use(table, lock, &begin->name, retries ? 0 : period_ms);
+        period = lock_period_use(table, hold, &begin->name, is_retry ? KEEP_PERIOD : period_ms);
         /* The client wants no record, or the cluster or the user has reached the limit of jobs. The period applies all
          * the same. */
         if (begin->run & RUN_UNRECORDED)
@@ -158,22 +172,16 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         period->names_user = true;
         /* If this run is a repeat, continue the period that was reset. There are two exceptions:
          * - The job has a schedule. Its repeat must be a run for a due time, so begin_due handles it.
-         * - This run or the last one has --once-for. The old period may then belong to another key. Passing 0 keeps
-         *   that period from being continued. */
-        if (!*job.state.schedule.text)
-                resume_period(table, period, &job.state, (begin->run | job.state.kind) & RUN_ONCE_FOR ? 0 : period_ms);
-        add_run(table, &job, lock);
-        job.runs->is_for_other_user = is_for_other_user;
+         * - This run or the last one has --once-for. The old period may then belong to another key. */
+        if (!lock_job_is_scheduled(&job.state))
+                resume_period(table, period, &job.state,
+                              (begin->run | job.state.kind) & RUN_ONCE_FOR ? KEEP_PERIOD : period_ms);
+        add_run(table, &job, hold, is_for_other_user);
         job.state.kind = begin->run & (RUN_UNTIL_SUCCESS | RUN_ONCE_FOR);
         /* A run counts as a failure until it has succeeded. */
-        job.state.failures = retries ? job.state.failures + 1 : 1;
+        job.state.failures = is_retry ? job.state.failures + 1 : 1;
         job.state.changed_ms = age_now_ms(table);
-        /* Lateness is normally measured from the last success. For a new job, or one that is watched only from now on,
-         * it is measured from the start of this run. */
-        if (job.run_count == 1 || (!was_watched && (begin->run & RUN_EVERY)))
-                job.state.expected_since_ms = job.state.changed_ms;
-        if (begin->run & RUN_EVERY)
-                job.state.expect_ms = begin->period_ms;
+        set_expectation(&job, begin, was_watched);
         lock_job_write(table, period, &job);
 }
 
@@ -190,7 +198,7 @@ static void adopt_schedule(const struct lock_table *table, struct lock_job_state
         struct lock_schedule *schedule = &state->schedule;
         struct holder holder;
 
-        if (!*schedule->text && is_late(table, state))
+        if (!lock_job_is_scheduled(state) && is_late(table, state))
                 schedule->alarm_age_ms = lock_job_late_age_ms(state);
         (void)holder_get(asked->holder, &holder);
         if (asked->due.kind == LOCK_DUE_ADD || strcmp(holder.note, schedule->text) != 0 || strcmp(user, ROOT) == 0)
@@ -203,12 +211,11 @@ static void adopt_schedule(const struct lock_table *table, struct lock_job_state
 /* The first run for a due time also begins a period, and this function returns its length. Other hosts may still start
  * the same job with --every. They ignore the schedule, so only the period keeps them from running the job again. The
  * period ends two thirds of the way to the next due time, so those hosts skip this due time but not the next one. */
-static uint64_t period_of(const struct due_start *start)
+static uint64_t first_run_period_ms(const struct due_start *start)
 {
         uint64_t end_ms = start->next_wall_ms - (start->next_wall_ms - start->due_wall_ms) / 3;
 
-        /* A run that begins after end_ms gets a period of 1 ms. For lock_period_use, 0 would mean "keep the old
-         * period". */
+        /* A run that begins after end_ms gets a period of 1 ms. 0 would mean KEEP_PERIOD. */
         return end_ms > start->now_wall_ms ? MIN(end_ms - start->now_wall_ms, LIMIT_PERIOD_MS) : 1;
 }
 
@@ -217,19 +224,20 @@ static uint64_t period_of(const struct due_start *start)
 static struct period_record *begin_due(struct lock_table *table, const struct lock_change *change,
                                        struct period_record *period, struct lock_job *job)
 {
-        const struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
+        const struct lock_record *hold = lock_table_get_hold(table, &change->name, change->token);
         struct lock_schedule *schedule = &job->state.schedule;
         /* The table may have forgotten the job since the leader decided. Then this run is a first run too. */
-        bool is_first = change->verdict == DUE_FIRST || !*schedule->text, is_own, is_for_other_user;
+        bool is_new_job = !lock_job_is_scheduled(&job->state);
+        bool is_first = change->verdict == DUE_FIRST || is_new_job, may_set_schedule, is_for_other_user;
         char user[LIMIT_PRINCIPAL_BYTES + 1];
 
-        assert(lock);
-        /* is_own: this user may set the job's schedule. */
-        is_own = lock_job_may_change(table, period, job, lock_job_user_of(&lock->account->principal, user)) ||
-                 !*schedule->text;
+        assert(hold);
+        (void)lock_job_user_of(&hold->account->principal, user);
+        may_set_schedule = is_new_job || lock_job_may_change(table, period, job, user);
         is_for_other_user = lock_job_repeats_for_other_user(table, job, user);
         prepare_undo(period, job);
-        period = lock_period_use(table, lock, &change->name, is_first ? period_of(&change->due.start) : 0);
+        period = lock_period_use(table, hold, &change->name,
+                                 is_first ? first_run_period_ms(&change->due.start) : KEEP_PERIOD);
         /* The lock had no period before this run, so prepare_undo has saved nothing. Allow the run to be taken back
          * anyway. undo_run then drops the job's record, and leaves only a period that has ended. */
         if (!job->can_undo) {
@@ -237,21 +245,19 @@ static struct period_record *begin_due(struct lock_table *table, const struct lo
                 job->undo.client = period->client;
                 job->undo.token = period->token;
         }
-        /* The last argument is the length of the period to continue, and 0 leaves the period as it is. A first run
-         * passes 0, and so keeps the period that it has just begun. A repeat passes the length of the period that was
-         * reset. If no period was reset, as for most retries, that length is 0 too. */
-        resume_period(table, period, &job->state, is_first ? 0 : job->state.reset_end_ms - job->state.reset_age_ms);
-        add_run(table, job, lock);
-        job->runs->is_for_other_user = is_for_other_user;
+        /* A repeat continues the period that was reset. If none was, as for most retries, the length is KEEP_PERIOD. */
+        resume_period(table, period, &job->state,
+                      is_first ? KEEP_PERIOD : job->state.reset_end_ms - job->state.reset_age_ms);
+        add_run(table, job, hold, is_for_other_user);
         /* Only the first run for a due time advances the schedule. A repeat or a retry does not (L7). */
         if (is_first) {
-                job->runs->missed = change->due.missed;
-                job->runs->missed_wall_ms = change->due.missed > 0 ? schedule->next_wall_ms : 0;
-                if (is_own && !is_for_other_user)
+                job->runs[0].missed = change->due.missed;
+                job->runs[0].missed_wall_ms = change->due.missed > 0 ? schedule->next_wall_ms : 0;
+                if (may_set_schedule && !is_for_other_user)
                         adopt_schedule(table, &job->state, &change->fields, user);
                 lock_schedule_move(schedule, &change->due.start, age_now_ms(table));
         }
-        job->runs->due_wall_ms = schedule->done_wall_ms;
+        job->runs[0].due_wall_ms = schedule->done_wall_ms;
         /* A repeat starts the count of tries anew, so it gets retries of its own. */
         if (change->verdict == DUE_REPEAT)
                 schedule->tries = 0;
@@ -281,27 +287,27 @@ static void begin_afresh(struct lock_job *job)
 static struct period_record *declare_job(struct lock_table *table, const struct lock_change *change,
                                          struct period_record *period, struct lock_job *job)
 {
-        bool adds = change->due.kind == LOCK_DUE_ADD, was_removed = job->state.is_removed, is_same;
+        bool is_add = change->due.kind == LOCK_DUE_ADD, was_removed = job->state.is_removed, has_same_schedule;
         char user[LIMIT_PRINCIPAL_BYTES + 1];
 
         if (!lock_job_may_change(table, period, job, lock_job_user_of(&change->principal, user)))
                 return NULL;
         /* A removed job keeps its runs only if a REVIVE brings it back with the same schedule. */
-        if (was_removed && (adds || !lock_job_has_schedule_of(job, &change->fields)))
+        if (was_removed && (is_add || !lock_job_has_schedule_of(job, &change->fields)))
                 begin_afresh(job);
-        else if (!adds && !was_removed && *job->state.schedule.text)
+        else if (!is_add && !was_removed && lock_job_is_scheduled(&job->state))
                 return NULL;
         /* Root can add a job for another user, who then owns it. */
-        if (adds && strcmp(user, ROOT) == 0)
+        if (is_add && strcmp(user, ROOT) == 0)
                 (void)strcpy(user, principal_of_uid(change->due.uid).text);
-        is_same = lock_job_has_schedule_of(job, &change->fields);
-        if (adds || !is_same)
+        has_same_schedule = lock_job_has_schedule_of(job, &change->fields);
+        if (is_add || !has_same_schedule)
                 adopt_schedule(table, &job->state, &change->fields, user);
-        if (!is_same) {
+        if (!has_same_schedule) {
                 lock_schedule_move(&job->state.schedule, &change->due.start, age_now_ms(table));
                 job->state.may_repeat = job->can_undo = false;
         }
-        if (!is_same || was_removed)
+        if (!has_same_schedule || was_removed)
                 lock_schedule_watch(&job->state.schedule, age_now_ms(table));
         if (!period) {
                 /* A request for a reset names the period by its token. So the period needs one, even before the first
@@ -318,6 +324,7 @@ static struct period_record *declare_job(struct lock_table *table, const struct 
 void lock_job_apply_due(struct lock_table *table, const struct lock_change *change)
 {
         struct period_record *period = lock_table_get_period(table, &change->name);
+        bool begins_run = change->token != 0;
         struct lock_job job;
 
         /* If a removed job comes back, the alarm must not report the lateness or failure from before its removal. */
@@ -325,12 +332,12 @@ void lock_job_apply_due(struct lock_table *table, const struct lock_change *chan
                 job.state.schedule.alarm_age_ms = 0;
                 job.state.schedule.has_failed = false;
         }
-        period = change->token != 0 ? begin_due(table, change, period, &job) : declare_job(table, change, period, &job);
+        period = begins_run ? begin_due(table, change, period, &job) : declare_job(table, change, period, &job);
         if (!period)
                 return;
         period->names_user = true;
         /* state.kind describes the last run. So a DUE that begins no run sets it only while the job has no runs. */
-        if (change->token != 0 || job.run_count == 0)
+        if (begins_run || job.run_count == 0)
                 job.state.kind = change->due.start.until_success ? RUN_UNTIL_SUCCESS : 0;
         job.state.changed_ms = age_now_ms(table);
         if (job.state.expected_since_ms == 0)
@@ -373,7 +380,7 @@ static bool resume_job(const struct lock_table *table, struct lock_job *job, con
  * request changes nothing. */
 bool lock_job_amend_copy(const struct lock_table *table, const struct lock_fields *asked, struct lock_job *job)
 {
-        if (!lock_job_read(lock_table_get_period(table, &asked->name), job) || !*job->state.schedule.text)
+        if (!lock_job_read(lock_table_get_period(table, &asked->name), job) || !lock_job_is_scheduled(&job->state))
                 return false;
         if (lock_due_sets_host(asked->due.kind))
                 return lock_job_hosts_set(&job->hosts, asked, table->last_index, age_now_ms(table));
@@ -403,7 +410,7 @@ void lock_job_remove(struct lock_table *table, const struct lock_name *name, str
         if (!lock_job_read(period, &job))
                 return;
         note_unwatched(table, &job.state);
-        if (!*job.state.schedule.text) {
+        if (!lock_job_is_scheduled(&job.state)) {
                 if (job.state.unwatched_ms == 0) {
                         lock_period_forget(table, period);
                         return;
@@ -425,7 +432,7 @@ void lock_job_remove(struct lock_table *table, const struct lock_name *name, str
 /* Updates the schedule and the alarm time after a run for a due time has ended. */
 static void end_due(const struct lock_table *table, struct lock_job_state *state, bool has_succeeded)
 {
-        if (!*state->schedule.text)
+        if (!lock_job_is_scheduled(state))
                 return;
         if (has_succeeded)
                 lock_schedule_succeed(&state->schedule, age_now_ms(table));
@@ -433,9 +440,9 @@ static void end_due(const struct lock_table *table, struct lock_job_state *state
                 lock_schedule_fail(&state->schedule, state->kind & RUN_UNTIL_SUCCESS, age_now_ms(table));
 }
 
-/* Called when the hold "lock" ends. If a run for a due time began in that hold and has reported no end, the run is
+/* Called when the hold ends. If a run for a due time began in that hold and has reported no end, the run is
  * "lost", and counts as a failure. */
-void lock_job_lose(struct lock_table *table, const struct lock_record *lock)
+void lock_job_lose(struct lock_table *table, const struct lock_record *hold)
 {
         struct period_record *period;
         struct lock_name name;
@@ -444,11 +451,11 @@ void lock_job_lose(struct lock_table *table, const struct lock_record *lock)
         /* This is only a shortcut. The function runs at the end of every hold, and many clusters have no jobs. */
         if (table->job_count == 0)
                 return;
-        (void)lock_name_set(&name, lock->name, lock->name_size);
+        (void)lock_name_set(&name, hold->name, hold->name_size);
         period = lock_table_get_period(table, &name);
-        if (!period || period->token != lock->token || !lock_job_read(period, &job))
+        if (!period || period->token != hold->token || !lock_job_read(period, &job))
                 return;
-        if (job.runs->token != lock->token || job.runs->due_wall_ms == 0 || job.runs->end != 0)
+        if (job.runs[0].token != hold->token || job.runs[0].due_wall_ms == 0 || job.runs[0].end != 0)
                 return;
         end_due(table, &job.state, false);
         job.can_undo = false;
@@ -462,7 +469,7 @@ void lock_job_lose(struct lock_table *table, const struct lock_record *lock)
  * this run, the period is just ended. */
 static void undo_run(struct lock_table *table, struct period_record *period, struct lock_job *job, size_t number)
 {
-        if (number == 0 && period->token == job->runs->token && job->can_undo) {
+        if (number == 0 && period->token == job->runs[0].token && job->can_undo) {
                 job->state = job->undo.state;
                 period->client = job->undo.client;
                 period->token = job->undo.token;
@@ -477,7 +484,7 @@ static void undo_run(struct lock_table *table, struct period_record *period, str
         (void)memmove(job->runs + number, job->runs + number + 1,
                       (size_t)(job->run_count - number) * sizeof(job->runs[0]));
         /* Keep the job's record unless this run was all that it held. */
-        if (job->run_count > 0 || *job->state.schedule.text || job->state.is_removed) {
+        if (job->run_count > 0 || lock_job_is_scheduled(&job->state) || job->state.is_removed) {
                 lock_job_write(table, period, job);
                 return;
         }
@@ -486,19 +493,20 @@ static void undo_run(struct lock_table *table, struct period_record *period, str
         lock_table_mark_dirty(table, &period->record);
 }
 
-/* Records the end of job->runs[number]. The parameter "end" is RUN_STOPPED, or RUN_EXITED plus the exit status. So
- * RUN_EXITED alone means a success. */
-static void end_run(struct lock_table *table, struct lock_job *job, size_t number, const struct lock_record *lock,
+/* Records the end of job->runs[number]. The parameter "end" is RUN_STOPPED, or RUN_EXITED plus the exit status. */
+static void end_run(struct lock_table *table, struct lock_job *job, size_t number, const struct lock_record *hold,
                     uint16_t end)
 {
+        bool has_succeeded = end == RUN_EXITED;
+
         job->runs[number].end = end;
-        job->runs[number].took_ms = age_now_ms(table) - lock->age_ms;
+        job->runs[number].took_ms = age_now_ms(table) - hold->age_ms;
         job->state.changed_ms = age_now_ms(table);
         /* job->undo belongs to runs[0], which can no longer be taken back once it has ended. */
         job->can_undo = job->can_undo && number > 0;
         if (job->runs[number].due_wall_ms != 0)
-                end_due(table, &job->state, end == RUN_EXITED);
-        if (end != RUN_EXITED)
+                end_due(table, &job->state, has_succeeded);
+        if (!has_succeeded)
                 return;
         if (!job->state.is_removed)
                 job->state.unwatched_ms = 0;
@@ -511,18 +519,18 @@ static void end_run(struct lock_table *table, struct lock_job *job, size_t numbe
 
 /* A holder can attach a text about its progress to its hold, the "state". Copies the last such text into the record of
  * its run, if the text fits (L15). */
-static void keep_state(const struct lock_table *table, struct lock_run *run, const struct lock_record *lock)
+static void record_holder_state(const struct lock_table *table, struct lock_run *run, const struct lock_record *hold)
 {
         struct holder holder;
 
-        if (table->level >= LEVEL_RUN_STATE && holder_get(lock_record_holder(lock), &holder) &&
+        if (table->level >= LEVEL_RUN_STATE && holder_get(lock_record_holder(hold), &holder) &&
             strlen(holder.state) < sizeof(run->state))
                 (void)strcpy(run->state, holder.state);
 }
 
-/* Called when the release of the hold "lock" says how the command has ended, or when the hold is broken at once. The
+/* Called when the release of the hold says how the command has ended, or when the hold is broken at once. The
  * parameter "run" is that end: RUN_UNUSED if the command never started, and RUN_STOPPED for a break. */
-void lock_job_end(struct lock_table *table, const struct lock_record *lock, const struct lock_name *name, uint16_t run)
+void lock_job_end(struct lock_table *table, const struct lock_record *hold, const struct lock_name *name, uint16_t run)
 {
         /* "run" may also have flags with details, such as RUN_SIGNALED. Older nodes take an end with such flags for a
          * lost run. Below LEVEL_RUN_DETAILS the flags therefore stay in "end", so that all nodes record the same. */
@@ -532,13 +540,13 @@ void lock_job_end(struct lock_table *table, const struct lock_record *lock, cons
         size_t number = 0;
 
         (void)lock_job_read(period, &job);
-        while (number < job.run_count && job.runs[number].token != lock->token)
+        while (number < job.run_count && job.runs[number].token != hold->token)
                 number++;
         /* No run is recorded for this hold, but the hold may have begun a period. If the command never started, end
          * that period. */
         if (number == job.run_count) {
                 if (end == RUN_UNUSED)
-                        lock_period_reset(table, name, lock->token, NULL);
+                        lock_period_reset(table, name, hold->token, NULL);
         } else if (end == RUN_UNUSED) {
                 /* The command never started, so normally the run is taken back. But a run for a due time can be taken
                  * back only while its earlier state is saved. If that run were simply deleted, nothing would show that
@@ -547,10 +555,10 @@ void lock_job_end(struct lock_table *table, const struct lock_record *lock, cons
                         return;
                 undo_run(table, period, &job, number);
         } else if (run_is_end(end)) {
-                end_run(table, &job, number, lock, end);
+                end_run(table, &job, number, hold, end);
                 job.runs[number].was_signaled = run & RUN_SIGNALED;
                 job.runs[number].has_killed_processes = run & RUN_KILLED_PROCESSES;
-                keep_state(table, &job.runs[number], lock);
+                record_holder_state(table, &job.runs[number], hold);
                 lock_job_write(table, period, &job);
         }
 }
@@ -583,7 +591,7 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
                 allow_repeat(period, &job.state);
         period->age_ms = period->end_ms = 0;
         job.state.failures = 0;
-        if (!*job.state.schedule.text && lock_job_may_end_watch(period, &job, by)) {
+        if (!lock_job_is_scheduled(&job.state) && lock_job_may_end_watch(period, &job, by)) {
                 note_unwatched(table, &job.state);
                 job.state.expect_ms = 0;
         }

@@ -52,7 +52,7 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
          *
          * If the period's token is not that of the last run, the period began with a plain grant and no BEGIN. No
          * result was recorded then, so no retry is allowed. */
-        if (!(begin->run & RUN_UNTIL_SUCCESS) || job.runs->token != period->token)
+        if (!(begin->run & RUN_UNTIL_SUCCESS) || job.runs[0].token != period->token)
                 return false;
         /* A retry must not overlap the last run. The last run is surely over if this hold is a new one, and is
          * exclusive. lock->crowd is set if the lock can have several holders. */
@@ -69,7 +69,7 @@ enum due_verdict lock_job_judge(const struct lock_table *table, const struct loc
         const struct lock_schedule *schedule = &job.state.schedule;
 
         /* Each hold gets only one run. The hold is exclusive, so no run of another hold can be in progress. */
-        if (lock_job_read(period, &job) && job.runs->token == due->token)
+        if (lock_job_read(period, &job) && job.runs[0].token == due->token)
                 return DUE_SKIP;
         return due_judge(&(struct due_record){ .done_wall_ms = schedule->done_wall_ms,
                                                .next_wall_ms = schedule->next_wall_ms,

@@ -36,7 +36,7 @@ bool lock_job_repeats_for_other_user(const struct lock_table *table, const struc
 {
         if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || strcmp(user, ROOT) != 0)
                 return false;
-        if (*job->state.schedule.text)
+        if (lock_job_is_scheduled(&job->state))
                 return strcmp(job->state.schedule.user, ROOT) != 0;
         return job->run_count > 0 && !has_run_of(job, ROOT);
 }
@@ -53,7 +53,7 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
 
         if (!period || lock_job_is_gone(job) || strcmp(user, ROOT) == 0)
                 return true;
-        if (*job->state.schedule.text)
+        if (lock_job_is_scheduled(&job->state))
                 return strcmp(user, job->state.schedule.user) == 0;
         if (period->job)
                 return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
@@ -109,11 +109,11 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
         /* A job that is gone has no owner, so anybody may declare it anew. But a request to pause or resume it, or to
          * change its hosts, still needs the last owner's rights. So check such a request as if the job had not been
          * removed. */
-        if (*job.state.schedule.text && lock_due_amends(asked->due.kind))
+        if (lock_job_is_scheduled(&job.state) && lock_due_amends(asked->due.kind))
                 job.state.is_removed = false;
         if (lock_job_may_change(table, period, &job, lock_job_user_of(user, name)))
                 return true;
-        if (!*job.state.schedule.text)
+        if (!lock_job_is_scheduled(&job.state))
                 return asked->token != 0 && (!is_job || has_run_of(&job, name));
         if (lock_due_amends(asked->due.kind))
                 return may_amend_as_other(&job, asked, user);
@@ -131,16 +131,16 @@ bool lock_job_is_run_by(const struct lock_job *job, const struct principal *prin
         if (principal_is_remote(principal->text))
                 return false;
         return strcmp(lock_job_user_of(principal, user), job->state.schedule.user) == 0 ||
-               (job->runs->due_wall_ms != 0 && strcmp(user, job->runs->user) == 0);
+               (job->runs[0].due_wall_ms != 0 && strcmp(user, job->runs[0].user) == 0);
 }
 
 bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
 {
         char user[LIMIT_PRINCIPAL_BYTES + 1];
 
-        return by &&
-               (strcmp(lock_job_user_of(by, user), ROOT) == 0 ||
-                (period->account && strcmp(lock_job_user_of(&period->account->principal, user), job->runs->user) == 0));
+        return by && (strcmp(lock_job_user_of(by, user), ROOT) == 0 ||
+                      (period->account &&
+                       strcmp(lock_job_user_of(&period->account->principal, user), job->runs[0].user) == 0));
 }
 
 bool lock_job_outlasts_eviction(const struct period_record *period)
@@ -150,10 +150,11 @@ bool lock_job_outlasts_eviction(const struct period_record *period)
         bool evicts_root = period->account && strcmp(lock_job_user_of(&period->account->principal, user), ROOT) == 0;
 
         (void)lock_job_read(period, &job);
-        if (*job.state.schedule.text && period->account && !evicts_root && strcmp(user, job.state.schedule.user) != 0)
+        if (lock_job_is_scheduled(&job.state) && period->account && !evicts_root &&
+            strcmp(user, job.state.schedule.user) != 0)
                 return true;
         for (const struct lock_run *run = job.runs; run < job.runs + job.run_count; run++)
-                if (strcmp(run->user, ROOT) == 0 && (!evicts_root || strcmp(run->host, job.runs->host) != 0))
+                if (strcmp(run->user, ROOT) == 0 && (!evicts_root || strcmp(run->host, job.runs[0].host) != 0))
                         return true;
         return false;
 }

@@ -52,3 +52,8 @@ bool lock_job_outlasts_eviction(const struct period_record *period);
  * of a dead host to free its locks. The job must then stay unchanged, without even a reset of its period. Otherwise its
  * pause would end, or the other hosts would run the last due time again (L13). */
 bool lock_job_belongs_to_other_hosts(const struct period_record *period);
+
+static inline bool lock_job_is_scheduled(const struct lock_job_state *state)
+{
+        return state->schedule.text[0] != 0;
+}
