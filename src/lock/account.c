@@ -46,10 +46,9 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
         account = alloc_zeroed(1, sizeof(*account));
         account->principal = *principal;
         /* "payer" names the account to which the limits apply. Normally that is the user's own. But the users of a
-         * guest share an account, and so do remote clients. In both cases, the field "guest" points to the shared
-         * account. */
+         * guest share an account, and so do remote clients. */
         if (!principal_equal(&payer, principal))
-                account->guest = lock_account_of(accounts, &payer);
+                account->shared = lock_account_of(accounts, &payer);
         TAILQ_INIT(&account->idle);
         (void)RB_INSERT(lock_account_tree, accounts, account);
         return account;
@@ -59,8 +58,8 @@ void lock_account_take(struct lock_account_tree *accounts, struct lock_account *
                        size_t count)
 {
         /* The first pass handles the user's own account, and the second pass its shared account. */
-        for (struct lock_account *guest; account && count > 0; account = guest) {
-                guest = account->guest;
+        for (struct lock_account *shared; account && count > 0; account = shared) {
+                shared = account->shared;
                 assert(account->counts[limit] >= count);
                 account->counts[limit] -= count;
                 account->total -= count;
@@ -73,7 +72,7 @@ void lock_account_take(struct lock_account_tree *accounts, struct lock_account *
 
 struct lock_account *lock_account_payer(struct lock_account *account)
 {
-        return account->guest ? account->guest : account;
+        return account->shared ? account->shared : account;
 }
 
 void lock_account_add_idle(struct client_record *client)

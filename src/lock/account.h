@@ -28,7 +28,7 @@ struct lock_account {
         RB_ENTRY(lock_account) node;
         struct principal principal;
         /* The shared account that is charged too, if this is a user of a guest or a remote client. Otherwise NULL. */
-        struct lock_account *guest;
+        struct lock_account *shared;
         size_t counts[LOCK_LIMIT_JOBS + 1]; /* indexed by enum lock_limit */
         TAILQ_HEAD(, client_record) idle;   /* clients that own nothing; the longest unused is first */
         size_t idle_count;
@@ -49,7 +49,7 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
 /* Adds "count" to counts[limit] of the account, and of its shared account if it has one. "account" may be NULL. */
 static inline void lock_account_add(struct lock_account *account, enum lock_limit limit, size_t count)
 {
-        for (; account; account = account->guest) {
+        for (; account; account = account->shared) {
                 account->counts[limit] += count;
                 account->total += count;
         }

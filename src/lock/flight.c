@@ -21,20 +21,20 @@
 
 /* The kinds of subjects. Each comment says what the entry does, and then what the key of the mark is. */
 enum subject {
-        LOCK,    /* it names a lock: the lock's name */
-        GRANT,   /* it grants a lock to its first waiter: the lock's name */
-        WANT,    /* it asks for a lock in a session: the session's id and the lock's name */
-        HOLD,    /* it ends or changes a hold or a waiter: the token, or the waiter's id */
-        TIME,    /* it extends a fixed lease: the token */
-        PERIOD,  /* it may reset a period: the token in the record of that period */
-        SESSION, /* it ends a session: the session's id */
-        CLIENT,  /* it uses a client id: that id, and the result of names_client */
-        REQUEST, /* it was made for a request: the handle, which is the first part of the request's id */
+        LOCK,      /* it names a lock: the lock's name */
+        GRANT,     /* it grants a lock to its first waiter: the lock's name */
+        WANT,      /* it asks for a lock in a session: the session's id and the lock's name */
+        HOLD,      /* it ends or changes a hold or a waiter: the token, or the waiter's id */
+        EXTENSION, /* it extends a fixed lease: the token */
+        PERIOD,    /* it may reset a period: the token in the record of that period */
+        SESSION,   /* it ends a session: the session's id */
+        CLIENT,    /* it uses a client id: that id, and the result of assigns_id */
+        REQUEST,   /* it was made for a request: the handle, which is the first part of the request's id */
 };
 
 /* The marks are in a hash table with this many buckets. Each bucket is a tree, so lookups stay fast even if many names
  * have the same hash. */
-#define TREES 1024
+#define BUCKETS 1024
 
 /* Says that entries in flight affect one subject. The mark is freed when the last of these entries is applied. If the
  * comment of a field begins with a kind of subject, only marks of that kind use the field. */
@@ -62,7 +62,7 @@ struct mark {
 RB_HEAD(mark_tree, mark);
 
 struct lock_flight {
-        struct mark_tree marks[TREES];
+        struct mark_tree marks[BUCKETS];
         TAILQ_HEAD(, mark) order; /* all marks, ordered by index */
         uint64_t applied, last;   /* the last applied and the last appended index */
         /* The indexes of the last CLOSE, EXPIRE or EVICT, and of the last entry for which may_delay was true. */
@@ -128,7 +128,7 @@ static struct mark *find_mark(const struct lock_flight *flight, enum subject sub
         probe.data = data;
         probe.size = size;
         probe.hash = hash_mark(&probe);
-        return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks[probe.hash % TREES], &probe);
+        return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks[probe.hash % BUCKETS], &probe);
 }
 
 static struct mark *find_lock(const struct lock_flight *flight, const struct lock_name *name)
@@ -141,7 +141,7 @@ static struct mark *find_lock(const struct lock_flight *flight, const struct loc
 static struct mark *add_mark(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
                              size_t size)
 {
-        struct mark *mark = spares_take(&flight->spare_marks, sizeof(*mark) + size), *before;
+        struct mark *mark = spares_take(&flight->spare_marks, sizeof(*mark) + size), *existing;
 
         mark->subject = subject;
         mark->number = number;
@@ -150,11 +150,11 @@ static struct mark *add_mark(struct lock_flight *flight, enum subject subject, u
         if (size > 0)
                 memcpy(mark->own, data, size);
         mark->hash = hash_mark(mark);
-        before = RB_INSERT(mark_tree, &flight->marks[mark->hash % TREES], mark);
-        if (before) {
-                TAILQ_REMOVE(&flight->order, before, link);
+        existing = RB_INSERT(mark_tree, &flight->marks[mark->hash % BUCKETS], mark);
+        if (existing) {
+                TAILQ_REMOVE(&flight->order, existing, link);
                 spares_put(&flight->spare_marks, mark);
-                mark = before;
+                mark = existing;
         }
         mark->index = flight->last;
         mark->entries++;
@@ -199,7 +199,7 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
 
 /* True if this change assigns its client id to a user. The first use of an id does that. A local user also takes over
  * an id that only clients over TCP have used so far. */
-static bool names_client(const struct lock_table *table, const struct lock_change *change)
+static bool assigns_id(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_client_view client;
 
@@ -242,7 +242,7 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
         if (change->token != 0 && !only_resets)
                 (void)add_mark(flight, HOLD, change->token, NULL, 0);
         if (change->kind == LOCK_CHANGE_EXTEND)
-                (void)add_mark(flight, TIME, change->token, NULL, 0);
+                (void)add_mark(flight, EXTENSION, change->token, NULL, 0);
         /* A change names a session either to ask for a lock in that session, or to end the session. */
         if (change->session != 0 && !lock_change_wants(change->kind))
                 (void)add_mark(flight, SESSION, change->session, NULL, 0);
@@ -256,12 +256,12 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
         add_request(flight, change);
         /* A break, or the release of another client's fixed lease, does not assign a client id to its user. */
         if (change->kind != LOCK_CHANGE_BREAK && !change->by_other)
-                (void)add_mark(flight, CLIENT, names_client(table, change), change->client.text, change->client.size);
+                (void)add_mark(flight, CLIENT, assigns_id(table, change), change->client.text, change->client.size);
 }
 
 static void drop_mark(struct lock_flight *flight, struct mark *mark)
 {
-        RB_REMOVE(mark_tree, &flight->marks[mark->hash % TREES], mark);
+        RB_REMOVE(mark_tree, &flight->marks[mark->hash % BUCKETS], mark);
         TAILQ_REMOVE(&flight->order, mark, link);
         lock_account_take(&flight->accounts, mark->account, LOCK_LIMIT_BYTES, mark->bytes);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS && mark->account; limit++) {
@@ -316,7 +316,7 @@ bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id)
 
 bool lock_flight_extends(const struct lock_flight *flight, uint64_t token)
 {
-        return find_mark(flight, TIME, token, NULL, 0);
+        return find_mark(flight, EXTENSION, token, NULL, 0);
 }
 
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token)
@@ -352,7 +352,7 @@ bool lock_flight_names(const struct lock_flight *flight, const struct lock_table
 {
         struct lock_client_view view;
 
-        /* The key of a CLIENT mark includes the result of names_client from the time when the entry was appended. With
+        /* The key of a CLIENT mark includes the result of assigns_id from the time when the entry was appended. With
          * "true", the entry assigns the id to a user. With "false", it only uses the id. But if the table has forgotten
          * the id since then, that entry will assign it too. */
         return find_mark(flight, CLIENT, true, client->text, client->size) ||

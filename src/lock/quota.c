@@ -35,8 +35,8 @@ static bool is_over(const struct lock_change *change, enum lock_limit limit, boo
  * then removes expired records.
  *
  * Each request adds one result, so the number of results in flight is the number of requests in flight. */
-static bool will_forget(const struct lock_table *table, const struct lock_flight *flight, enum lock_limit limit,
-                        uint64_t cluster_ms)
+static bool would_remove_expired(const struct lock_table *table, const struct lock_flight *flight,
+                                 enum lock_limit limit, uint64_t cluster_ms)
 {
         return lock_flight_adds(flight, LOCK_LIMIT_RESULTS) == 0 &&
                lock_table_has_old((struct lock_table *)table, limit, cluster_ms);
@@ -85,7 +85,7 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
                 user_is_over = !is_root && is_over(change, limit, true, of_user);
                 if (!user_is_over && !is_over(change, limit, false, of_all))
                         continue;
-                if (!will_forget(table, flight, limit, cluster_ms))
+                if (!would_remove_expired(table, flight, limit, cluster_ms))
                         return user_is_over ? LOCK_LIMIT_OF_USER | limit : limit;
         }
         if (bytes == 0)
@@ -138,10 +138,9 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
         /* Find the account that has used the largest fraction of its limit, if that is more than the cluster has used.
          * The products compare count / share with used / most without a division.
          *
-         * If each->guest is set, the user is charged to a shared account. Such a user is skipped, because the limits
-         * apply only to the shared account, which this loop visits too. */
+         * A user who is charged to a shared account is skipped, because the limits apply only to that account. */
         for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)
-                if (!each->guest && !is_trusted_root(&each->principal) &&
+                if (!each->shared && !is_trusted_root(&each->principal) &&
                     each->counts[limit] * highest.most > highest.used * share)
                         highest = (struct lock_usage){ each->principal.text, each->counts[limit], share };
         *ret_usage = highest;
