@@ -87,9 +87,9 @@ static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, co
                memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
 }
 
-/* Reads and checks the header. *ret_size gets the total size of the database's pages. Returns 1 if the file has a
- * checksum line after the pages, and 0 if it has none. The errors are those of checksum_look. */
-static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size)
+/* Reads and checks the header. *ret_size gets the total size of the database's pages. The errors are those of
+ * checksum_look. */
+static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size, bool *ret_has_checksum)
 {
         struct stat status;
 
@@ -103,15 +103,13 @@ static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size)
         if (*ret_size < HEADER_BYTES ||
             (status.st_size != *ret_size && status.st_size != *ret_size + (off_t)LINE_BYTES))
                 return -EBADMSG;
-        return status.st_size != *ret_size;
+        *ret_has_checksum = status.st_size != *ret_size;
+        return 0;
 }
 
 int checksum_look(int fd)
 {
-        int r = read_header(fd, (uint8_t[HEADER_BYTES]){ 0 }, &(off_t){ 0 });
-
-        /* read_header returns 1 or 0 for a backup with or without a checksum. Both are a success here. */
-        return MIN(r, 0);
+        return read_header(fd, (uint8_t[HEADER_BYTES]){ 0 }, &(off_t){ 0 }, &(bool){ false });
 }
 
 int checksum_take(int fd, enum store_checksum *ret_checksum)
@@ -119,10 +117,11 @@ int checksum_take(int fd, enum store_checksum *ret_checksum)
         char found[LINE_BYTES], wanted[LINE_BYTES + 1];
         uint8_t header[HEADER_BYTES] = { 0 };
         off_t size = 0;
-        int r = read_header(fd, header, &size);
+        bool has_checksum = false;
+        int r = read_header(fd, header, &size, &has_checksum);
 
         *ret_checksum = STORE_CHECKSUM_NONE;
-        if (r <= 0)
+        if (r < 0 || !has_checksum)
                 return r;
         r = read_at(fd, found, sizeof(found), size);
         if (r == 0)

@@ -51,7 +51,7 @@ static bool fail_for_file(struct store *store, enum store_file file, const char 
  * finishing, the pages in the file may not fit together without the WAL. */
 static bool read_base_of_file(const struct store *store, uint64_t *index)
 {
-        struct bytes configuration = { 0 };
+        _cleanup_(bytes_done) struct bytes configuration = { 0 };
         struct database database = { 0 };
         struct row_meta meta;
         int rc = database_open_look(&database, store->path, false);
@@ -61,7 +61,6 @@ static bool read_base_of_file(const struct store *store, uint64_t *index)
         if (rc == SQLITE_OK)
                 *index = meta.base.index;
         database_close_untouched(&database);
-        bytes_done(&configuration);
         return rc != SQLITE_NOTADB && rc != SQLITE_ERROR;
 }
 

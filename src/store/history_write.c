@@ -55,7 +55,7 @@ int history_write_grants(struct database *database, const void *data, size_t siz
 
 /* Copies operators' entries from the log into the table audit. It looks at the entries after writer->audited, up to the
  * base snapshot. It adds the number of copies to *ret_count. */
-static int copy_entries(struct store *store, size_t *ret_count)
+static int copy_to_audit(struct store *store, size_t *ret_count)
 {
         struct writer *writer = &store->writer;
         struct database *database = &writer->database;
@@ -83,7 +83,7 @@ static int copy_entries(struct store *store, size_t *ret_count)
  * the parameter evictions is true, it trims the entries of evictions, and otherwise all other entries. The two kinds
  * are counted separately, because evicting a user makes an entry for each of that user's locks. Those entries could
  * push all others out. */
-static int drop_oldest(struct writer *writer, bool evictions)
+static int trim_audit(struct writer *writer, bool evictions)
 {
         const struct parameter *surplus = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
         /* First move the time in audit_span forward to the newest row that will be deleted. If there is no such row,
@@ -177,7 +177,7 @@ int history_follow_base(struct store *store)
         int rc = SQLITE_OK;
 
         if (writer->last_by_operator > writer->audited)
-                rc = copy_entries(store, &count);
+                rc = copy_to_audit(store, &count);
         if (rc == SQLITE_OK)
                 rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_EXTEND,
                                        SQL_WITH(SQL_NUMBER(writer->base_index)));
@@ -186,9 +186,9 @@ int history_follow_base(struct store *store)
                                        SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
         writer->audited = writer->base_index;
         if (rc == SQLITE_OK && count > 0)
-                rc = drop_oldest(writer, false);
+                rc = trim_audit(writer, false);
         if (rc == SQLITE_OK && count > 0)
-                rc = drop_oldest(writer, true);
+                rc = trim_audit(writer, true);
         return rc == SQLITE_OK ? trim_grants(writer) : rc;
 }
 
@@ -211,7 +211,7 @@ int history_begin_after(struct writer *writer, uint64_t index)
  * snapshot, because an older dlockd may have run on this database, and older versions do not fill the table. If the log
  * still has all entries after that index, the caller copies the missing ones. Otherwise the table is emptied, and
  * starts again at the first entry of the log. */
-static int find_end(struct writer *writer)
+static int resume_audit(struct writer *writer)
 {
         struct audit_span span;
         struct row_bounds bounds;
@@ -240,6 +240,6 @@ int history_open(struct store *store)
                 rc = history_read_number(&store->writer.database, STATEMENT_DISPLACED_COUNT, NULL,
                                          &store->writer.displaced_count);
         if (rc == SQLITE_OK)
-                rc = find_end(&store->writer);
+                rc = resume_audit(&store->writer);
         return rc == SQLITE_OK ? history_follow_base(store) : rc;
 }

@@ -104,10 +104,10 @@ static bool has_sound_pages(struct salvage *salvage, const char *table)
 
 /* --- the log --- */
 
-/* Reads the next row of the log, and checks it without comparing it with its neighbours. *ret_link gets the row's index
- * and its column next_term (verify.h). *ret_term gets the term of the row's own entry. Returns SQLITE_DONE if no row is
- * left. */
-static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_chain *ret_link, uint64_t *ret_term)
+/* Reads the next row of the log, and checks it without comparing it with its neighbours. *ret_chain gets the row's
+ * index and its column next_term (verify.h). *ret_term gets the term of the row's own entry. Returns SQLITE_DONE if no
+ * row is left. */
+static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_chain *ret_chain, uint64_t *ret_term)
 {
         _cleanup_free_ struct raft_entry *entry = NULL;
         char reason[ROW_REASON_BYTES];
@@ -115,9 +115,9 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_c
 
         if (rc != SQLITE_ROW)
                 return rc;
-        *ret_link = (struct log_chain){ 0 };
+        *ret_chain = (struct log_chain){ 0 };
         entry = row_read_entry(row, salvage->describe, reason);
-        if (!entry || !verify_next_row(ret_link, row, entry, reason))
+        if (!entry || !verify_next_row(ret_chain, row, entry, reason))
                 return SQLITE_CORRUPT;
         *ret_term = entry->term;
         return SQLITE_OK;
@@ -126,50 +126,48 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_c
 /* Copies the log from its last entry backwards, and stops at the first damage, because a log must have no gaps. Returns
  * SQLITE_CORRUPT if that damage is after the base snapshot, or if it is not certain where the log ends.
  *
- * The rows copied so far run from "first" (lowest index) to "last" (highest index), and first_term is the term of
- * "first". "link" is the row that was just read, and must come directly before "first". At the start, "first" is an
- * imaginary row past the end of the log, with a checksum and the term 0. So the loop also checks that the newest row
- * has the next_term 0, as the last row of a log must. The parameter "base" is the index of the base snapshot. */
+ * "oldest" and "newest" are the ends of what has been copied so far. At the start, "oldest" is an imaginary row past
+ * the end of the log, with the term 0. So the loop also checks that the newest row has the next_term 0, as the last row
+ * of a log must. "base" is the index of the base snapshot. */
 static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
         int rc = begin_table(salvage, target, "log", "ORDER BY idx DESC", &copy);
-        struct log_chain link = { 0 }, first = { .has_checksum = true }, last = { 0 };
-        uint64_t term = 0, first_term = 0;
+        struct log_chain current = { 0 }, oldest = { .has_checksum = true }, newest = { 0 };
+        uint64_t term = 0, oldest_term = 0;
 
-        while (rc == SQLITE_OK && (rc = read_log_row(salvage, copy.row, &link, &term)) == SQLITE_OK) {
-                bool disowns_next = link.has_checksum && first.has_checksum && link.next_term != first_term;
+        while (rc == SQLITE_OK && (rc = read_log_row(salvage, copy.row, &current, &term)) == SQLITE_OK) {
+                bool breaks_chain = current.has_checksum && oldest.has_checksum && current.next_term != oldest_term;
 
-                if (first.index != 0 && link.index != first.index - 1)
+                if (oldest.index != 0 && current.index != oldest.index - 1)
                         break;
-                /* link.next_term must be the term of "first" (U2). If it is not, either row may be wrong. In the first
-                 * round, it means that the end of the log is lost. The copy fails if the doubtful row above "link" is
-                 * after the base snapshot, because the node needs that row. */
-                if (disowns_next && link.index >= base)
+                /* Each row stores the term of the next one (U2). If that does not fit, either row may be wrong, or the
+                 * end of the log is lost. That is fatal if the later row comes after the base snapshot. */
+                if (breaks_chain && current.index >= base)
                         return SQLITE_CORRUPT;
-                if (disowns_next)
+                if (breaks_chain)
                         break;
                 rc = insert_row(&copy);
                 if (rc != SQLITE_OK)
                         break;
-                if (first.index == 0)
-                        last = link;
-                first = link;
-                first_term = term;
+                if (oldest.index == 0)
+                        newest = current;
+                oldest = current;
+                oldest_term = term;
         }
         if (rc != SQLITE_OK && rc != SQLITE_DONE && !is_damage(rc))
                 return rc;
-        salvage->log_last = MAX(last.index, base);
+        salvage->log_last = MAX(newest.index, base);
         /* No row was copied. That is fine only if the log really is empty. */
-        if (first.index == 0)
+        if (oldest.index == 0)
                 return rc == SQLITE_DONE && has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
         /* The copied rows must join the base snapshot: no entry may be missing after it, and the log must not end
          * before it. */
-        if (first.index > base + 1 || last.index < base)
+        if (oldest.index > base + 1 || newest.index < base)
                 return SQLITE_CORRUPT;
         /* If the newest row has a checksum, its next_term of 0 has proved that the log ends there. A row from an older
          * dlockd has no such proof, so SQLite must check that no damaged page hides later rows. */
-        return last.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
+        return newest.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
 /* Copies the entries after the base snapshot, forwards, up to the first damage. It is used with salvage->rescues, when
@@ -178,7 +176,7 @@ static int copy_log_after_base(struct salvage *salvage, struct database *target,
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
         int rc = database_run(target, STATEMENT_LOG_CLEAR);
-        struct log_chain link = { 0 };
+        struct log_chain current = { 0 };
         uint64_t term;
 
         salvage->is_end_lost = true;
@@ -187,9 +185,9 @@ static int copy_log_after_base(struct salvage *salvage, struct database *target,
         if (rc == SQLITE_OK)
                 rc = sqlite3_bind_int64(copy.row, 1, (sqlite3_int64)base);
         for (uint64_t index = base + 1; rc == SQLITE_OK; index++) {
-                rc = read_log_row(salvage, copy.row, &link, &term);
+                rc = read_log_row(salvage, copy.row, &current, &term);
                 if (rc == SQLITE_OK)
-                        rc = link.index == index ? insert_row(&copy) : SQLITE_CORRUPT;
+                        rc = current.index == index ? insert_row(&copy) : SQLITE_CORRUPT;
         }
         return rc == SQLITE_DONE || is_damage(rc) ? SQLITE_OK : rc;
 }
@@ -264,7 +262,7 @@ static int begin_target(struct salvage *salvage, struct database *target, const 
 
 static int fill_target(struct salvage *salvage, struct database *target, const char *path)
 {
-        struct bytes configuration = { 0 };
+        _cleanup_(bytes_done) struct bytes configuration = { 0 };
         struct row_meta meta;
         int rc = database_run(&salvage->source, STATEMENT_BEGIN_READ);
 
@@ -277,7 +275,6 @@ static int fill_target(struct salvage *salvage, struct database *target, const c
         if (rc == SQLITE_OK)
                 rc = database_run(target, STATEMENT_COMMIT);
         database_rollback(&salvage->source);
-        bytes_done(&configuration);
         return rc;
 }
 
