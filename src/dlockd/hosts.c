@@ -8,7 +8,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
-#include "base/text.h"
+#include "base/path.h"
 #include "dlockd/daemon.h"
 #include "format/line.h"
 
@@ -33,9 +33,7 @@ void daemon_save_hosts(const struct daemon *daemon)
 
 void daemon_load_hosts(struct daemon *daemon)
 {
-        char path[sizeof(daemon->config.directory) + sizeof("/" FILE_NAME)] = "";
-        _cleanup_fclose_ FILE *file =
-                fopen(text_add(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory), "re");
+        _cleanup_fclose_ FILE *file = fopen(PATH_IN(daemon->config.directory, FILE_NAME), "re");
         struct address address = { .kind = ADDRESS_TCP };
         char number[24];
         uint64_t node;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/os/retire_state.h"
+#include "base/path.h"
 #include "dlockd/daemon.h"
 #include "store/backup.h"
 
@@ -62,12 +63,11 @@ static void move_away(const struct replaced *replaced, const struct config *conf
 static void end_node(const struct replaced *replaced, const struct config *config)
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES], units[3][DAEMON_UNIT_BYTES + 16];
-        char database[sizeof(config->directory) + 16];
+        const char *database = PATH_IN(config->directory, "dlock.db");
 
         (void)snprintf(units[0], sizeof(units[0]), "%s.socket", daemon_unit(config, "", unit));
         (void)snprintf(units[1], sizeof(units[1]), "%s.socket", daemon_unit(config, "-peer", peer));
         (void)snprintf(units[2], sizeof(units[2]), "%s.service", unit);
-        (void)snprintf(database, sizeof(database), "%s/dlock.db", config->directory);
         /* Skip a node that has no database and is not enabled. Most hosts have settings for dlock-leader, but have
          * never run it. */
         if (access(database, F_OK) < 0 && !systemctl("is-enabled", units[0], units[1], units[2], NULL))

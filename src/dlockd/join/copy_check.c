@@ -18,30 +18,23 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "dlockd/daemon.h"
 #include "dlockd/troubles.h"
 #include "trouble/report.h"
 
 #define FILE_NAME "origin"
 #define ALL_COPIES "all-copies"
-#define PATH_BYTES (sizeof(((struct config *)NULL)->directory) + 16)
 #define TEXT_BYTES 40
 
 enum origin { ORIGIN_UNKNOWN, ORIGIN_OWN, ORIGIN_COPY };
 
-static const char *path_of(const char *directory, const char *name, char path[PATH_BYTES])
-{
-        (void)snprintf(path, PATH_BYTES, "%s/%s", directory, name);
-        return path;
-}
-
 /* Writes the creation time of dlock.db as text. Returns false if the file system does not record that time. */
 static bool find_birth(const char *directory, char text[TEXT_BYTES])
 {
-        char path[PATH_BYTES];
         struct statx status;
 
-        if (statx(AT_FDCWD, path_of(directory, "dlock.db", path), 0, STATX_BTIME, &status) < 0 ||
+        if (statx(AT_FDCWD, PATH_IN(directory, "dlock.db"), 0, STATX_BTIME, &status) < 0 ||
             !(status.stx_mask & STATX_BTIME))
                 return false;
         (void)snprintf(text, TEXT_BYTES, "%" PRId64 ".%09u\n", (int64_t)status.stx_btime.tv_sec,
@@ -53,8 +46,8 @@ static bool find_birth(const char *directory, char text[TEXT_BYTES])
  * ORIGIN_COPY if they differ, and ORIGIN_UNKNOWN if one of them cannot be read. */
 static enum origin find_origin(const char *directory)
 {
-        char path[PATH_BYTES], birth[TEXT_BYTES], known[TEXT_BYTES];
-        _cleanup_fclose_ FILE *file = fopen(path_of(directory, FILE_NAME, path), "re");
+        char birth[TEXT_BYTES], known[TEXT_BYTES];
+        _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, FILE_NAME), "re");
 
         if (!file || !fgets(known, sizeof(known), file) || !find_birth(directory, birth))
                 return ORIGIN_UNKNOWN;
@@ -73,25 +66,19 @@ static void write_birth(const struct daemon *daemon)
 
 void copy_check_forget(const char *directory)
 {
-        char path[PATH_BYTES];
-
-        (void)unlink(path_of(directory, FILE_NAME, path));
-        (void)unlink(path_of(directory, ALL_COPIES, path));
+        (void)unlink(PATH_IN(directory, FILE_NAME));
+        (void)unlink(PATH_IN(directory, ALL_COPIES));
 }
 
 bool copy_check_may_repeat_tokens(const char *directory)
 {
-        char path[PATH_BYTES];
-
-        return access(path_of(directory, ALL_COPIES, path), F_OK) == 0 || find_origin(directory) == ORIGIN_COPY;
+        return access(PATH_IN(directory, ALL_COPIES), F_OK) == 0 || find_origin(directory) == ORIGIN_COPY;
 }
 
 void copy_check_pass_on_trust(const char *directory)
 {
-        char path[PATH_BYTES];
-
         if (find_origin(directory) == ORIGIN_OWN)
-                (void)unlink(path_of(directory, FILE_NAME, path));
+                (void)unlink(PATH_IN(directory, FILE_NAME));
 }
 
 /* Logs that all voters have started from copies. If keeps_problem is true, this node also creates the file
@@ -201,11 +188,9 @@ void copy_check_iterate(struct daemon *daemon)
 
 void copy_check_tick(struct daemon *daemon)
 {
-        char path[PATH_BYTES];
-
         if (!daemon->lists_all_copies)
                 return;
-        daemon->lists_all_copies = access(path_of(daemon->config.directory, ALL_COPIES, path), F_OK) == 0;
+        daemon->lists_all_copies = access(PATH_IN(daemon->config.directory, ALL_COPIES), F_OK) == 0;
         if (!daemon->lists_all_copies) {
                 trouble_end(ALL_COPIES);
                 return;
@@ -213,7 +198,7 @@ void copy_check_tick(struct daemon *daemon)
         trouble_report((struct trouble_report){ .key = ALL_COPIES, .command = "dlockctl recover" },
                        "%s has seen all voters start from copies. If these were old, tokens repeat: stop all nodes, "
                        "and recover one. If they were only moved, dismiss this with \"rm %s\"",
-                       daemon->config.name, path);
+                       daemon->config.name, PATH_IN(daemon->config.directory, ALL_COPIES));
 }
 
 /* raft_set_back keeps reporting the lost entry even after this node has received that entry again. So the entry counts

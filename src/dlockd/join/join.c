@@ -25,6 +25,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "config/edit.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/joined.h"
@@ -95,22 +96,12 @@ static int prepare_directories(struct work *work, int *ret_fd)
  * again. */
 static int load_or_create_key(const struct work *work, struct tls_key **ret_key)
 {
-        char path[CONFIG_PATH_BYTES + 16];
-        int r;
+        const char *path = PATH_IN(work->directory, "node.key");
+        int r = tls_key_load(path, ret_key);
 
-        (void)snprintf(path, sizeof(path), "%s/node.key", work->directory);
-        r = tls_key_load(path, ret_key);
         if (r == -ENOENT)
                 r = tls_key_create(path, ret_key);
         return r < 0 ? fail("cannot read or create %s: %s", path, strerror(-r)) : EXIT_SUCCESS;
-}
-
-static void drop_file(const struct work *work, const char *name)
-{
-        char path[CONFIG_PATH_BYTES + 16];
-
-        (void)snprintf(path, sizeof(path), "%s/%s", work->directory, name);
-        (void)unlink(path);
 }
 
 /* Prints the identity of a node of this host that is a member already, as lines of KEY=VALUE for "dlockctl join". The
@@ -132,14 +123,13 @@ static int print_neighbour(const struct with_code_answer *entered, struct node_m
  * second node, and the function prints the neighbour's identity. */
 static int look_at_neighbour(const struct with_code *options, const struct with_code_answer *entered)
 {
-        char path[CONFIG_PATH_BYTES + 16], command[DAEMON_REOPEN_BYTES];
+        char command[DAEMON_REOPEN_BYTES];
         struct with_code_answer answer = { .address = "" };
         struct with_code question = *options;
         enum with_code_outcome outcome;
         struct tls_key *key;
 
-        (void)snprintf(path, sizeof(path), "%s/node.key", entered->neighbour.directory);
-        if (!entered->neighbour.name[0] || tls_key_load(path, &key) < 0)
+        if (!entered->neighbour.name[0] || tls_key_load(PATH_IN(entered->neighbour.directory, "node.key"), &key) < 0)
                 return fail("%s", entered->problem);
         /* Ask with the neighbour's key. This is no join, so the secret of the code is not sent. */
         question.key = key;
@@ -258,7 +248,7 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                         outcome = WITH_CODE_NEW_KEY;
                 (void)tls_key_free(key);
                 if (outcome == WITH_CODE_NEW_KEY)
-                        drop_file(work, "node.key");
+                        (void)unlink(PATH_IN(work->directory, "node.key"));
         }
         if (outcome == WITH_CODE_NO_ADDRESS)
                 return look_at_neighbour(&options, entered);
@@ -279,9 +269,9 @@ static int write_database(const struct work *work, const struct with_code_answer
         int r;
 
         memcpy(identity.name, entered->reply.name, sizeof(identity.name));
-        drop_file(work, "dlock.db");
-        drop_file(work, "dlock.db-wal");
-        drop_file(work, "dlock.db-shm");
+        (void)unlink(PATH_IN(work->directory, "dlock.db"));
+        (void)unlink(PATH_IN(work->directory, "dlock.db-wal"));
+        (void)unlink(PATH_IN(work->directory, "dlock.db-shm"));
         r = store_open(work->directory, identity.name, daemon_describe, &store, error);
         if (r < 0)
                 return fail("%s", error);
@@ -344,7 +334,7 @@ static int drop_files(struct work *work)
         static const char *const names[] = { "node.key", "joined", "members", "dlock.db" };
 
         for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-                drop_file(work, names[i]);
+                (void)unlink(PATH_IN(work->directory, names[i]));
         return EXIT_SUCCESS;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "config/settings.h"
 
 const char *joined_role(const struct node_message *reply)
@@ -62,17 +63,9 @@ int joined_write(const char *directory, const struct digest *code, unsigned numb
         return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
 }
 
-static FILE *open_lines(const char *directory)
-{
-        char path[CONFIG_PATH_BYTES];
-
-        (void)snprintf(path, sizeof(path), "%s/joined", directory);
-        return file_open_untrusted(path);
-}
-
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES])
 {
-        _cleanup_fclose_ FILE *file = open_lines(directory);
+        _cleanup_fclose_ FILE *file = file_open_untrusted(PATH_IN(directory, "joined"));
         char line[JOINED_LINE_BYTES];
         size_t size = strlen(key);
 
@@ -121,7 +114,7 @@ bool joined_beside(const char *directory, char ret_found[512])
 
 int joined_print(const char *directory, FILE *file)
 {
-        _cleanup_fclose_ FILE *lines = open_lines(directory);
+        _cleanup_fclose_ FILE *lines = file_open_untrusted(PATH_IN(directory, "joined"));
         char line[JOINED_LINE_BYTES];
 
         if (!lines)
@@ -134,13 +127,10 @@ int joined_print(const char *directory, FILE *file)
 
 bool joined_members(const char *directory, struct voucher *ret_voucher, uint64_t *ret_index, struct bytes *ret_body)
 {
-        char path[CONFIG_PATH_BYTES];
-        _cleanup_fclose_ FILE *file = NULL;
+        _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, "members"), "re");
         uint8_t index[8];
         size_t size;
 
-        (void)snprintf(path, sizeof(path), "%s/members", directory);
-        file = fopen(path, "re");
         if (!file || fread(ret_voucher, sizeof(*ret_voucher), 1, file) != 1 ||
             fread(index, sizeof(index), 1, file) != 1)
                 return false;

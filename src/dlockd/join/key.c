@@ -8,22 +8,11 @@
 
 #include "base/message.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "config/settings.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
-
-/* systemd can pass the key as a credential, which is a file that systemd provides for this service alone. Returns true
- * if there is such a file, and writes its name into "path". */
-static bool find_credential(char path[CONFIG_PATH_BYTES])
-{
-        const char *directory = getenv("CREDENTIALS_DIRECTORY");
-
-        if (!directory)
-                return false;
-        (void)snprintf(path, CONFIG_PATH_BYTES, "%s/dlock.key", directory);
-        return access(path, F_OK) == 0;
-}
 
 /* Writes the SHA-256 of the public key to the file HOST_KEY_FILE. Other programs read that file to identify this host.
  * A failed write is ignored, because those programs use the machine id if the file is missing. */
@@ -40,15 +29,16 @@ static void write_digest(const struct daemon *daemon)
 
 int daemon_take_key(struct daemon *daemon)
 {
-        char path[CONFIG_PATH_BYTES], line[512];
-        bool given = find_credential(path);
+        /* systemd can pass the key as a credential, which is a file that it provides for this service alone. */
+        const char *credentials = getenv("CREDENTIALS_DIRECTORY");
+        bool given = credentials && access(PATH_IN(credentials, "dlock.key"), F_OK) == 0;
+        const char *path = given ? PATH_IN(credentials, "dlock.key") : PATH_IN(daemon->config.directory, "node.key");
+        char line[ERROR_BYTES];
         int r;
 
         /* The key may be loaded already, because several steps of the start call this function. */
         if (daemon->key)
                 return 0;
-        if (!given)
-                (void)snprintf(path, sizeof(path), "%.4000s/node.key", daemon->config.directory);
         r = tls_key_load(path, &daemon->key);
         if (r == -ENOENT && !given)
                 r = tls_key_create(path, &daemon->key);

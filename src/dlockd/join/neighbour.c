@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "dlockd/daemon.h"
 #include "format/lineage.h"
 #include "net/listen.h"
@@ -47,13 +48,11 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
          * that is in no cluster. */
         struct store_identity identity = { .node = UINT64_MAX };
         const struct store_loader loader = { .context = &identity, .begin = keep_identity };
-        char path[CONFIG_PATH_BYTES + 16];
         struct store_content content;
         struct store *store;
         int r;
 
-        (void)snprintf(path, sizeof(path), "%s/dlock.db", config->directory);
-        if (access(path, F_OK) < 0 && errno == ENOENT)
+        if (access(PATH_IN(config->directory, "dlock.db"), F_OK) < 0 && errno == ENOENT)
                 return NEIGHBOUR_NONE;
         r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
         if (r == -EBUSY)
@@ -131,7 +130,6 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
 
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code)
 {
-        char path[CONFIG_PATH_BYTES + 16];
         struct neighbour found;
         struct config config;
         struct tls_key *key;
@@ -139,8 +137,7 @@ struct tls_key *neighbour_former_key(const struct join *join, const struct invit
         for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
                 enum neighbour_kind kind = look_at(join, number, &config, &found);
 
-                (void)snprintf(path, sizeof(path), "%s/node.key", config.directory);
-                if (tls_key_load(path, &key) < 0)
+                if (tls_key_load(PATH_IN(config.directory, "node.key"), &key) < 0)
                         continue;
                 /* The first call, with NULL, tells the kind of the code (neighbour.h). If a damaged node made the code
                  * for its successor, take the key of that very node, which the second call recognizes. For an ordinary

@@ -7,6 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "config/reader.h"
 #include "dlockd/daemon.h"
@@ -16,19 +17,11 @@
  * may also start an election. The election must write to the disk, and this file must not delay it. */
 #define SETTLE_MS 3000
 
-static const char *path_of(const char *directory, const char *name, char path[CONFIG_PATH_BYTES])
-{
-        *path = 0;
-        return text_add(path, CONFIG_PATH_BYTES, "%s/%s", directory, name);
-}
-
 void rejoin_load(struct rejoin *rejoin, const char *directory)
 {
-        _cleanup_fclose_ FILE *file = NULL;
-        char path[CONFIG_PATH_BYTES];
+        _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, REJOIN_FILE), "re");
 
         text_add(rejoin->directory, sizeof(rejoin->directory), "%s", directory);
-        file = fopen(path_of(directory, REJOIN_FILE, path), "re");
         /* The last byte is not read. It stays 0, so the address is terminated even if the file is damaged. */
         if (file)
                 (void)!fread(&rejoin->voter, 1, sizeof(rejoin->voter) - 1, file);
@@ -71,9 +64,7 @@ static bool find_voter(const struct daemon *daemon, struct rejoin_voter *voter)
 
 void rejoin_forget(const char *directory)
 {
-        char path[CONFIG_PATH_BYTES];
-
-        (void)unlink(path_of(directory, REJOIN_FILE, path));
+        (void)unlink(PATH_IN(directory, REJOIN_FILE));
 }
 
 /* A failed write is ignored. After the next start, the advice then names the voter from the old file, or tells the
@@ -119,12 +110,12 @@ void rejoin_done(struct rejoin *rejoin)
 void rejoin_add_advice(const struct daemon *daemon, char error[ERROR_BYTES])
 {
         const struct rejoin_voter *voter = &daemon->rejoin.voter;
-        char path[CONFIG_PATH_BYTES], letters[INVITE_CODE_TEXT_BYTES];
+        char letters[INVITE_CODE_TEXT_BYTES];
         struct address address;
         struct tls_key *key;
 
         if (address_parse(voter->address, 0, &address) && address_is_plain(&address) &&
-            tls_key_load(path_of(daemon->config.directory, "node.key", path), &key) >= 0) {
+            tls_key_load(PATH_IN(daemon->config.directory, "node.key"), &key) >= 0) {
                 const struct invite_code code = invite_code_of_successor(&voter->key, tls_key_digest(key));
 
                 text_add(error, ERROR_BYTES, ": replace this node with \"dlockctl join %s %s\" on this host",

@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/file.h"
+#include "base/path.h"
 
 /* LOOK_MS is the time between two checks of whether the file is up to date. AGAIN_MS is the pause after a failed
  * write. */
@@ -30,20 +31,14 @@ static bool parse_peer(const char *text, struct address *ret_address)
                address_is_plain(ret_address);
 }
 
-static void path_of(const struct saved_peers *saved, char path[sizeof(saved->directory) + 16])
-{
-        (void)snprintf(path, sizeof(saved->directory) + 16, "%s/" SAVED_PEERS_FILE, saved->directory);
-}
-
 void saved_peers_load(struct saved_peers *saved, const char *config_directory)
 {
-        char path[sizeof(saved->directory) + 16], text[SAVED_PEERS_TEXT_BYTES], *rest = text;
+        char text[SAVED_PEERS_TEXT_BYTES], *rest = text;
         _cleanup_fclose_ FILE *file = NULL;
         struct address address;
 
         (void)snprintf(saved->directory, sizeof(saved->directory), "%s/" SAVED_PEERS_DIRECTORY, config_directory);
-        path_of(saved, path);
-        file = fopen(path, "re");
+        file = fopen(PATH_IN(saved->directory, SAVED_PEERS_FILE), "re");
         if (!file)
                 return;
         saved->text[fread(saved->text, 1, sizeof(saved->text) - 1, file)] = 0;
@@ -90,11 +85,9 @@ static void format_file(const struct config_addresses *list, bool bootstrap_now,
 static void *write_file(void *context)
 {
         struct saved_peers *saved = context;
-        char path[sizeof(saved->directory) + 16];
 
-        path_of(saved, path);
         if (!saved->text[0])
-                saved->error = unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+                saved->error = unlink(PATH_IN(saved->directory, SAVED_PEERS_FILE)) < 0 && errno != ENOENT ? -errno : 0;
         else if (mkdir(saved->directory, 0755) < 0 && errno != EEXIST)
                 saved->error = -errno;
         else

@@ -15,12 +15,12 @@
 #include "base/cleanup.h"
 #include "base/os/file.h"
 #include "base/os/retire_state.h"
+#include "base/path.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/neighbour.h"
 
 /* The files of an earlier node are moved to a directory with this word in its name. */
 #define KEPT "before-join"
-#define PATH_BYTES (CONFIG_PATH_BYTES + 64)
 
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 
@@ -162,13 +162,11 @@ static int keep_earlier_files(const char *directory)
 
 static int copy_file(const char *from, const char *to, const char *name)
 {
-        _cleanup_fclose_ FILE *file = NULL;
+        const char *path = PATH_IN(from, name);
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
         struct bytes content = { 0 };
-        char path[PATH_BYTES];
         int r;
 
-        (void)snprintf(path, sizeof(path), "%s/%s", from, name);
-        file = fopen(path, "re");
         while (file && !feof(file) && !ferror(file)) {
                 size_t size = fread(bytes_reserve(&content, BUFSIZ), 1, BUFSIZ, file);
 

@@ -9,6 +9,7 @@
 #include "base/message.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
@@ -110,14 +111,14 @@ static bool read_successor(const char *path, struct successor *ret_successor)
 
 int ended_wait_for_undo(struct daemon *daemon)
 {
-        const char *directory = daemon->config.directory;
-        char path[CONFIG_PATH_BYTES] = "", text[TEXT_BYTES];
+        const char *directory = daemon->config.directory, *path = PATH_IN(directory, FILE_NAME);
+        char text[TEXT_BYTES];
         struct successor successor;
         struct id128 cluster;
         bool is_read;
         int r;
 
-        if (!may_exist(text_add(path, sizeof(path), "%s/" FILE_NAME, directory)))
+        if (!may_exist(path))
                 return 0;
         is_read = read_successor(path, &successor);
         /* The file is outdated if the database now belongs to another cluster, for example after "dlockctl recover" on

@@ -10,6 +10,7 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"
 #include "format/lineage.h"
@@ -70,9 +71,9 @@ static void report_rival(struct daemon *daemon, struct id128 cluster, const char
  * names this node's cluster. */
 static void load_voters(const char *directory, struct id128 cluster, struct former_voters *ret_former)
 {
-        char path[CONFIG_PATH_BYTES] = "";
+        const char *path = PATH_IN(directory, FILE_NAME);
 
-        (void)text_add(path, sizeof(path), "%s/" FILE_NAME, directory);
+        /* A file of version 1.5.0 ends before the keys. */
         if (!file_read(path, ret_former, sizeof(*ret_former)))
                 memset(ret_former->keys, 0, sizeof(ret_former->keys));
         if (!file_read(path, ret_former, offsetof(struct former_voters, keys)) ||
