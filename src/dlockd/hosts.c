@@ -19,7 +19,7 @@
 void daemon_save_hosts(const struct daemon *daemon)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
-        struct bytes lines = {};
+        _cleanup_(bytes_done) struct bytes lines = {};
 
         for (size_t i = 0; i < members->count; i++) {
                 const char *host = peer_hub_host(daemon->hub, members->members[i].id);
@@ -28,7 +28,6 @@ void daemon_save_hosts(const struct daemon *daemon)
                         line_printf(&lines, "%" PRIu64 " %s\n", members->members[i].id, host);
         }
         (void)file_replace(daemon->config.directory, FILE_NAME, lines.data, lines.size, 0600);
-        bytes_done(&lines);
 }
 
 void daemon_load_hosts(struct daemon *daemon)

@@ -36,7 +36,7 @@ static void refuse_client(int fd, const char *cause)
 {
         /* The node is not stopping, but WIRE_REFUSAL_STOPPING tells the client to try another node. */
         struct wire_refusal refusal = { .code = WIRE_REFUSAL_STOPPING };
-        struct bytes out = { 0 };
+        _cleanup_(bytes_done) struct bytes out = { 0 };
         char hello[1024];
 
         write_reason(stream_is_unix(fd) ? cause : "the journal of its host says why", refusal.reason);
@@ -47,7 +47,6 @@ static void refuse_client(int fd, const char *cause)
         (void)!recv(fd, hello, sizeof(hello), 0);
         wire_write_refusal(&out, &refusal);
         (void)send(fd, out.data, out.size, MSG_NOSIGNAL);
-        bytes_done(&out);
 }
 
 void turn_away_clients(const char *cause, int timeout_ms)

@@ -19,16 +19,13 @@ const char *joined_role(const struct node_message *reply)
 
 int joined_write_members(const char *directory, const struct node_message *reply)
 {
-        struct bytes members = { 0 };
-        int r;
+        _cleanup_(bytes_done) struct bytes members = { 0 };
 
         /* The file has the voucher, then the log index of the configuration, and then the encoded configuration. */
         bytes_put(&members, reply->voucher.bytes, sizeof(reply->voucher.bytes));
         bytes_put_u64(&members, reply->configuration_index);
         bytes_put(&members, reply->configuration, reply->configuration_size);
-        r = file_replace(directory, "members", members.data, members.size, 0600);
-        bytes_done(&members);
-        return r;
+        return file_replace(directory, "members", members.data, members.size, 0600);
 }
 
 const char *joined_address(const struct with_code_answer *answer, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])

@@ -74,11 +74,10 @@ void joining_is_down(struct joining *joining, const char *reason)
 
 void joining_ask(struct peer_hub *hub, const struct node_message *request)
 {
-        struct bytes bytes = { 0 };
+        _cleanup_(bytes_done) struct bytes bytes = { 0 };
 
         node_message_put(&bytes, request);
         peer_hub_join_send(hub, bytes.data, bytes.size);
-        bytes_done(&bytes);
 }
 
 bool joining_read(struct joining *joining, const void *data, size_t size, struct node_message *ret_reply)

@@ -164,7 +164,7 @@ static int copy_file(const char *from, const char *to, const char *name)
 {
         const char *path = PATH_IN(from, name);
         _cleanup_fclose_ FILE *file = fopen(path, "re");
-        struct bytes content = { 0 };
+        _cleanup_(bytes_done) struct bytes content = { 0 };
         int r;
 
         while (file && !feof(file) && !ferror(file)) {
@@ -173,7 +173,6 @@ static int copy_file(const char *from, const char *to, const char *name)
                 content.size += size;
         }
         r = !file || ferror(file) ? -errno : file_replace(to, name, content.data, content.size, 0600);
-        bytes_done(&content);
         return r < 0 ? fail("cannot copy %s to %s: %s", path, to, strerror(-r)) : EXIT_SUCCESS;
 }
 
