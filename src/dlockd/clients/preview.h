@@ -18,7 +18,8 @@ struct preview;
 /* "rule" is the rule after the change. If rule->who is empty, the change removes the rule. The parameter "applied" is
  * the last index of the log that this node has applied. The caller frees the result with free(3). */
 struct preview *preview_new(const struct lock_rule *rule, uint64_t applied);
-/* Returns the index after which the next page of the log must begin, or UINT64_MAX if no more pages are needed. */
+bool preview_needs_log(const struct preview *preview);
+/* Returns the index after which the next page of the log must begin. */
 uint64_t preview_log_after(const struct preview *preview);
 /* Takes a page of the log. After the last page, it also reads the table. event is NULL if the log cannot be read. */
 void preview_take_log(struct preview *preview, const struct replica *replica, const struct store_event *event);
