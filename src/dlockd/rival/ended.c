@@ -21,11 +21,11 @@
         "a recovery has replaced this cluster, but the node's file \"" FILE_NAME \
         "\" is damaged or unreadable: see that file in dlockd(8)"
 #define TEXT_BYTES 256
-/* A longer name loses its domain, so that the whole message fits into a refusal. */
+/* A longer host name loses its domain, so that the whole message fits into a refusal. */
 #define HOST_BYTES_MAX 15
 #define TICK_MS 20
 /* After a recovery is undone, all nodes may start at the same moment, so the recovered node may not answer yet.
- * is_undone() therefore keeps dialling it for this long. */
+ * ask_if_undone() therefore keeps dialling it for this long. */
 #define LOOK_MS 2000
 #define CALL_AGAIN_MS 500
 
@@ -53,8 +53,8 @@ void ended_end_node(struct daemon *daemon, const struct successor *successor)
         daemon_fail(daemon, MESSAGE_REPLACED, explain(successor, text));
 }
 
-/* The state of is_undone() while it dials the recovered node. It has its own event loop, because the main loop of this
- * node does not run yet. */
+/* The state of ask_if_undone() while it dials the recovered node. It has its own event loop, because the main loop of
+ * this node does not run yet. */
 struct look {
         struct caller caller;
         struct call call;
@@ -80,7 +80,7 @@ static void on_timer(void *context, _unused_ uint32_t events)
 
 /* Returns true if the recovered node answers with its known key, and is in the old cluster again. This function blocks
  * while it dials. */
-static bool is_undone(const struct daemon *daemon, const struct successor *successor)
+static bool ask_if_undone(const struct daemon *daemon, const struct successor *successor)
 {
         struct look look = { .caller = { .key = daemon->key, .name = daemon->config.name },
                              .address = successor->address,
@@ -96,8 +96,8 @@ static bool is_undone(const struct daemon *daemon, const struct successor *succe
         return id128_equal(look.call.cluster, successor->old_cluster) && digest_equal(&look.call.key, &successor->key);
 }
 
-/* If the state directory itself is unusable, the database cannot be opened either, and that gives the better message.
- */
+/* False if the file is surely missing. It is also false if the state directory is unusable: opening the database then
+ * fails with a better message. */
 static bool may_exist(const char *path)
 {
         return lstat(path, &(struct stat){ 0 }) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != EACCES);
@@ -126,7 +126,7 @@ int ended_wait_for_undo(struct daemon *daemon)
         if (is_read && store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster))
                 return 0;
         r = daemon_take_key(daemon);
-        while (r >= 0 && may_exist(path) && !(is_read && is_undone(daemon, &successor))) {
+        while (r >= 0 && may_exist(path) && !(is_read && ask_if_undone(daemon, &successor))) {
                 enum failure_next next =
                         failure_try_again(MESSAGE_REPLACED, is_read ? explain(&successor, text) : UNREADABLE);
 

@@ -1,7 +1,9 @@
 /* rival.c - detects a rival, which is the cluster that this one has replaced, or one that has replaced this one.
  *
  * rival.h describes the mechanism. This file has both sides: a rescued node connects to the old voters, and an old node
- * connects to a member to check whether it has been replaced. Such a short connection is a "call" (call.h). */
+ * connects to a member to check whether it has been replaced. Such a short connection is a "call" (call.h).
+ *
+ * If two voters are recovered at the same time, each new cluster replaces the other. They are called "twins". */
 #include "dlockd/rival/rival.h"
 
 #include <stdio.h>
@@ -100,11 +102,12 @@ int rival_save_voters(const char *directory, struct replica *old, uint64_t own, 
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(old));
         struct former_voters former = { .new_cluster = new_cluster }, earlier;
+        bool is_recovery = own != 0; /* only recovered nodes can be twins, so a restore needs no keys */
 
         for (const struct raft_member *member = members->members; member < members->members + members->count; member++)
                 if (member->standing == RAFT_VOTER && member->id != own)
                         add_voter(&former, replica_address(old, member->id) ?: "",
-                                  own != 0 ? member->key : (struct digest){});
+                                  is_recovery ? member->key : (struct digest){});
         load_voters(directory, replica_cluster(old), &earlier);
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
                 add_voter(&former, earlier.addresses[i], (struct digest){});
@@ -126,13 +129,15 @@ static bool is_address_of_member(const struct daemon *daemon, const char *addres
         return false;
 }
 
-/* Returns true if this cluster grants no lock within this time, because it waits for earlier leases. */
+/* A rescued cluster grants no lock until the earlier leases are over. True if that wait lasts for more than "ms". */
 static bool waits_to_grant(const struct daemon *daemon, uint64_t ms)
 {
         return lock_table_quiet_until(replica_table(daemon->replica)) > replica_cluster_ms(daemon->replica) + ms;
 }
 
-static void note_twin(struct daemon *daemon, size_t voter)
+/* A former voter is a twin if it proves its old key, and is in a cluster that replaces this one. That counts only until
+ * this cluster begins to grant. */
+static void record_whether_twin(struct daemon *daemon, size_t voter)
 {
         struct rival *rival = &daemon->rival;
         const struct call *call = &rival->former_calls[voter];
@@ -142,18 +147,19 @@ static void note_twin(struct daemon *daemon, size_t voter)
         rival->twins[voter] = is_twin && waits_to_grant(daemon, 0) ? call->cluster : (struct id128){};
 }
 
-/* B7: the twin with the lower cluster id ends at once. But it may have begun to grant before the two met. So the other
- * twin ends too if that one still answers at the end of the wait. */
-static void give_way_to_twin(struct daemon *daemon, size_t voter)
+/* The twin with the lower cluster id ends at once (B7). But it stays if it has begun to grant before the two met. So if
+ * it still answers just before the first grant of the higher twin, the higher twin ends. */
+static void end_if_twin_wins(struct daemon *daemon, size_t voter)
 {
         const struct rival *rival = &daemon->rival;
         struct successor twin = { .old_cluster = daemon->identity.cluster, .key = rival->former.keys[voter] };
+        bool has_higher_id = memcmp(&daemon->identity.cluster, &rival->twins[voter], sizeof(struct id128)) > 0;
         struct address address = { 0 };
 
-        if (memcmp(&rival->twins[voter], &twin.old_cluster, sizeof(twin.old_cluster)) < 0 &&
-            waits_to_grant(daemon, LAST_MOMENT_MS))
+        if (has_higher_id && waits_to_grant(daemon, LAST_MOMENT_MS))
                 return;
-        (void)address_parse(strcpy(twin.address, rival->former.addresses[voter]), 0, &address);
+        (void)strcpy(twin.address, rival->former.addresses[voter]);
+        (void)address_parse(twin.address, 0, &address);
         (void)text_add(twin.host, sizeof(twin.host), "%s", address.host);
         ended_end_node(daemon, &twin);
 }
@@ -169,12 +175,13 @@ static void call_former_voter(struct daemon *daemon, size_t voter)
         const char *address = daemon->rival.former.addresses[voter];
         struct caller caller = caller_of(daemon);
         bool has_ended = call_tick(call, daemon->now);
+        bool is_due = !call->is_open && daemon->now >= call->started_at + CALL_AGAIN_MS;
 
         /* A node that others have joined never gives way. */
         if (replica_members(daemon->replica)->count > 1)
                 daemon->rival.twins[voter] = (struct id128){};
         else if (has_ended && !call->is_of_member)
-                note_twin(daemon, voter);
+                record_whether_twin(daemon, voter);
         if (has_ended && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
                 /* Call the rival again, now with our ids in the hello, so that it learns of this cluster. The rival
@@ -182,11 +189,10 @@ static void call_former_voter(struct daemon *daemon, size_t voter)
                  * and the two kinds of call alternate. */
                 caller.cluster = daemon->identity.cluster;
                 caller.node = daemon->identity.node;
-        } else if (call->is_open || daemon->now < call->started_at + CALL_AGAIN_MS ||
-                   is_address_of_member(daemon, address)) {
-                return;
+                call_start(call, &caller, address, daemon->now);
+        } else if (is_due && !is_address_of_member(daemon, address)) {
+                call_start(call, &caller, address, daemon->now);
         }
-        call_start(call, &caller, address, daemon->now);
 }
 
 /* --- a node of the old cluster asks for the proof, and ends if it gets one (B5) --- */
@@ -244,7 +250,7 @@ void rival_on_foreign(void *context, struct id128 cluster, const char *host, con
 
 /* Evaluates the connection that rival_on_refused has started. The answer is the proof if it comes from a cluster that
  * replaces this one, and from a node that owns the member's key. */
-static void judge_answer(struct daemon *daemon)
+static void take_proof(struct daemon *daemon)
 {
         struct rival *rival = &daemon->rival;
         const struct call *call = &rival->member_call;
@@ -271,7 +277,7 @@ void rival_end_if_replaced(struct daemon *daemon)
 
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
                 if (*rival->former.addresses[i] && !id128_is_null(rival->twins[i]))
-                        give_way_to_twin(daemon, i);
+                        end_if_twin_wins(daemon, i);
         if (rival->proved_at == 0)
                 return;
         if (!find_trusted(daemon, rival->member) || peer_hub_is_linked(daemon->hub, rival->member))
@@ -290,7 +296,7 @@ void rival_tick(struct daemon *daemon)
         for (size_t i = 0; i < FORMER_VOTERS_MAX && *rival->former.addresses[i]; i++)
                 call_former_voter(daemon, i);
         if (call_tick(&rival->member_call, daemon->now))
-                judge_answer(daemon);
+                take_proof(daemon);
         if (rival->seen_at != 0 && daemon->now >= rival->seen_at + GONE_MS) {
                 rival->seen_at = 0;
                 trouble_end(TROUBLE_KEY);
