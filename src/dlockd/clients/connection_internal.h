@@ -34,22 +34,22 @@ struct waiting {
         uint64_t tag; /* chosen by the client, and repeated in the answer */
         enum wire_type type;
         struct wire_request *request; /* a copy of the request if it is a read or a watch; else NULL */
-        /* These two are for pages. "due" means that the request is in connection->pages. "fresh" means that this node's
-         * table of locks has reached the state that the request demands, for example its min_index. */
-        bool due, fresh;
-        bool parked;      /* WATCH: it is in table->watch, and waits for a change */
-        bool counted_out; /* WATCH, AWAIT: it no longer counts in waiting_count */
+        /* These two are for pages. is_in_pages means that the request is in connection->pages. "fresh" means that this
+         * node's table of locks has reached the state that the request demands, for example its min_index. */
+        bool is_in_pages, fresh;
+        bool parked;       /* WATCH: it is in table->watch, and waits for a change */
+        bool is_uncounted; /* WATCH, AWAIT: it no longer counts in waiting_count */
         /* AWAIT: the id of the waiter or session that must end if the client's process ends; 0: none */
-        uint64_t bound;
-        bool of_session; /* the id in "bound" is that of a session */
+        uint64_t bound_id;
+        bool is_bound_to_session; /* bound_id is that of a session */
         /* PREEMPT that may wait: a copy of the request, to cancel it if the client's process ends. It is NULL if the
          * node does not know the client's pid. */
-        struct lock_request *wants;
+        struct lock_request *preempt;
         struct watcher watcher;      /* WATCH: its place in table->watch while it is parked */
         uint64_t deadline;           /* set only for reads and watches */
         struct rule_wait *rule_wait; /* set while it is in the list that rules.c retries; else NULL */
         struct invite_code *code;    /* INVITE */
-        unsigned codes;              /* REMOVE: the number of open invites that were made on the removed node */
+        unsigned invite_count;       /* REMOVE: the number of open invites that were made on the removed node */
         bool guest;                  /* REMOVE: the removed node is a guest */
 };
 
@@ -188,7 +188,7 @@ struct user *share_most_unread(struct connection_table *table);
  * awaits. This function checks one of these limits. For watches, the parameter "count" is the user's number of
  * watches including the new one, and the parameter "most" is the node's limit for watches. Returns true if count is
  * more than half of that limit. Always returns false for root and for remote clients. */
-bool share_passes_half(const struct connection *connection, size_t count, size_t most);
+bool share_is_over_half(const struct connection *connection, size_t count, size_t most);
 /* Returns how near the local users are to their limit of connections, as the highest percentage among them. Root has no
  * such limit, and is left out.
  *

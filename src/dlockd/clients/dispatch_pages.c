@@ -15,14 +15,14 @@
 
 void dispatch_queue_page(struct waiting *waiting)
 {
-        waiting->due = true;
+        waiting->is_in_pages = true;
         TAILQ_INSERT_TAIL(&waiting->connection->pages, waiting, page_link);
         dispatch_offer_page(waiting->connection);
 }
 
 void dispatch_leave_pages(struct connection *connection, struct waiting *waiting)
 {
-        waiting->due = false;
+        waiting->is_in_pages = false;
         TAILQ_REMOVE(&connection->pages, waiting, page_link);
         fair_remove(&connection->pager);
 }
@@ -101,8 +101,8 @@ void dispatch_write_pages(struct connection_table *table)
                 size_t before = out->size;
 
                 /* A parked request is a watch, and not a page. It is in this queue because its client had too many
-                 * unread answers (watch_has_room in dispatch_waiting.c). Now the client has read enough, so watch.c may
-                 * write the answer. */
+                 * unread answers (admit_or_queue_watch in dispatch_waiting.c). Now the client has read enough, so
+                 * watch.c may write the answer. */
                 if (waiting->parked) {
                         watch_resume(table->watch, &waiting->watcher);
                         continue;

@@ -37,9 +37,9 @@ struct waiting *dispatch_add_waiting(struct connection *connection, const struct
 }
 
 /* Takes the request out of the counts of waiting requests: those of its connection, its user and the node. */
-static void count_out(struct connection *connection, struct waiting *waiting)
+static void stop_counting(struct connection *connection, struct waiting *waiting)
 {
-        waiting->counted_out = true;
+        waiting->is_uncounted = true;
         connection->table->waiting_count--;
         connection->user->waiting_count--;
         connection->waiting_count--;
@@ -47,7 +47,7 @@ static void count_out(struct connection *connection, struct waiting *waiting)
 
 void dispatch_forget(struct connection *connection, struct waiting *waiting)
 {
-        if (waiting->due)
+        if (waiting->is_in_pages)
                 dispatch_leave_pages(connection, waiting);
         if (waiting->parked)
                 watch_remove(connection->table->watch, &waiting->watcher);
@@ -58,17 +58,17 @@ void dispatch_forget(struct connection *connection, struct waiting *waiting)
                 connection->user->watches--;
                 connection->watches--;
         }
-        /* An await is in the counts of awaits only if dispatch_count_await has accepted it, which sets counted_out. */
-        if (waiting->type == WIRE_AWAIT && waiting->counted_out) {
+        /* An await is in the counts of awaits only if dispatch_count_await has accepted it, which sets is_uncounted. */
+        if (waiting->type == WIRE_AWAIT && waiting->is_uncounted) {
                 connection->table->awaits--;
                 connection->user->awaits--;
                 connection->awaits--;
         }
-        if (!waiting->counted_out)
-                count_out(connection, waiting);
+        if (!waiting->is_uncounted)
+                stop_counting(connection, waiting);
         connection->waiting_rows -= count_rows(waiting->request);
         free(waiting->request);
-        free(waiting->wants);
+        free(waiting->preempt);
         free(waiting->code);
         spares_put(&connection->table->spare_waiting, waiting);
 }
@@ -80,9 +80,9 @@ bool dispatch_count_await(struct waiting *waiting)
         struct connection *connection = waiting->connection;
 
         if (connection->awaits == LIMIT_CONNECTION_AWAITS || connection->table->awaits == LIMIT_AWAITS ||
-            share_passes_half(connection, connection->user->awaits + 1, LIMIT_AWAITS))
+            share_is_over_half(connection, connection->user->awaits + 1, LIMIT_AWAITS))
                 return false;
-        count_out(connection, waiting);
+        stop_counting(connection, waiting);
         connection->table->awaits++;
         connection->user->awaits++;
         connection->awaits++;
@@ -103,7 +103,7 @@ void dispatch_park_watch(struct waiting *waiting)
         struct connection *connection = waiting->connection;
 
         waiting->parked = true;
-        count_out(connection, waiting);
+        stop_counting(connection, waiting);
         watch_add(connection->table->watch, &connection->user->watchers, &waiting->watcher, waiting->request,
                   waiting->deadline);
         /* The connection may have been paused because of too many waiting requests. Mark it as dirty, so that flow.c
@@ -120,7 +120,7 @@ static struct waiting *waiting_of(struct watcher *watcher)
 /* Returns true if watch.c may write the answer to this watch now. If the client has too many unread answers, it returns
  * false, and puts the watch into the queue of long answers (dispatch_pages.c). That queue resumes the watch when the
  * client has read more. */
-static bool watch_has_room(struct watcher *watcher)
+static bool admit_or_queue_watch(struct watcher *watcher)
 {
         struct waiting *waiting = waiting_of(watcher);
 
@@ -145,7 +145,7 @@ static void forget_watch(struct watcher *watcher)
 }
 
 const struct watch_owner dispatch_watch_owner = {
-        .has_room = watch_has_room,
+        .has_room = admit_or_queue_watch,
         .out = get_watch_out,
         .answered = forget_watch,
 };
@@ -177,35 +177,35 @@ void dispatch_gone(const struct connection *connection)
         struct lock_request *pending;
         struct departed_id *ids;
         const struct principal principal = connection_principal(connection);
-        size_t count = connection->waiter_count, asked = 0, known = 0;
+        size_t count = connection->waiter_count, pending_count = 0, id_count = 0;
 
         /* Without a pid, the node cannot find out whether the client's process has died. */
         if (connection->pid == 0)
                 return;
         TAILQ_FOREACH(waiting, &connection->waiting, link)
-                count += waiting->bound != 0 || waiting->wants;
+                count += waiting->bound_id != 0 || waiting->preempt;
         if (count == 0)
                 return;
-        /* Collect two arrays for departed.c. "ids" gets the waiters and sessions that exist already. Their ids are in
-         * connection->waiters, and in the field "bound" of each await. "pending" gets the preempts that have no answer
-         * yet, because each may still create a waiter. The field "wants" has a copy of such a preempt. */
+        /* departed.c gets the waiters and sessions that exist already. It also gets the preempts that have no answer
+         * yet, because each may still create a waiter. */
         ids = alloc_zeroed(count, sizeof(ids[0]));
         pending = alloc_zeroed(count, sizeof(pending[0]));
-        for (; known < connection->waiter_count; known++)
-                ids[known] = (struct departed_id){ .id = connection->waiters[known], .waits = true };
+        for (; id_count < connection->waiter_count; id_count++)
+                ids[id_count] = (struct departed_id){ .id = connection->waiters[id_count], .waits = true };
         TAILQ_FOREACH(waiting, &connection->waiting, link) {
-                if (waiting->wants)
-                        pending[asked++] = *waiting->wants;
-                else if (waiting->bound != 0)
-                        ids[known++] = (struct departed_id){ .id = waiting->bound, .waits = !waiting->of_session };
+                if (waiting->preempt)
+                        pending[pending_count++] = *waiting->preempt;
+                else if (waiting->bound_id != 0)
+                        ids[id_count++] =
+                                (struct departed_id){ .id = waiting->bound_id, .waits = !waiting->is_bound_to_session };
         }
         departed_look(connection->table->departed, &(struct departed_left){
                                                            .pid = connection->pid,
                                                            .principal = &principal,
                                                            .ids = ids,
-                                                           .id_count = known,
+                                                           .id_count = id_count,
                                                            .pending = pending,
-                                                           .pending_count = asked,
+                                                           .pending_count = pending_count,
                                                    });
         free(ids);
         free(pending);

@@ -36,9 +36,9 @@
 #define SCAN_MS 1000
 #define WARNING_INTERVAL_MS 60000
 
-/* While a user is over LIMIT_USER_UNREAD_BYTES, a loop in send_some closes that user's connections one by one. Closing
- * the last one would free the struct user, which the loop still reads. So one connection alone must never reach that
- * limit. */
+/* While a user is over LIMIT_USER_UNREAD_BYTES, a loop in send_and_enforce_limits closes that user's connections one by
+ * one. Closing the last one would free the struct user, which the loop still reads. So one connection alone must never
+ * reach that limit. */
 static_assert(LIMIT_USER_UNREAD_BYTES >= 4 * LIMIT_CONNECTION_UNSENT_BYTES, "a user keeps its last connection");
 
 bool flow_has_capacity(const struct connection *connection)
@@ -181,7 +181,7 @@ void flow_ready(struct connection *connection, uint32_t events)
 
 /* Records that the connection now uses this many bytes for unsent answers, and updates the sums of its user and of the
  * node. */
-static void count_unread(struct connection *connection, size_t bytes)
+static void set_unread_bytes(struct connection *connection, size_t bytes)
 {
         struct user *user = connection->user;
 
@@ -210,17 +210,17 @@ static void disconnect(struct connection *connection)
  * blocked the longest. */
 static struct connection *find_slowest_reader(const struct user *user)
 {
-        struct connection *connection, *laziest = TAILQ_FIRST(&user->unread);
+        struct connection *connection, *slowest = TAILQ_FIRST(&user->unread);
 
         TAILQ_FOREACH(connection, &user->unread, unread_link)
-                if (connection->read_ms < laziest->read_ms)
-                        laziest = connection;
-        return laziest;
+                if (connection->read_ms < slowest->read_ms)
+                        slowest = connection;
+        return slowest;
 }
 
 /* Sends as much as the socket takes. It then enforces the limits for unread answers, so it may close this connection or
  * any other. */
-static void send_some(struct connection *connection)
+static void send_and_enforce_limits(struct connection *connection)
 {
         struct connection_table *table = connection->table;
         const struct user *user = connection->user;
@@ -240,7 +240,7 @@ static void send_some(struct connection *connection)
                 connection->read_ms = table->now; /* the socket was full, so the client must have read */
         stream_shrink(&connection->stream);
         /* The limits are about memory, so the whole buffer counts, and not just the unsent bytes in it. */
-        count_unread(connection, after > 0 ? connection->stream.out.capacity : 0);
+        set_unread_bytes(connection, after > 0 ? connection->stream.out.capacity : 0);
         dispatch_offer_page(connection);
         resume_connection(connection);
         while (user->unread_bytes > LIMIT_USER_UNREAD_BYTES)
@@ -256,7 +256,7 @@ static void send_all(struct connection_table *table)
         while ((connection = TAILQ_FIRST(&table->dirty))) {
                 TAILQ_REMOVE(&table->dirty, connection, dirty_link);
                 connection->dirty = false;
-                send_some(connection);
+                send_and_enforce_limits(connection);
         }
 }
 
@@ -305,7 +305,7 @@ void flow_tick(struct connection_table *table)
 
 void flow_forget(struct connection *connection)
 {
-        count_unread(connection, 0);
+        set_unread_bytes(connection, 0);
         fair_remove(&connection->reader);
         if (connection->dirty)
                 TAILQ_REMOVE(&connection->table->dirty, connection, dirty_link);

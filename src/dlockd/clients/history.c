@@ -46,25 +46,24 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
                 .outcome = event ? WIRE_YES : WIRE_UNKNOWN,
                 .index = replica_applied(daemon->replica),
                 .leader_age_ms = replica_leader_age_ms(daemon->replica),
-                .log_first = event ? event->log_first : 0,
-                .next_after = event ? event->looked_until : 0,
-                .more = event && event->more,
         };
         size_t shown = 0, frame;
 
+        if (!event) {
+                (void)snprintf(page.reason, sizeof(page.reason), "this node cannot read its log; see its journal");
+                wire_write_page_end(out, wire_write_page_begin(out, WIRE_EVENTS, &page));
+                return;
+        }
         /* The page has only entries that this node has applied. A later entry may be uncommitted, and a new leader
          * could still replace it. */
-        while (event && shown < event->entry_count && event->entries[shown]->index <= page.index)
+        while (shown < event->entry_count && event->entries[shown]->index <= page.index)
                 shown++;
         /* If entries were left out, the client gets no more for now. A later request must continue after the applied
          * index, and not where the store stopped, or it would miss those entries. */
-        if (event && shown < event->entry_count) {
-                page.more = false;
-                page.next_after = page.index;
-        }
+        page.more = event->more && shown == event->entry_count;
+        page.next_after = shown == event->entry_count ? event->looked_until : page.index;
+        page.log_first = event->log_first;
         page.count = (uint16_t)shown;
-        if (!event)
-                (void)snprintf(page.reason, sizeof(page.reason), "this node cannot read its log; see its journal");
         frame = wire_write_page_begin(out, WIRE_EVENTS, &page);
         for (size_t i = 0; i < shown; i++) {
                 const struct raft_entry *entry = event->entries[i];
@@ -86,7 +85,7 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
                              request->version >= WIRE_VERSION_HOSTS, row.detail);
                 wire_write_event(out, &row);
         }
-        if (event && request->exact)
+        if (request->exact)
                 write_exact_history(out, event);
         wire_write_page_end(out, frame);
 }

@@ -10,7 +10,7 @@
 #include "lock/rules.h"
 
 /* These tables translate each outcome of the replica into what the client gets: an outcome of the protocol, a cause and
- * a reason. For changes, explain() may then replace parts of the result. In particular, it writes the reasons that
+ * a reason. For changes, refine_result may then replace parts of the result. In particular, it writes the reasons that
  * contain values known only at run time. Some outcomes need no reason, and keep the empty one. */
 static const struct reply changes[] = {
         [LOCK_YES] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
@@ -165,8 +165,8 @@ static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
 
 /* Corrects the result from the table "changes" where it depends on more than the replica's outcome: for example on the
  * type of the request, or on a value in the answer. */
-static void explain(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
-                    struct wire_result *result)
+static void refine_result(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
+                          struct wire_result *result)
 {
         const char *reason = NULL;
 
@@ -258,7 +258,7 @@ void outcome_of_change(const struct daemon *daemon, enum wire_type type, const s
                 ret_result->token = answer->token;
         if (answer->outcome != LOCK_TOO_SOON && answer->outcome != LOCK_DELAYED)
                 ret_result->owner = answer->owner;
-        explain(daemon, type, answer, ret_result);
+        refine_result(daemon, type, answer, ret_result);
 }
 
 void outcome_of_admin(enum admin_outcome outcome, struct wire_result *ret_result)

@@ -60,17 +60,15 @@ struct user *share_most_unread(struct connection_table *table)
 
 /* A local user may have at most half of the node's connections, watches or awaits (connection_internal.h describes the
  * parameters). Root is exempt. So is a remote host, because it may be a proxy through which all remote clients come. */
-bool share_passes_half(const struct connection *connection, size_t count, size_t most)
+bool share_is_over_half(const struct connection *connection, size_t count, size_t most)
 {
         return !principal_is_root(connection->principal.text) && !is_remote(connection) && count > most / 2;
 }
 
 size_t share_percent_used(struct connection_table *table, const char **ret_user)
 {
-        /* "most" is the number of connections of the user who has the most. It only selects *ret_user. "limited" is the
-         * same maximum, but leaves out root and remote hosts, which have no limit of their own. The percentage compares
-         * "limited" with the limit of one user, which is half of the node's connections. */
-        size_t most = 0, limited = 0;
+        /* Root and remote hosts can be named in *ret_user. They have no limit, so the percentage omits them. */
+        size_t most = 0, most_of_limited = 0;
         struct user *user;
 
         *ret_user = "";
@@ -79,7 +77,7 @@ size_t share_percent_used(struct connection_table *table, const char **ret_user)
                         *ret_user = user->name.text;
                 most = MAX(most, user->count);
                 if (principal_is_local(user->name.text) && !principal_is_root(user->name.text))
-                        limited = MAX(limited, user->count);
+                        most_of_limited = MAX(most_of_limited, user->count);
         }
-        return 100 * limited / MAX(table->count_max / 2, (size_t)1);
+        return 100 * most_of_limited / MAX(table->count_max / 2, (size_t)1);
 }

@@ -27,14 +27,14 @@
 /* The task and the result of one thread. The thread sends this struct to the event loop through a socket, so the two
  * share no memory. The field "fd" is a duplicate of fds[1] in struct uid_lookup. The thread needs its own descriptor,
  * because uid_lookup_free may close fds[1] while the thread still runs. */
-struct lookup {
+struct lookup_task {
         int fd;
         uid_t uid;
         struct client_id name;
 };
 
 /* One user in the cache. found_ms is when its last lookup ended. */
-struct known {
+struct cached_user {
         uid_t uid;
         struct client_id name; /* size 0: no lookup has ended yet */
         uint64_t found_ms;
@@ -47,13 +47,13 @@ struct uid_lookup {
         void (*found)(void *context);
         void *context;
         size_t count, threads;
-        struct known users[USERS_MAX];
+        struct cached_user users[USERS_MAX];
 };
 
 /* The main function of a thread. If it finds no valid name, it sends a text such as "uid:1000" instead. */
 static void *look_up(void *context)
 {
-        _cleanup_free_ struct lookup *lookup = context;
+        _cleanup_free_ struct lookup_task *lookup = context;
         struct passwd entry, *found = NULL;
         char buffer[16384];
 
@@ -68,22 +68,22 @@ static void *look_up(void *context)
         return NULL;
 }
 
-static struct known *find_user(const struct uid_lookup *names, uid_t uid)
+static struct cached_user *find_user(const struct uid_lookup *names, uid_t uid)
 {
         for (size_t i = 0; i < names->count; i++)
                 if (names->users[i].uid == uid)
-                        return (struct known *)&names->users[i];
+                        return (struct cached_user *)&names->users[i];
         return NULL;
 }
 
 static void on_found(void *context, _unused_ uint32_t events)
 {
         struct uid_lookup *names = context;
-        struct lookup lookup;
+        struct lookup_task lookup;
 
         while (recv(names->fds[0], &lookup, sizeof(lookup), MSG_DONTWAIT) == sizeof(lookup)) {
                 /* The user is still in the cache, because add_user never replaces a user whose lookup is running. */
-                struct known *known = find_user(names, lookup.uid);
+                struct cached_user *known = find_user(names, lookup.uid);
 
                 known->name = lookup.name;
                 known->found_ms = clock_monotonic_ms();
@@ -117,24 +117,24 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
 
 /* Adds a user to the cache. If the cache is full, the new user replaces the one with the oldest result. A user whose
  * lookup is still running is never replaced. */
-static struct known *add_user(struct uid_lookup *names, uid_t uid)
+static struct cached_user *add_user(struct uid_lookup *names, uid_t uid)
 {
-        struct known *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;
+        struct cached_user *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;
         bool is_full = !place;
 
         static_assert(THREADS_MAX < USERS_MAX, "some user has no lookup");
-        for (struct known *known = names->users; is_full && known < names->users + USERS_MAX; known++)
+        for (struct cached_user *known = names->users; is_full && known < names->users + USERS_MAX; known++)
                 if (!known->is_running && (!place || known->found_ms < place->found_ms))
                         place = known;
         assert(place);
-        *place = (struct known){ .uid = uid };
+        *place = (struct cached_user){ .uid = uid };
         return place;
 }
 
 /* Starts the thread. A failure is not reported, because the caller asks again while it has no name. */
-static void begin_lookup(struct uid_lookup *names, struct known *known)
+static void begin_lookup(struct uid_lookup *names, struct cached_user *known)
 {
-        struct lookup *lookup = alloc_zeroed(1, sizeof(*lookup));
+        struct lookup_task *lookup = alloc_zeroed(1, sizeof(*lookup));
         pthread_t thread;
 
         lookup->uid = known->uid;
@@ -152,7 +152,7 @@ static void begin_lookup(struct uid_lookup *names, struct known *known)
 
 bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name)
 {
-        const struct known *known = find_user(names, uid);
+        const struct cached_user *known = find_user(names, uid);
 
         if (!known || known->name.size == 0 || now >= known->found_ms + FRESH_MS)
                 return false;
@@ -162,7 +162,7 @@ bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, 
 
 bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name)
 {
-        struct known *known;
+        struct cached_user *known;
 
         if (uid_lookup_recall(names, uid, now, ret_name))
                 return true;
