@@ -61,14 +61,14 @@ static bool is_damaged(const struct daemon *daemon, uint64_t node)
 }
 
 /* Returns true if this voter can write entries: it is not absent, and its disk does not hang. */
-static bool writes(const struct daemon *daemon, uint64_t node)
+static bool can_write(const struct daemon *daemon, uint64_t node)
 {
         return reach_absent_ms(daemon->replica, node) == 0 && !progress_is_disk_hung(daemon, node);
 }
 
 bool progress_is_working(const struct daemon *daemon, uint64_t node)
 {
-        return writes(daemon, node) && !is_damaged(daemon, node);
+        return can_write(daemon, node) && !is_damaged(daemon, node);
 }
 
 /* Returns true if some voter's disk hangs, and the voters that can still write are no majority.
@@ -84,7 +84,7 @@ static bool do_hung_disks_take_majority(const struct daemon *daemon)
                 if (configuration->members[i].standing != RAFT_VOTER)
                         continue;
                 hung += progress_is_disk_hung(daemon, configuration->members[i].id);
-                writing += writes(daemon, configuration->members[i].id);
+                writing += can_write(daemon, configuration->members[i].id);
         }
         return hung > 0 && writing <= raft_configuration_voters(configuration) / 2;
 }
@@ -133,24 +133,23 @@ static void log_disks(struct daemon *daemon)
                 diag_notice("no connected node has a hung disk any more");
 }
 
-/* Measures how long the current write has lasted, and makes an idle voter test its disk. The variable "token" is not a
- * fencing token. It is the store's number for its newest finished write. */
+/* Measures how long the current write has lasted, and makes an idle voter test its disk. */
 static void time_disk(struct daemon *daemon, uint64_t step_ms)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         struct node_progress *progress = &daemon->progress;
-        uint64_t token = store_durable_token(daemon->store);
+        uint64_t last_write = store_durable_token(daemon->store);
         bool is_writing = store_is_writing(daemon->store);
 
         /* Postpone the test if real writes are testing the disk anyway: one is running, or one has finished since the
          * last tick. Also postpone it if this node is stopping or has no vote. At the first tick, probe_at is still 0,
          * and gets its first value here. */
-        if (is_writing || token != progress->disk.seen || daemon->stopping ||
+        if (is_writing || last_write != progress->disk.seen || daemon->stopping ||
             !raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || progress->probe_at == 0)
                 progress->probe_at = daemon->now + PROBE_MS;
         if (daemon->now >= progress->probe_at)
                 store_probe(daemon->store);
-        time_stall(&progress->disk, token, is_writing, step_ms);
+        time_stall(&progress->disk, last_write, is_writing, step_ms);
 }
 
 /* Warns if this node knows of newer entries, but applies none. Time without a leader does not count, because members.c

@@ -15,6 +15,7 @@
 #include "base/os/retire_state.h"
 #include "base/path.h"
 #include "dlockd/daemon.h"
+#include "dlockd/join/neighbour.h"
 #include "store/backup.h"
 
 /* Loads the settings of the node with this number, where 0 is dlock-leader. Returns false if that fails, or if it is
@@ -142,13 +143,12 @@ void replaced_tell(const struct replaced *replaced, struct id128 cluster)
  * knows whether that cluster is still needed, so the node is not disabled. */
 static void warn_of_other_cluster(const struct config *config)
 {
-        char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
+        char unit[DAEMON_UNIT_BYTES], command[DAEMON_REOPEN_BYTES];
 
-        (void)daemon_unit(config, "", unit);
         (void)printf(
                 "Beware:   %s belongs to yet another cluster, which clients may use. Unless you need it:\n"
-                "          systemctl disable --now %s.socket %s.socket %s.service\n",
-                unit, unit, daemon_unit(config, "-peer", peer), unit);
+                "          %s\n",
+                daemon_unit(config, "", unit), neighbour_end_command(config, command));
 }
 
 void replaced_end(struct replaced *replaced, struct id128 cluster)

@@ -30,7 +30,7 @@
 enum origin { ORIGIN_UNKNOWN, ORIGIN_OWN, ORIGIN_COPY };
 
 /* Writes the creation time of dlock.db as text. Returns false if the file system does not record that time. */
-static bool find_birth(const char *directory, char text[TEXT_BYTES])
+static bool read_creation_time(const char *directory, char text[TEXT_BYTES])
 {
         struct statx status;
 
@@ -49,18 +49,18 @@ static enum origin find_origin(const char *directory)
         char birth[TEXT_BYTES], known[TEXT_BYTES];
         _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, FILE_NAME), "re");
 
-        if (!file || !fgets(known, sizeof(known), file) || !find_birth(directory, birth))
+        if (!file || !fgets(known, sizeof(known), file) || !read_creation_time(directory, birth))
                 return ORIGIN_UNKNOWN;
         return strcmp(birth, known) == 0 ? ORIGIN_OWN : ORIGIN_COPY;
 }
 
 /* Records the database as this node's own, by writing its creation time into the file "origin". A failure is ignored.
  * The file then stays as it was, and the next start repeats the check. */
-static void write_birth(const struct daemon *daemon)
+static void accept_as_own(const struct daemon *daemon)
 {
         char birth[TEXT_BYTES];
 
-        if (find_birth(daemon->config.directory, birth))
+        if (read_creation_time(daemon->config.directory, birth))
                 (void)file_replace(daemon->config.directory, FILE_NAME, birth, strlen(birth), 0600);
 }
 
@@ -142,7 +142,7 @@ void copy_check_start(struct daemon *daemon)
         if (!daemon->is_copy) {
                 if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)
                         warn_of_all_copies(daemon, true);
-                write_birth(daemon);
+                accept_as_own(daemon);
                 return;
         }
         raft_doubt_log(raft);
@@ -159,17 +159,16 @@ void copy_check_iterate(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         struct raft_acked acked;
-        /* "witness" is the id of the node that remembers an entry that this node has lost, or 0 if there is no such
-         * node. "acked" gets the position of that entry. The name does not mean a voter without clients here. */
-        uint64_t witness = raft_set_back(raft, &acked);
+        /* The node that remembers an entry that this node has lost, or 0. "acked" gets the position of that entry. */
+        uint64_t reporter = raft_set_back(raft, &acked);
 
-        if (witness != 0 && !daemon->is_set_back)
+        if (reporter != 0 && !daemon->is_set_back)
                 diag_explained(
                         DIAG_WARNING, MESSAGE_SET_BACK,
                         "this node was rolled back to a snapshot or an older copy: %s remembers that it had entry "
                         "%" PRIu64 ", which it has lost; it votes only for nodes that have this entry",
-                        daemon_node_name(daemon, witness), acked.index);
-        daemon->is_set_back = witness != 0;
+                        daemon_node_name(daemon, reporter), acked.index);
+        daemon->is_set_back = reporter != 0;
         if (!daemon->is_copy)
                 return;
         /* Once all voters were seen to be copies, remember that. A later call would miss it, because a voter stops
@@ -183,7 +182,7 @@ void copy_check_iterate(struct daemon *daemon)
                 warn_of_all_copies(daemon, raft_role(raft) == RAFT_LEADER);
         else
                 diag_info("the copied database is up to date now");
-        write_birth(daemon);
+        accept_as_own(daemon);
 }
 
 void copy_check_tick(struct daemon *daemon)

@@ -5,7 +5,7 @@
  * the operator can run the command again after an interruption.
  *
  * The command normally runs as root. The steps that use the network or open a database then run in a child process
- * (as_owner), as the "user of the nodes". That is the Unix user "dlock".
+ * (run_as_owner), as the "user of the nodes". That is the Unix user "dlock".
  *
  * Each node of a host has a "number", which selects its systemd unit: N for follower N, or 0 for dlock-leader. */
 #include "dlockd/join/join.h"
@@ -26,6 +26,7 @@
 #include "base/cleanup.h"
 #include "base/os/file.h"
 #include "base/path.h"
+#include "base/text.h"
 #include "config/edit.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/joined.h"
@@ -35,7 +36,7 @@
 
 #define UNFINISHED "joining"
 /* An internal status that is no error: a node of this host is a member already, and its identity has been printed. */
-#define EXIT_MEMBER 2
+#define EXIT_ALREADY_MEMBER 2
 
 /* Prints the reason on stderr, and evaluates to the exit status. */
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
@@ -115,13 +116,13 @@ static int print_neighbour(const struct with_code_answer *entered, struct node_m
         (void)printf("here=yes\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\n", config->name,
                      config->instance, joined_role(reply), address_format(&config->peers, address), entered->member,
                      entered->join);
-        return fflush(stdout) == 0 ? EXIT_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
+        return fflush(stdout) == 0 ? EXIT_ALREADY_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
 }
 
 /* Something on this host already listens on the address that the new node needs. If that is another node, the
  * "neighbour", this function asks the cluster whether the neighbour's key belongs to a member. If so, the host needs no
  * second node, and the function prints the neighbour's identity. */
-static int look_at_neighbour(const struct with_code *options, const struct with_code_answer *entered)
+static int print_neighbour_if_member(const struct with_code *options, const struct with_code_answer *entered)
 {
         char command[DAEMON_REOPEN_BYTES];
         struct with_code_answer answer = { .address = "" };
@@ -159,12 +160,12 @@ static int look_at_neighbour(const struct with_code *options, const struct with_
  * node, neighbour_number_for chooses. */
 static unsigned number_of(const struct join *join, const struct node_message *reply)
 {
+        const char *digits = text_after(reply->name, "follower-");
         uint64_t number;
 
         if (reply->preferred && !reply->witness)
                 return 0;
-        if (strncmp(reply->name, "follower-", 9) == 0 && parse_u64(reply->name + 9, &number) && number >= 1 &&
-            number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
+        if (digits && *digits != '0' && parse_u64(digits, &number) && number >= 1 && number <= CONFIG_INSTANCE_MAX)
                 return (unsigned)number;
         number = neighbour_number_for(join, reply->cluster, reply->name);
         /* neighbour_number_for returns 0 if all numbers are in use. Return the highest number then. state_dir_check
@@ -224,7 +225,7 @@ static bool has_vote(const struct with_code_answer *entered)
 
 /* Asks the cluster to admit the new node, and stores the answer in *entered. If the node's key cannot be used, it makes
  * a new key and asks once more. "former" is the key of the node that the new one replaces, or NULL. Returns an exit
- * status, or EXIT_MEMBER. */
+ * status, or EXIT_ALREADY_MEMBER. */
 static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
 {
         struct with_code options = {
@@ -251,7 +252,7 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                         (void)unlink(PATH_IN(work->directory, "node.key"));
         }
         if (outcome == WITH_CODE_NO_ADDRESS)
-                return look_at_neighbour(&options, entered);
+                return print_neighbour_if_member(&options, entered);
         if (outcome == WITH_CODE_NEW_KEY)
                 return fail("the cluster refuses the key of this node; run this command again");
         return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -358,7 +359,7 @@ int join_become_owner(const char *directory, const struct stat *status)
  * this way, so that hostile data cannot gain root's rights through them. The changes that the child makes to *work are
  * lost. So join_cluster leaves its results in the file "joined", and root reads that file to write the settings. If
  * work->user is NULL, the step runs in this process. */
-static int as_owner(struct work *work, int (*step)(struct work *work))
+static int run_as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
         pid_t child;
@@ -388,7 +389,7 @@ static bool find_joined(struct work *work)
         for (unsigned i = 0; i <= CONFIG_INSTANCE_MAX; i++) {
                 (void)neighbour_settings(work->join, i, &work->place.config, error);
                 if (joined_read(work->place.config.directory, &work->secret, &number) && number == i &&
-                    as_owner(work, check_database) == EXIT_SUCCESS)
+                    run_as_owner(work, check_database) == EXIT_SUCCESS)
                         return true;
         }
         return false;
@@ -457,10 +458,10 @@ static int finish_join(struct work *work)
         if (state_dir_find(work->join, number, &work->place) != EXIT_SUCCESS ||
             write_joined_settings(work, work->directory) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
-        (void)as_owner(work, warn_if_damaged);
+        (void)run_as_owner(work, warn_if_damaged);
         if (state_dir_can_be_renamed(&work->place))
                 return state_dir_rename(&work->place, work->directory);
-        return state_dir_make(&work->place, work->user) == EXIT_SUCCESS ? as_owner(work, fill_place) : EXIT_FAILURE;
+        return state_dir_make(&work->place, work->user) == EXIT_SUCCESS ? run_as_owner(work, fill_place) : EXIT_FAILURE;
 }
 
 /* Joins, unless this host has already joined with this code. In that case it only writes the node's settings again. */
@@ -470,7 +471,7 @@ static int join_once(struct work *work)
 
         if (find_joined(work))
                 return write_joined_settings(work, work->place.config.directory);
-        r = as_owner(work, join_cluster);
+        r = run_as_owner(work, join_cluster);
         return r == EXIT_SUCCESS ? finish_join(work) : r;
 }
 
@@ -486,8 +487,8 @@ int join_run(const struct join *join)
         if (r == EXIT_SUCCESS)
                 r = join_once(&work);
         if (r != EXIT_SUCCESS)
-                return r == EXIT_MEMBER ? EXIT_SUCCESS : r;
-        (void)as_owner(&work, drop_files);
+                return r == EXIT_ALREADY_MEMBER ? EXIT_SUCCESS : r;
+        (void)run_as_owner(&work, drop_files);
         (void)rmdir(work.directory);
         if (fsync(state_fd) < 0)
                 return fail("cannot sync %s: %s", join->state_directory, strerror(errno));

@@ -87,7 +87,7 @@ bool joined_read(const char *directory, const struct digest *code, unsigned *ret
         return true;
 }
 
-bool joined_beside(const char *directory, char ret_found[512])
+bool joined_beside(const char *directory, char ret_found[JOINED_DIRECTORY_BYTES])
 {
         const char *end = strrchr(directory, '/');
         char pattern[CONFIG_PATH_BYTES];
@@ -100,7 +100,8 @@ bool joined_beside(const char *directory, char ret_found[512])
         for (size_t i = 0; i < found.gl_pathc && !is_there; i++) {
                 const char *path = found.gl_pathv[i];
 
-                (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(path) - strlen("/joined")), path);
+                (void)snprintf(ret_found, JOINED_DIRECTORY_BYTES, "%.*s", (int)(strlen(path) - strlen("/joined")),
+                               path);
                 /* When "dlockctl leave" or a similar command retires a node, it renames the node's state directory. The
                  * new name contains ".before-", as in ".before-leave". Skip these directories. */
                 is_there = !strstr(path + (end - directory), ".before-");

@@ -15,6 +15,7 @@
 #include "dlockd/join/with_code.h"
 
 #define JOINED_LINE_BYTES 512
+#define JOINED_DIRECTORY_BYTES 512
 
 /* Writes both files, each atomically. The parameter "code" is the SHA-256 of the secret in the invite code. "number" is
  * N if the node runs as follower N, or 0 if it runs as dlock-leader. Returns 0 or -errno. */
@@ -31,7 +32,7 @@ bool joined_read(const char *directory, const struct digest *code, unsigned *ret
 /* Looks for a node of this host that joined with a code. It searches all directories that have the same parent as
  * "directory". It skips the old directories of nodes that have ended, as after "dlockctl leave". If it finds a node, it
  * returns true, and ret_found gets that node's state directory. */
-bool joined_beside(const char *directory, char ret_found[512]);
+bool joined_beside(const char *directory, char ret_found[JOINED_DIRECTORY_BYTES]);
 /* Prints the file "joined" for dlockctl, without the line for the code. Returns 0 or -errno. */
 int joined_print(const char *directory, FILE *file);
 /* Returns the new node's role: "voter", "witness" or "guest". */

@@ -113,37 +113,35 @@ static bool is_used(const struct join *join, struct id128 cluster, unsigned numb
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES])
 {
         struct config config;
-        bool has_capacity = false;
+        bool has_free_number = false;
 
         memset(ret_followers, 0, FOLLOWERS_BYTES);
         for (unsigned number = 1; number <= 8 * FOLLOWERS_BYTES; number++)
                 if (number > CONFIG_INSTANCE_MAX || is_used(join, cluster, number, &config))
                         ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
                 else
-                        has_capacity = true;
+                        has_free_number = true;
         /* All numbers seem to be in use if the settings give all followers the same directory. The cluster would then
          * refuse the join, and the message would not show the cause. So report all numbers as available. The cluster
          * then proposes a name for the node, and state_dir_check says what is wrong with the directory. */
-        if (!has_capacity)
+        if (!has_free_number)
                 memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
 
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code)
 {
+        bool is_successor_code = invite_code_replaces(code->secret, NULL);
         struct neighbour found;
         struct config config;
         struct tls_key *key;
 
         for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
                 enum neighbour_kind kind = look_at(join, number, &config, &found);
+                bool has_lost_database = kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED;
 
                 if (tls_key_load(PATH_IN(config.directory, "node.key"), &key) < 0)
                         continue;
-                /* The first call, with NULL, tells the kind of the code (neighbour.h). If a damaged node made the code
-                 * for its successor, take the key of that very node, which the second call recognizes. For an ordinary
-                 * code, take the key of the first node whose database is lost or damaged. */
-                if (invite_code_replaces(code->secret, NULL) ? invite_code_replaces(code->secret, tls_key_digest(key))
-                                                             : kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED)
+                if (is_successor_code ? invite_code_replaces(code->secret, tls_key_digest(key)) : has_lost_database)
                         return key;
                 (void)tls_key_free(key);
         }

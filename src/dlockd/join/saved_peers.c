@@ -78,8 +78,10 @@ static void format_file(const struct config_addresses *list, bool bootstrap_now,
         *end = 0;
         if (list->count > 0)
                 end = stpcpy(end, bootstrap_now ? HEAD BOOTSTRAP_NOW "\n" : HEAD);
-        for (size_t i = 0; i < list->count; i++)
-                end = stpcpy(strchr(address_format(&list->items[i], end), 0), "\n");
+        for (size_t i = 0; i < list->count; i++) {
+                end += strlen(address_format(&list->items[i], end));
+                end = stpcpy(end, "\n");
+        }
 }
 
 static void *write_file(void *context)
