@@ -42,10 +42,14 @@ static uint64_t find_since(const struct daemon *daemon, uint64_t node)
         return daemon->now;
 }
 
-static void look_at_members(struct daemon *daemon)
+void absence_tick(struct daemon *daemon)
 {
         const struct raft_configuration *members = replica_members(daemon->replica);
-        struct absences found = { .next_look_ms = daemon->now + LOOK_MS };
+        struct absences found;
+
+        if (daemon->now < daemon->absences.next_look_ms)
+                return;
+        found = (struct absences){ .next_look_ms = daemon->now + LOOK_MS };
 
         /* If this node has had no leader for a long time, it may be the one that is cut off, while the others are fine.
          * The loop is then skipped, so that no member is recorded as absent. */
@@ -61,12 +65,6 @@ static void look_at_members(struct daemon *daemon)
         if (found.count != daemon->absences.count)
                 daemon->calm_at = MAX(daemon->calm_at, daemon->now + LOOK_MS);
         daemon->absences = found;
-}
-
-void absence_tick(struct daemon *daemon)
-{
-        if (daemon->now >= daemon->absences.next_look_ms)
-                look_at_members(daemon);
 }
 
 uint64_t absence_ms(const struct daemon *daemon, uint64_t node)

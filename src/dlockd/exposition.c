@@ -1,3 +1,4 @@
+/* exposition.c - writes metrics in the text format of Prometheus. */
 #include "dlockd/exposition.h"
 
 #include <inttypes.h>

@@ -44,7 +44,7 @@ struct cached_user {
 struct uid_lookup {
         int fds[2]; /* a socket pair: the loop reads from the first, and the threads write to the second */
         struct loop_source *source;
-        void (*found)(void *context);
+        void (*found)(void *context, uint32_t events);
         void *context;
         size_t count, threads;
         struct cached_user users[USERS_MAX];
@@ -76,7 +76,7 @@ static struct cached_user *find_user(const struct uid_lookup *names, uid_t uid)
         return NULL;
 }
 
-static void on_found(void *context, _unused_ uint32_t events)
+static void on_found(void *context, uint32_t events)
 {
         struct uid_lookup *names = context;
         struct lookup_task lookup;
@@ -90,10 +90,10 @@ static void on_found(void *context, _unused_ uint32_t events)
                 known->is_running = false;
                 names->threads--;
         }
-        names->found(names->context);
+        names->found(names->context, events);
 }
 
-struct uid_lookup *uid_lookup_new(struct loop *loop, void (*found)(void *context), void *context)
+struct uid_lookup *uid_lookup_new(struct loop *loop, void (*found)(void *context, uint32_t events), void *context)
 {
         struct uid_lookup *names = alloc_zeroed(1, sizeof(*names));
 

@@ -14,7 +14,7 @@ struct uid_lookup;
 
 /* The event loop calls the callback "found" whenever a lookup has ended. Returns NULL if the socket pair for the
  * threads cannot be set up. */
-struct uid_lookup *uid_lookup_new(struct loop *loop, void (*found)(void *context), void *context);
+struct uid_lookup *uid_lookup_new(struct loop *loop, void (*found)(void *context, uint32_t events), void *context);
 /* Accepts NULL. Returns NULL. It does not wait for running lookups, whose threads end by themselves. */
 struct uid_lookup *uid_lookup_free(struct uid_lookup *names);
 

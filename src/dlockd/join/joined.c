@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "base/os/file.h"
 #include "base/path.h"
+#include "base/text.h"
 #include "config/settings.h"
 
 const char *joined_role(const struct node_message *reply)
@@ -118,7 +119,7 @@ int joined_print(const char *directory, FILE *file)
         if (!lines)
                 return -errno;
         while (fgets(line, sizeof(line), lines))
-                if (strncmp(line, "code=", 5) != 0)
+                if (!text_after(line, "code="))
                         (void)fputs(line, file);
         return fflush(file) == 0 ? 0 : -errno;
 }

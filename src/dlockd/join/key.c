@@ -10,7 +10,6 @@
 #include "base/os/file.h"
 #include "base/path.h"
 #include "base/text.h"
-#include "config/settings.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
 

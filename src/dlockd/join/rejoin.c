@@ -2,10 +2,8 @@
  * from it. See rejoin.h. */
 #include "dlockd/join/rejoin.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/os/file.h"
 #include "base/path.h"
 #include "base/text.h"
@@ -19,12 +17,9 @@
 
 void rejoin_load(struct rejoin *rejoin, const char *directory)
 {
-        _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, REJOIN_FILE), "re");
-
         text_add(rejoin->directory, sizeof(rejoin->directory), "%s", directory);
         /* The last byte is not read. It stays 0, so the address is terminated even if the file is damaged. */
-        if (file)
-                (void)!fread(&rejoin->voter, 1, sizeof(rejoin->voter) - 1, file);
+        (void)file_read(PATH_IN(directory, REJOIN_FILE), &rejoin->voter, sizeof(rejoin->voter) - 1);
 }
 
 /* Returns true if the successor of this node could join through the voter at the address "text". A node that joins
