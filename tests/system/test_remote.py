@@ -108,24 +108,24 @@ def use_https(web1, runner):
     web1.write("/etc/nginx/sites-enabled/shop", SITE)
     web1.run("systemctl start nginx")
     web1.write("/etc/nginx/conf.d/dlock.conf", NGINX)
-    token = type_in(web1, f"umask 077\n{SET_UP}").splitlines()[-1]
+    password = type_in(web1, f"umask 077\n{SET_UP}").splitlines()[-1]
     wait_until(lambda: runner.ok("curl -s https://web1:7443/"), "nginx has reloaded")
-    assert runner.out("curl -s https://web1/") == "shop" and not web1.ok("cat /etc/nginx/dlock.tokens", user="alice")
-    assert json.loads(type_in(runner, f"TOKEN={token}\n{HTTP_CLIENT}", user="alice"))["lock"] == "ci/build"
+    assert runner.out("curl -s https://web1/") == "shop" and not web1.ok("cat /etc/nginx/dlock.passwords", user="alice")
+    assert json.loads(type_in(runner, f"PASSWORD={password}\n{HTTP_CLIENT}", user="alice"))["lock"] == "ci/build"
 
     def curl(words):
         return f"curl -s -o /dev/null -w '%{{http_code}}' {words}"
-    put = f"-u ci:{token} -X PUT https://web1:7443/v1/locks/"
-    get = f"-u ci:{token} https://web1:7443"
-    for words, status in ((put.replace(token, "wrong") + "ci/a", "401"), ("https://web1:7443/v1/locks", "401"), (put + "backup", "403"),
+    put = f"-u ci:{password} -X PUT https://web1:7443/v1/locks/"
+    get = f"-u ci:{password} https://web1:7443"
+    for words, status in ((put.replace(password, "wrong") + "ci/a", "401"), ("https://web1:7443/v1/locks", "401"), (put + "backup", "403"),
                           (put + "ci/a?also=backup", "403"), (put + "ci/a?also=ci/b", "201"), (get + "/v1/locks/backup", "403"),
                           *((get + path, "404") for path in ("/v1/locks", "/v1/jobs", "/v1/events", "/metrics"))):
         assert runner.out(curl(words)) == status, words
-    # A token releases the locks of www-data, but not those of another user of dlock-web.
+    # A password releases the locks of www-data, but not those of another user of dlock-web.
     for user, status in ("www-data", "204"), ("alice", "403"):
         held = json.loads(web1.out(f"curl -s -X PUT http://127.0.0.1:7480/v1/locks/ci/{user}", user=user))["token"]
         assert runner.out(curl(f"-X DELETE {get}/v1/locks/ci/{user}?token={held}")) == status, user
-    terraform = f"TOKEN={token}\n" + HTTP_CLIENT.partition("\n")[2]
+    terraform = f"PASSWORD={password}\n" + HTTP_CLIENT.partition("\n")[2]
     for method, address, name, status in ("LOCK", "LOCK", "a", "200"), ("LOCK", "LOCK", "b", "423"), ("UNLOCK", "UNLOCK", "a", "200"):
         assert runner.out(terraform + curl(f"""-X {method} --json '{{"ID": "{name}"}}' $TF_HTTP_{address}_ADDRESS""")) == status
     # Without the setting, nginx ends a wait after a minute.

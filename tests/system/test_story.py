@@ -297,13 +297,13 @@ def follow_remote(story):
     server, set_up, on_runner = section("dlock-remote", "HTTPS")
     type_in(first, "cd /etc/nginx; cp shop.crt dlock.crt; cp shop.key dlock.key")
     write(first, "/etc/nginx/conf.d/dlock.conf", server)
-    token = type_in(first, set_up).split()[-1]
+    password = type_in(first, set_up).split()[-1]
     lived_in.open_port(first, re.search(r"listen (\d+)", server)[1])
     last.write("/home/alice/web1.crt", first.read("/etc/nginx/dlock.crt"))
 
     def locks_through_https():
         lock = f"ci/{time.monotonic_ns()}"
-        script = f"export TOKEN={token} CURL_CA_BUNDLE=~/web1.crt\n{on_runner.replace('ci/build', lock)}"
+        script = f"export PASSWORD={password} CURL_CA_BUNDLE=~/web1.crt\n{on_runner.replace('ci/build', lock)}"
         return last.ok(script, user="alice") and first.ok(f"dlockctl check --consistent {lock}")
     story.checks["a runner can lock through HTTPS"] = locks_through_https
 

@@ -147,15 +147,15 @@ def test_opentofu_and_terraform_lock_their_states():
 
 
 @contextlib.contextmanager
-def nginx_with_token(web, port):
-    """With the settings of dlock-remote(7), and the token "right"."""
+def nginx_with_password(web, port):
+    """With the settings of dlock-remote(7), and the password "right"."""
     home, (server, *_) = web.directory, section("dlock-remote", "HTTPS")
     server = server.replace("7443", f"127.0.0.1:{port}").replace("/etc/nginx", str(home)).replace("/run/dlock-web/http.sock", str(web.socket))
     paths = "".join(f"{kind}_temp_path {home}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (home / "nginx.conf").write_text(f"daemon off; master_process off; pid {home}/pid; error_log stderr crit; events {{}} "
                                      f"http {{ access_log off; {paths} {server} }}")
     subprocess.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=web1 -addext subjectAltName=IP:127.0.0.1 -keyout dlock.key -out dlock.crt && "
-                   'echo "ci:$(openssl passwd -apr1 right)" >dlock.tokens', shell=True, cwd=home, check=True, capture_output=True)
+                   'echo "ci:$(openssl passwd -apr1 right)" >dlock.passwords', shell=True, cwd=home, check=True, capture_output=True)
 
     def listens():
         with socket.socket() as probe:
@@ -169,16 +169,16 @@ def nginx_with_token(web, port):
 
 
 @needs_terraform
-def test_they_lock_through_nginx_with_tls_and_a_token():
+def test_they_lock_through_nginx_with_tls_and_a_password():
     port = Port()
     exports = section("dlock-remote", "HTTPS")[-1].partition("\n")[2].replace("web1:7443", f"127.0.0.1:{port.number}")
 
-    def follow_guide(project, token):
-        names = subprocess.run(["sh", "-c", f"{exports}env"], env={"TOKEN": token}, capture_output=True, text=True, check=True)
+    def follow_guide(project, password):
+        names = subprocess.run(["sh", "-c", f"{exports}env"], env={"PASSWORD": password}, capture_output=True, text=True, check=True)
         project.environment |= dict(line.split("=", 1) for line in names.stdout.splitlines() if line.startswith("TF_"))
 
     for program in ("tofu", "terraform"):
-        with Cluster(followers=0) as cluster, Web(cluster) as web, States() as states, nginx_with_token(web, port.number):
+        with Cluster(followers=0) as cluster, Web(cluster) as web, States() as states, nginx_with_password(web, port.number):
             project = Project(program, cluster.directory, web, states)
             main = project.directory / "main.tf"
             main.write_text(re.sub(r".*address.*\n", "", main.read_text()))
