@@ -30,49 +30,62 @@ static const char *decode_field(const char *text)
         return field;
 }
 
-/* Returns the ids of the file system's mounts that the process pid can see, such as " 31  58 ". Each id has a space on
- * both sides, so that strstr can find it. A mount belongs to the file system if its device number is system->number.
+/* In the lists of this file, each item has a space on both sides, as in " 31  58 ". */
+static bool list_has(const char *list, const char *item)
+{
+        return strstr(list, phrase(" %s ", item));
+}
+
+/* Returns the ids of the mounts that the process sees, and that have this device number. */
+static char *list_mounts(pid_t pid, dev_t wanted)
+{
+        _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
+        char *ids = "", id[16], number[32];
+
+        while (file && fscanf(file, "%15s %*s %31s %*[^\n]", id, number) == 2)
+                if (strcmp(number, phrase("%u:%u", major(wanted), minor(wanted))) == 0)
+                        phrase_add(&ids, " %s ", id);
+        return ids;
+}
+
+/* Sets system->number and system->mounts from the mounts that this process sees.
  *
- * If the parameter "seen" is NULL, that is all, and the parameter "device" is not used.
- *
- * Otherwise the function also corrects system->number if the disk "device" has a btrfs. Most file systems have the
- * device number of their disk, but the kernel gives a btrfs a number of the form 0:N. So the function looks for a btrfs
- * mount whose source is that disk, and stores the number of that mount in system->number. *seen collects the device
- * numbers whose source has been examined, so that each btrfs is examined only once. */
-static char *list_mounts(struct file_system *system, pid_t pid, const char *device, char **seen)
+ * Most file systems have the device number of their disk. But the kernel gives a btrfs a number of the form 0:N, which
+ * only its mounts show. The list *examined has the number of each btrfs that was compared with the disk already. */
+static void learn_mounts(struct file_system *system, pid_t pid, char **examined)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
         _cleanup_free_ char *line = NULL;
-        char *ids = "";
+        char *ids = "", id[16], number[32];
 
         for (size_t size = 0; file && getline(&line, &size, file) > 0;) {
-                const char *source = seen ? strstr(line, " - btrfs ") : NULL;
-                char id[16], number[32];
+                const char *btrfs = strstr(line, " - btrfs ");
 
                 if (sscanf(line, "%15s %*s %31s", id, number) != 2)
                         continue;
-                if (source && !strstr(*seen, phrase(" %s ", number))) {
-                        if (disk_is_same(device, decode_field(source + strlen(" - btrfs "))))
+                if (btrfs && !list_has(*examined, number)) {
+                        if (disk_is_same(system->device, decode_field(btrfs + strlen(" - btrfs "))))
                                 system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
-                        phrase_add(seen, " %s ", number);
+                        phrase_add(examined, " %s ", number);
                 }
                 if (strcmp(number, phrase("%u:%u", major(system->number), minor(system->number))) == 0)
                         phrase_add(&ids, " %s ", id);
         }
-        return ids;
+        system->mounts = ids;
 }
 
 /* Returns the ids of the other mounts that the process sees below those in the list "ids", at any depth. A file that
- * was opened through one of them keeps it busy, and with it the disk. A mount can be listed before its parent. */
+ * was opened through one of them keeps it busy, and with it the disk. A mount can be listed before its parent, so
+ * the search is repeated until it finds no more. */
 static char *list_mounts_below(pid_t pid, const char *ids)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
         char *all = phrase("%s", ids), id[16], parent[16];
 
-        for (size_t known = 0; file && known < strlen(all) && fseek(file, 0, SEEK_SET) == 0;) {
-                known = strlen(all);
+        for (size_t last_size = 0; file && last_size < strlen(all) && fseek(file, 0, SEEK_SET) == 0;) {
+                last_size = strlen(all);
                 while (fscanf(file, "%15s %15s %*[^\n]", id, parent) == 2)
-                        if (strstr(all, phrase(" %s ", parent)) && !strstr(all, phrase(" %s ", id)))
+                        if (list_has(all, parent) && !list_has(all, id))
                                 phrase_add(&all, " %s ", id);
         }
         return all + strlen(ids);
@@ -124,7 +137,7 @@ static char *list_sockets(dev_t number)
 static bool is_listed_socket(const struct file_system *system, const struct statx *status)
 {
         return system->sockets && S_ISSOCK(status->stx_mode) && status->stx_dev_major == 0 &&
-               strstr(system->sockets, phrase(" %u:%u ", status->stx_dev_minor, (unsigned)status->stx_ino));
+               list_has(system->sockets, phrase("%u:%u", status->stx_dev_minor, (unsigned)status->stx_ino));
 }
 
 /* Returns true if one of the links in /proc that match the pattern leads to a file on the file system, or to a socket
@@ -132,7 +145,7 @@ static bool is_listed_socket(const struct file_system *system, const struct stat
  *
  * A link may lead to a network file system whose server does not answer. So AT_STATX_DONT_SYNC asks only for cached
  * data. */
-static bool has_link(const struct file_system *system, const char *mounts, const char *pattern)
+static bool has_link_into(const struct file_system *system, const char *mounts, const char *pattern)
 {
         _cleanup_(globfree) glob_t links = { 0 };
         struct statx status;
@@ -142,7 +155,7 @@ static bool has_link(const struct file_system *system, const char *mounts, const
                 if (statx(AT_FDCWD, links.gl_pathv[i], AT_STATX_DONT_SYNC, 0, &status) == 0 &&
                     (makedev(status.stx_dev_major, status.stx_dev_minor) == system->number ||
                      is_listed_socket(system, &status) ||
-                     (*mounts && strstr(mounts, phrase(" %u ", (unsigned)status.stx_mnt_id)))))
+                     (*mounts && list_has(mounts, phrase("%u", (unsigned)status.stx_mnt_id)))))
                         return true;
         return false;
 }
@@ -168,31 +181,31 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
 {
         PHRASE_SCOPE;
         _cleanup_(globfree) glob_t threads = { 0 };
-        struct file_system copy = *system;
+        bool is_btrfs = major(system->number) == 0;
         const char *mounts = "";
         char letter;
 
-        /* A major number of 0 means a btrfs (list_mounts). Its subvolumes have other device numbers, so their files are
-         * recognized by the ids of the mounts instead. Take the ids from two processes, system->mounter and pid. The
-         * process pid alone is not enough: after chroot(2), a process does not see the mount that contains its root. */
-        if (major(system->number) == 0 || system->below)
-                mounts = phrase("%s%s", system->mounts, list_mounts(&copy, pid, NULL, NULL));
+        /* The subvolumes of a btrfs have other device numbers, so their files are recognized by the ids of the mounts.
+         * Take the ids from both system->mounter and pid: after chroot(2), a process does not see the mount of its
+         * root. */
+        if (is_btrfs || system->below)
+                mounts = phrase("%s%s", system->mounts, list_mounts(pid, system->number));
         /* A sandbox has copies of the mounts below, with other ids. */
         if (system->below)
                 mounts = phrase("%s%s%s", mounts, system->below, list_mounts_below(pid, mounts));
-        if (has_link(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
+        if (has_link_into(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
                 return true;
         (void)glob(phrase("/proc/%d/task/*", pid), GLOB_NOSORT, NULL, &threads);
         for (size_t i = 0; i < threads.gl_pathc; i++)
                 if (readlink(phrase("%s/exe", threads.gl_pathv[i]), &letter, 1) > 0)
-                        return has_link(system, mounts, phrase("%s/{exe,fd/*}", threads.gl_pathv[i])) ||
+                        return has_link_into(system, mounts, phrase("%s/{exe,fd/*}", threads.gl_pathv[i])) ||
                                has_mapping(system, threads.gl_pathv[i]);
         return false;
 }
 
 /* Returns the next pid from an open /proc, which lists them in ascending order. Returns 0 at the end. It also returns 0
  * as soon as the disk is free, because the rest of the search would only delay the move of the service. */
-static pid_t next_process(DIR *processes, const char *device)
+static pid_t next_pid_while_busy(DIR *processes, const char *device)
 {
         for (const struct dirent *entry; processes && disk_probe(device) != 0 && (entry = readdir(processes));)
                 if (*entry->d_name >= '1' && *entry->d_name <= '9')
@@ -207,54 +220,53 @@ static void close_directory(DIR **directory)
 }
 
 /* Only the mounts of the host count. In a container, all that it has bound from the host may lie below the disk. */
-static void find_mounts_below(struct file_system *system)
+static void learn_submounts_and_sockets(struct file_system *system)
 {
         const char *below = list_mounts_below(1, system->mounts);
 
         system->below = *below ? below : NULL;
+        system->sockets = list_sockets(system->number);
 }
 
 bool file_system_find(const char *device, struct file_system *ret_system)
 {
         _cleanup_(close_directory) DIR *processes = opendir("/proc");
-        struct file_system *system = ret_system;
         struct stat status;
-        char *seen = "";
+        char *examined = "";
 
         if (stat(device, &status) < 0)
                 return false;
-        *system = (struct file_system){ .device = device, .number = status.st_rdev, .mounts = "" };
-        /* Find the first process that sees a mount of the file system. For a btrfs, list_mounts also corrects
-         * system->number on the way. */
+        *ret_system = (struct file_system){ .device = device, .number = status.st_rdev };
+        /* Find the first process that sees a mount of the file system. */
         do {
-                system->mounter = next_process(processes, device);
-                system->mounts = list_mounts(system, system->mounter, device, &seen);
-        } while (system->mounter != 0 && !*system->mounts);
-        system->sockets = list_sockets(system->number);
-        find_mounts_below(system);
+                ret_system->mounter = next_pid_while_busy(processes, device);
+                learn_mounts(ret_system, ret_system->mounter, &examined);
+        } while (ret_system->mounter != 0 && !*ret_system->mounts);
+        learn_submounts_and_sockets(ret_system);
         /* Return false if process 1 runs from this file system, because the caller would then end the processes of the
          * whole host. Normally the root disk never gets here, because disk_of_mount excludes it. But disk_of_mount does
          * not recognize a root disk that systemd knows only as /dev/root. */
-        return !has_link(system, system->mounts, "/proc/1/{root,exe}");
+        return !has_link_into(ret_system, ret_system->mounts, "/proc/1/{root,exe}");
 }
 
 bool file_system_confirm_user(const struct file_system *system, pid_t pid)
 {
-        const char *device = system->device;
-        struct file_system fresh = { .number = major(system->number) != 0 ? system->number : 0 };
-        char *seen = "";
+        bool is_btrfs = major(system->number) == 0;
+        struct file_system fresh = { .device = system->device, .number = is_btrfs ? 0 : system->number };
+        char *examined = "";
 
-        /* The major number is 0 only if list_mounts has found a btrfs. Otherwise system->number is the number of the
-         * block device, which stays valid. */
-        if (major(system->number) != 0 && !system->below)
+        /* The number of a block device stays valid. */
+        if (!is_btrfs && !system->below)
                 return file_system_is_used_by(system, pid);
-        /* list_mounts also sets fresh.number. The mounter may have ended since, so the mounts of the process pid are
-         * tried next. If neither process sees the btrfs, nothing confirms that pid uses it. */
-        fresh.mounts = list_mounts(&fresh, system->mounter, device, &seen);
-        if (!*fresh.mounts && !*list_mounts(&fresh, pid, device, &seen))
-                return false;
-        find_mounts_below(&fresh);
-        fresh.sockets = list_sockets(fresh.number);
+        learn_mounts(&fresh, system->mounter, &examined);
+        /* The mounter may have ended. If pid does not see the file system either, nothing confirms that it uses it. */
+        if (!*fresh.mounts) {
+                learn_mounts(&fresh, pid, &examined);
+                if (!*fresh.mounts)
+                        return false;
+                fresh.mounts = ""; /* this field is for the mounts of the mounter */
+        }
+        learn_submounts_and_sockets(&fresh);
         return file_system_is_used_by(&fresh, pid);
 }
 
@@ -263,7 +275,7 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
         _cleanup_(close_directory) DIR *processes = opendir("/proc");
         pid_t user = 0;
 
-        for (pid_t pid; (pid = next_process(processes, system->device)) != 0;)
+        for (pid_t pid; (pid = next_pid_while_busy(processes, system->device)) != 0;)
                 if (file_system_is_used_by(system, pid)) {
                         visit(pid, data);
                         user = pid;

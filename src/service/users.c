@@ -38,7 +38,7 @@ const char *user_describe(pid_t pid)
 }
 
 /* The result is valid until the next call. */
-static struct user *note_user(struct users *users, pid_t pid)
+static struct user *find_or_add_user(struct users *users, pid_t pid)
 {
         for (size_t i = 0; i < users->count; i++)
                 if (users->all[i].pid == pid)
@@ -52,81 +52,93 @@ static struct user *note_user(struct users *users, pid_t pid)
 }
 
 /* Each process gets SIGTERM at most once, but SIGKILL at each call. Only the first signal of each kind is logged. */
-static void send_signal(struct users *users, pid_t pid, int fd, const char *which)
+static void send_signal(struct users *users, pid_t pid, int pidfd, const char *relation)
 {
-        struct user *user = note_user(users, pid);
+        struct user *user = find_or_add_user(users, pid);
         const char *who = user_describe(pid);
-        bool is_new = user->signal != users->signal;
+        bool is_repeated = user->last_signal == users->signal;
 
-        if ((is_new || users->signal == SIGKILL) && pidfd_send_signal(fd, users->signal, NULL, 0) == 0 && is_new)
+        if (is_repeated && users->signal != SIGKILL)
+                return;
+        user->last_signal = users->signal;
+        if (pidfd_send_signal(pidfd, users->signal, NULL, 0) == 0 && !is_repeated)
                 diag_warning("sent SIG%s to %s, %s kept the disk %s of the service %s busy",
-                             sigabbrev_np(users->signal), who, which, users->system->device, users->service);
-        user->signal = users->signal;
+                             sigabbrev_np(users->signal), who, relation, users->system->device, users->service);
 }
 
-static void signal_descendant(pid_t pid, int fd, void *data)
+static void signal_descendant(pid_t pid, int pidfd, void *users)
 {
-        send_signal(data, pid, fd, "which ran under a dlockctl that");
+        send_signal(users, pid, pidfd, "which ran under a dlockctl that");
 }
 
-struct search {
+struct kill_attempt {
         struct users *users;
-        bool has_found, has_survivor; /* a survivor has had SIGKILL before */
+        bool has_found_process;
+        bool has_survivor; /* a process still exists although it has had SIGKILL before */
 };
 
-static void kill_unless_dlockctl(pid_t pid, int fd, void *data)
+static void kill_unless_dlockctl(pid_t pid, int pidfd, void *data)
 {
-        struct search *search = data;
+        struct kill_attempt *attempt = data;
 
         if (process_is_dlockctl(pid))
                 return;
-        if (note_user(search->users, pid)->signal == SIGKILL)
-                search->has_survivor = true;
-        signal_descendant(pid, fd, search->users);
-        search->has_found = true;
+        attempt->has_found_process = true;
+        if (find_or_add_user(attempt->users, pid)->last_signal == SIGKILL)
+                attempt->has_survivor = true;
+        signal_descendant(pid, pidfd, attempt->users);
 }
 
-/* V23: without dlockctl, its command would go on while the lock expires. So dlockctl lives until the whole command has
- * ended, also the processes that do not use the disk. It adopts the command's orphans, so they are all below it.
- * Returns true if dlockctl may be killed now. */
-static bool kill_command(struct users *users, pid_t dlockctl)
+/* Kills the whole command of a dlockctl, also the processes that do not use the disk. dlockctl adopts the command's
+ * orphans, so they are all below it. Returns the milliseconds since the command was last seen. */
+static uint64_t kill_command(struct users *users, pid_t dlockctl)
 {
-        struct search search = { .users = users };
-        bool may_run = !tree_visit_below(dlockctl, kill_unless_dlockctl, &search) || search.has_found;
-        struct user *user = note_user(users, dlockctl);
+        struct kill_attempt attempt = { .users = users };
+        bool is_complete = tree_visit_below(dlockctl, kill_unless_dlockctl, &attempt);
+        struct user *user = find_or_add_user(users, dlockctl);
         uint64_t now_ms = clock_monotonic_ms();
 
-        if (search.has_survivor || (may_run && ++user->attempts <= ATTEMPTS_MAX) || user->command_ms == 0)
-                user->command_ms = now_ms;
-        return now_ms >= user->command_ms + (users->must_hurry ? CONFIRM_MS : RELEASE_MS);
+        if (attempt.has_survivor || user->command_seen_ms == 0)
+                user->command_seen_ms = now_ms;
+        if (!attempt.has_survivor && (attempt.has_found_process || !is_complete) && user->attempts < ATTEMPTS_MAX) {
+                user->attempts++;
+                user->command_seen_ms = now_ms;
+        }
+        return now_ms - user->command_seen_ms;
 }
 
 /* The pid may belong to another process by now. So this opens a pidfd first, and then checks again that the process
  * uses the disk. Processes of the group get no signal here. The hold unit kills them, because it knows which of them
  * are stop commands that must be allowed to finish (V9). */
-void users_end_one(pid_t pid, void *data)
+void users_signal_one(pid_t pid, void *data)
 {
         PHRASE_SCOPE;
-        _cleanup_close_ int fd = pidfd_open(pid, 0);
+        _cleanup_close_ int pidfd = pidfd_open(pid, 0);
         struct users *users = data;
+        bool command_goes_first;
 
         if (pid == 1 || !file_system_confirm_user(users->system, pid) || group_has(users->group, user_find_unit(pid)))
                 return;
-        if (process_is_dlockctl(pid) && note_user(users, pid)->signal != users->signal) {
-                if (users->signal == SIGKILL && !kill_command(users, pid))
+        /* V23: if dlockctl were killed first, its command would go on while the lock expires. */
+        command_goes_first = process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal;
+        if (command_goes_first && users->signal == SIGKILL) {
+                uint64_t gone_for_ms = kill_command(users, pid);
+
+                if (gone_for_ms < (users->must_hurry ? CONFIRM_MS : RELEASE_MS))
                         return;
-                (void)tree_visit_below(pid, signal_descendant, users);
         }
-        send_signal(users, pid, fd, "which");
+        if (command_goes_first)
+                (void)tree_visit_below(pid, signal_descendant, users);
+        send_signal(users, pid, pidfd, "which");
 }
 
-bool users_end_known(struct users *users)
+bool users_signal_known(struct users *users)
 {
         bool has_users = false;
 
         for (size_t i = 0; i < users->count; i++)
                 if (file_system_is_used_by(users->system, users->all[i].pid)) {
-                        users_end_one(users->all[i].pid, users);
+                        users_signal_one(users->all[i].pid, users);
                         has_users = true;
                 }
         return has_users;

@@ -6,8 +6,8 @@
 
 struct user {
         pid_t pid;
-        int signal;                 /* the last signal that it was sent */
-        uint64_t command_ms;        /* of a dlockctl that must be killed: when its command last ran; else 0 */
+        int last_signal;            /* 0: it has got none */
+        uint64_t command_seen_ms;   /* of a dlockctl that must be killed: when its command last ran; else 0 */
         unsigned attempts;          /* to kill that command */
         char unit[UNIT_NAME_BYTES]; /* "": it is in none */
 };
@@ -28,6 +28,6 @@ const char *user_find_unit(pid_t pid);
 /* Returns a text such as "visitor.service (process 71, bash)". */
 const char *user_describe(pid_t pid);
 /* Signals the process if it uses the disk. "data" is the struct users. */
-void users_end_one(pid_t pid, void *data);
+void users_signal_one(pid_t pid, void *data);
 /* Signals the users that earlier searches have found. Returns true if one of them still uses the disk. */
-bool users_end_known(struct users *users);
+bool users_signal_known(struct users *users);

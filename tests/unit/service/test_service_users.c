@@ -76,10 +76,10 @@ TEST_LOOP(dlockctl_is_killed_only_after_its_whole_command_has_ended, 0, PARENTS)
         }
         ck_assert(read(ends[0], &worker, sizeof(worker)) > 0);
         ended.fd = pidfd_open(worker, 0);
-        users_end_one(dlockctl, &users);
-        ck_assert(poll(&ended, 1, 10000) == 1 && users.all->pid == dlockctl && users.all->signal == 0);
+        users_signal_one(dlockctl, &users);
+        ck_assert(poll(&ended, 1, 10000) == 1 && users.all->pid == dlockctl && users.all->last_signal == 0);
         while (waitpid(dlockctl, NULL, WNOHANG) == 0)
-                users_end_one(dlockctl, &users);
+                users_signal_one(dlockctl, &users);
         free(users.all);
 }
 
@@ -113,7 +113,7 @@ TEST(a_dlockctl_that_keeps_starting_processes_is_killed_all_the_same)
         }
         (void)close(ends[1]);
         while (read(ends[0], &sign, 1) > 0)
-                users_end_one(dlockctl, &users);
+                users_signal_one(dlockctl, &users);
         ck_assert(waitpid(dlockctl, &status, 0) == dlockctl && WTERMSIG(status) == SIGKILL);
         free(users.all);
 }
