@@ -11,12 +11,12 @@
 
 #define UNIT_PREFIX "dlock-ended@"
 #define LOOK_MS 1000
-/* A service that still runs after this time has only lost a child, as cron does. */
+/* If the service keeps running for this time, the signal has only ended one of its children, such as a job of cron. */
 #define SURVIVES_MS 30000
-/* A restart by systemd takes less time, and a crash loop has shorter runs. */
+/* A service that was down is well again when it has run for this time. The runs in a crash loop are shorter. */
 #define STEADY_MS 3000
 
-/* Nobody starts a session again, and a job has its own problems. */
+/* Login sessions are left out, because nobody restarts them. So are dlock's jobs, which report their own failures. */
 static bool is_system_service(const char *unit)
 {
         return unit_is_kind(unit, ".service") && !text_after(unit, "user@") && !text_after(unit, "ssh@") &&
@@ -25,16 +25,18 @@ static bool is_system_service(const char *unit)
 
 void ended_start_units(struct systemd *systemd, const struct users *users)
 {
-        for (const struct user *user = users->all; user < users->all + users->count; user++)
-                if ((user == users->all || strcmp(user->unit, user[-1].unit) != 0) && is_system_service(user->unit) &&
-                    *unit_get(systemd, user->unit, "FragmentPath") &&
+        for (const struct user *user = users->all; user < users->all + users->count; user++) {
+                bool is_repeated = user > users->all && strcmp(user->unit, user[-1].unit) == 0;
+
+                if (!is_repeated && is_system_service(user->unit) && *unit_get(systemd, user->unit, "FragmentPath") &&
                     !unit_get_number(systemd, user->unit, "Transient"))
                         systemd_restart(systemd, phrase(UNIT_PREFIX "%s", user->unit));
+        }
 }
 
 void ended_report(struct systemd *systemd, const char *service)
 {
-        uint64_t begin_ms = clock_monotonic_ms(), end_ms = begin_ms + SURVIVES_MS;
+        uint64_t begin_ms = clock_monotonic_ms(), well_at_ms = begin_ms + SURVIVES_MS;
         char command[TROUBLE_COMMAND_BYTES];
         const struct trouble_report report = {
                 .key = phrase("ended/%s", service),
@@ -53,11 +55,11 @@ void ended_report(struct systemd *systemd, const char *service)
                 /* A short task can run between two looks. */
                 has_run = unit.phase == UNIT_INACTIVE &&
                           unit_get_number(systemd, service, "InactiveExitTimestampMonotonic") / 1000 > begin_ms;
-                if (!systemd->error && (has_run || (runs && clock_monotonic_ms() >= end_ms)))
+                if (!systemd->error && (has_run || (runs && clock_monotonic_ms() >= well_at_ms)))
                         return;
                 if (systemd->error || runs)
                         continue;
-                end_ms = clock_monotonic_ms() + STEADY_MS;
+                well_at_ms = clock_monotonic_ms() + STEADY_MS;
                 trouble_report(report,
                                "%s is down: dlock has ended it, because it kept the disk of a stopped service busy. "
                                "Move its files off that disk and start it. The printed command, on that host, only "

@@ -33,10 +33,7 @@ struct addresses {
 static uint64_t read_deadline_ms(const char *record)
 {
         uint64_t deadline_ms;
-        FILE *file = record_open(record, &deadline_ms);
-
-        if (file)
-                (void)fclose(file);
+        _cleanup_fclose_ _unused_ FILE *file = record_open(record, &deadline_ms);
         return deadline_ms;
 }
 
@@ -95,16 +92,16 @@ static int follow_deadline(const struct floating *floating, uint64_t deadline_ms
 
 static bool follow_all(const struct addresses *addresses, uint64_t deadline_ms)
 {
-        bool done = true;
+        bool succeeded = true;
 
         for (size_t i = 0; i < addresses->count; i++) {
                 int r = follow_deadline(addresses->all + i, deadline_ms);
 
                 if (r < 0)
                         diag_error("cannot change the address %s: %s", addresses->all[i].text, strerror(-r));
-                done = done && r == 0;
+                succeeded = succeeded && r == 0;
         }
-        return done;
+        return succeeded;
 }
 
 /* Keeps the addresses until a signal stops the program, and then returns true. After a failure, it logs the reason and
@@ -113,8 +110,8 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
 {
         const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
         _cleanup_close_ int watch = interface_watch();
-        /* The deadline from which the current lifetimes were computed. It is UINT64_MAX before the first pass. */
-        uint64_t followed_ms = UINT64_MAX;
+        uint64_t followed_ms = 0; /* the deadline from which the current lifetimes were computed */
+        bool is_ready = false;
         sigset_t stop;
 
         if (watch < 0) {
@@ -134,19 +131,21 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
                         deadline_ms = 0;
                 /* The addresses are set again in three cases: an address of this host was deleted, the deadline has
                  * changed, or the last lifetime is due. */
-                if (!interface_lost_address(watch) && deadline_ms == followed_ms && !is_last_lifetime_due(deadline_ms))
+                if (!interface_lost_address(watch) && is_ready && deadline_ms == followed_ms &&
+                    !is_last_lifetime_due(deadline_ms))
                         continue;
                 /* If the lease is still valid, but the first lifetime would be 0, fail. Otherwise this unit would
                  * report that it is ready, and the service would start without its address. A deadline of 0 is no
                  * failure of this unit: it means that the host has no valid lease, and so must not have the address. */
-                if (followed_ms == UINT64_MAX && deadline_ms != 0 && lifetime_until(deadline_ms) == 0) {
+                if (!is_ready && deadline_ms != 0 && lifetime_until(deadline_ms) == 0) {
                         diag_error("the lease ends too soon for an address: expected a --ttl of 4s or more");
                         return false;
                 }
                 if (!follow_all(addresses, deadline_ms))
                         return false;
-                if (followed_ms == UINT64_MAX)
+                if (!is_ready)
                         (void)sd_notify(0, "READY=1");
+                is_ready = true;
                 followed_ms = deadline_ms;
         } while (sigtimedwait(&stop, NULL, &pause) < 0);
         return true;
@@ -156,7 +155,7 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
  * the program only deletes the addresses. */
 int main(int argc, char **argv)
 {
-        bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0, done = true;
+        bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0, succeeded = true;
         struct addresses addresses = { 0 };
 
         if (argc < 3 || argc > 2 + FLOATING_MAX) {
@@ -177,7 +176,7 @@ int main(int argc, char **argv)
                 }
         }
         if (!only_deletes)
-                done = keep_addresses(&addresses, argv[1]);
+                succeeded = keep_addresses(&addresses, argv[1]);
         /* The deadline 0 deletes the addresses. That is done even if keep_addresses has failed. */
-        return follow_all(&addresses, 0) && done ? EXIT_SUCCESS : EXIT_FAILURE;
+        return follow_all(&addresses, 0) && succeeded ? EXIT_SUCCESS : EXIT_FAILURE;
 }

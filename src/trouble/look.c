@@ -70,12 +70,11 @@ static void read_report(const char *path, struct bytes *list)
 void trouble_look_at_reports(struct bytes *list)
 {
         char pattern[PATH_MAX] = "";
-        glob_t files = {};
+        _cleanup_(globfree) glob_t files = {};
 
         if (glob(text_add(pattern, sizeof(pattern), "%s/*/*", trouble_directory()), 0, NULL, &files) == 0)
                 for (size_t i = 0; i < files.gl_pathc; i++)
                         read_report(files.gl_pathv[i], list);
-        globfree(&files);
 }
 
 /* --- units --- */
@@ -213,10 +212,11 @@ static void judge_socket(struct systemd *systemd, const char *unit, struct bytes
         /* The unit may have stopped since it was listed, which also removes its file. So if the file is gone, check
          * that the unit is still active, and then check the file again. */
         FOREACH_LINE(path, addresses)
-                if (!*words && is_socket_gone(path) && unit_has(systemd, unit, "ActiveState", "active") &&
-                    is_socket_gone(path))
+                if (is_socket_gone(path) && unit_has(systemd, unit, "ActiveState", "active") && is_socket_gone(path)) {
                         put_unit(systemd, unit, NULL, text_add(words, sizeof(words), "is active, but %s is gone", path),
                                  list);
+                        return;
+                }
 }
 
 void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)

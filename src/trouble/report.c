@@ -77,8 +77,7 @@ static void write_file(struct entry *entry)
             (fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK }) < 0 || file_write(fd, text.data, text.size) < 0 ||
              fchmod(fd, 0644) < 0 || rename(unfinished, path) < 0)) {
                 (void)unlink(unfinished);
-                (void)close(fd);
-                fd = -1;
+                (void)close(TAKE_FD(fd));
         }
         cleanup_close(&entry->fd);
         entry->fd = fd;
