@@ -105,61 +105,70 @@ static int set_operand(struct dlock *dlock, const struct dlock_request *asked, s
         return 0;
 }
 
-/* True if the operation uses asked->token. For a release and a check, the token is optional. */
-static bool takes_token(enum dlock_operation operation)
+/* Checks and copies the session, the time to live and the lock-delay. */
+static int set_lease(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
-        return operation == DLOCK_OP_RELEASE || operation == DLOCK_OP_CHECK ||
-               operation_has(operation, OPERATION_NEEDS_TOKEN);
-}
+        bool is_preempt = asked->operation == DLOCK_OP_PREEMPT, is_open = asked->operation == DLOCK_OP_OPEN;
+        bool needs_session = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;
+        uint32_t ttl_ms = is_preempt || is_open || asked->operation == DLOCK_OP_RENEW ? asked->ttl_ms : 0;
 
-/* Checks and copies the fields for the session, the lease, the slots and the wait. It ignores the fields that the
- * operation does not use. */
-static int set_session(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
-{
-        /* about_one: the operation acts on one existing session. lives: the operation can have a time to live. */
-        bool about_one = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;
-        bool lives = asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_PREEMPT ||
-                     asked->operation == DLOCK_OP_RENEW;
-        uint32_t ttl_ms = lives ? asked->ttl_ms : 0;
+        request->ttl_ms = ttl_ms;
+        request->session = is_preempt || needs_session ? asked->session : 0;
+        request->delay_ms = is_preempt || is_open ? asked->lock_delay_ms : 0;
 
-        if (about_one && asked->session == 0)
+        if (needs_session && asked->session == 0)
                 return set_error(dlock, -EINVAL, "missing session: expected the session's id, or the token of a lease");
-        if (asked->operation == DLOCK_OP_PREEMPT && asked->session != 0 && ttl_ms != 0)
+        if (is_preempt && asked->session != 0 && ttl_ms != 0)
                 return set_error(dlock, -EINVAL, "conflicting session and time to live: expected only one of them");
-        if ((asked->operation == DLOCK_OP_OPEN || ttl_ms != 0) && (ttl_ms < DLOCK_TTL_MIN || ttl_ms > DLOCK_TTL_MAX))
+        if ((is_open || ttl_ms != 0) && (ttl_ms < DLOCK_TTL_MIN || ttl_ms > DLOCK_TTL_MAX))
                 return set_error(dlock, -EINVAL, "invalid time to live: expected %d ms to 24 hours", DLOCK_TTL_MIN);
-        /* The lock-delay is set when a session or lease begins. A renewal has a time to live, but no lock-delay. */
-        request->delay_ms = lives && asked->operation != DLOCK_OP_RENEW ? asked->lock_delay_ms : 0;
         if (request->delay_ms > DLOCK_LOCK_DELAY_MAX)
                 return set_error(dlock, -EINVAL, "invalid lock-delay: expected up to %d min",
                                  DLOCK_LOCK_DELAY_MAX / 60000);
         if (request->delay_ms != 0 && ttl_ms == 0)
                 return set_error(dlock, -EINVAL, "lock-delay without a lease: expected a time to live for it");
-        /* A lock with one slot is an exclusive lock, which the protocol writes as 0 slots. */
-        request->slots = asked->operation == DLOCK_OP_PREEMPT && asked->slots != 1 ? (uint16_t)asked->slots : 0;
-        if (asked->operation == DLOCK_OP_PREEMPT && asked->slots > DLOCK_SLOTS_MAX && asked->slots != DLOCK_SHARED)
-                return set_error(dlock, -EINVAL, "invalid slots: expected 1 to %d, or DLOCK_SHARED", DLOCK_SLOTS_MAX);
-        if (operation_has(asked->operation, OPERATION_NEEDS_TOKEN) && asked->token == 0)
-                return set_error(dlock, -EINVAL, "missing token: expected the token of the hold, from its grant");
+        return 0;
+}
+
+static int set_slots_and_wait(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
         request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
         request->wait = request->wait_ms > 0;
         /* A wait so long that the sum could overflow, such as an endless one, gets no deadline. */
         request->wait_until = request->wait_ms < UINT64_MAX / 2 ? clock_boottime_ms() + request->wait_ms : UINT64_MAX;
+        if (asked->operation != DLOCK_OP_PREEMPT)
+                return 0;
+
+        if (asked->slots > DLOCK_SLOTS_MAX && asked->slots != DLOCK_SHARED)
+                return set_error(dlock, -EINVAL, "invalid slots: expected 1 to %d, or DLOCK_SHARED", DLOCK_SLOTS_MAX);
+        /* A lock with one slot is an exclusive lock, which the protocol writes as 0 slots. */
+        request->slots = asked->slots == 1 ? 0 : (uint16_t)asked->slots;
+
         /* A preempt needs a lease if it waits or has "consistent" set, so that the lock does not stay held if the
          * caller dies before it gets the answer. If the caller has asked for neither a lease nor a session, the library
-         * adds a temporary lease, and sets request->keeps. After the grant, it then sends a KEEP, which turns the lease
-         * into a hold without a time limit. */
-        request->keeps = asked->operation == DLOCK_OP_PREEMPT && (request->wait_ms > 0 || asked->consistent) &&
-                         ttl_ms == 0 && asked->session == 0;
+         * adds a temporary lease. After the grant it sends a KEEP, which turns that lease into a hold without a time
+         * limit. */
+        request->keeps = (request->wait || asked->consistent) && asked->ttl_ms == 0 && asked->session == 0;
         if (request->keeps)
-                ttl_ms = WAIT_TTL_MS;
-        request->session = about_one || asked->operation == DLOCK_OP_PREEMPT ? asked->session : 0;
-        request->ttl_ms = ttl_ms;
+                request->ttl_ms = WAIT_TTL_MS;
         return 0;
 }
 
-/* Checks and copies the time of a fixed lease. Call it after set_session and request_set_period, because it checks that
- * their fields fit a fixed lease. */
+static int set_token(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        bool is_required = operation_has(asked->operation, OPERATION_NEEDS_TOKEN);
+
+        if (is_required && asked->token == 0)
+                return set_error(dlock, -EINVAL, "missing token: expected the token of the hold, from its grant");
+        if (is_required || asked->operation == DLOCK_OP_RELEASE || asked->operation == DLOCK_OP_CHECK)
+                request->token = asked->token;
+        /* For a release without a token, the library first finds the token with a consistent check. */
+        request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
+        request->consistent = asked->consistent || request->finding;
+        return 0;
+}
+
+/* Checks and copies the time of a fixed lease, and checks that the fields of the earlier steps fit such a lease. */
 static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         if (asked->operation != DLOCK_OP_EXTEND && (asked->operation != DLOCK_OP_PREEMPT || asked->fixed_ms == 0))
@@ -168,8 +177,8 @@ static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, str
                 return set_error(dlock, -EINVAL, "invalid time of a fixed lease: expected 1 ms to 40 days, or never");
         request->fixed = true;
         request->only_longer = asked->operation == DLOCK_OP_EXTEND && asked->only_longer;
-        /* set_session may have added a temporary lease. The fixed lease takes its place, so no KEEP follows the grant.
-         * The protocol sends the time of a fixed lease in ttl_ms. */
+        /* The fixed lease replaces a temporary one, so no KEEP follows the grant. The protocol sends its time in
+         * ttl_ms. */
         request->keeps = false;
         request->ttl_ms = asked->fixed_ms == DLOCK_FIXED_NEVER ? FIXED_NEVER : (uint32_t)asked->fixed_ms;
         if (asked->ttl_ms != 0 || !lock_fields_agree(&request->fields))
@@ -243,32 +252,15 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
         return 0;
 }
 
-int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+/* Checks and copies the fields that choose the rows of an answer. */
+static int set_row_selection(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
-        /* The limit of a list may include the flag DLOCK_LIST_WAITED, which asks only for locks that have waiters. A
-         * limit of 0 means a full page. */
-        uint32_t waited = asked->operation == DLOCK_OP_LIST ? asked->limit & DLOCK_LIST_WAITED : 0;
-        uint32_t limit = asked->limit > waited ? asked->limit - waited : DLOCK_PAGE_MAX;
-        int r;
+        bool only_waited = asked->operation == DLOCK_OP_LIST && (asked->limit & DLOCK_LIST_WAITED);
+        uint32_t limit = only_waited ? asked->limit - DLOCK_LIST_WAITED : asked->limit;
 
-        r = set_operand(dlock, asked, request);
-        if (r == 0)
-                r = set_session(dlock, asked, request);
-        if (r == 0)
-                r = request_set_period(dlock, asked, request);
-        if (r == 0)
-                r = set_fixed(dlock, asked, request);
-        if (r == 0)
-                r = set_extra_locks(dlock, asked, request);
-        if (r < 0)
-                return r;
         if (limit > DLOCK_PAGE_MAX)
                 return set_error(dlock, -EINVAL, "invalid limit: expected 1 to %d rows", DLOCK_PAGE_MAX);
-        if (asked->backup == 0 && asked->offset != 0)
-                return set_error(dlock, -EINVAL, "invalid offset: expected 0 for a new backup");
-        if (asked->timeout_ms > LIMIT_DEADLINE_MS)
-                return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
-        request->operation = asked->operation;
+        request->limit = (uint16_t)(limit ? limit : DLOCK_PAGE_MAX);
         request->after_index = asked->after_index;
         /* DLOCK_OP_LAST_GRANT is sent as a show with a special value in after_token. */
         request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT : asked->after_token;
@@ -277,23 +269,42 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
          * with the next lock. UINT64_MAX achieves that, because no token is above it. */
         if (asked->operation == DLOCK_OP_LIST && asked->after_token == 0)
                 request->after_token = UINT64_MAX;
-        request->limit = (uint16_t)limit;
-        /* For a release without a token, the library first finds the token with a consistent check. */
-        request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
-        request->consistent = asked->consistent || request->finding;
-        /* Two operations use request->exact for a flag of their own. In a list, it stands for DLOCK_LIST_WAITED. In
-         * DLOCK_OP_JOBS, it stands for asked->with_schedules, and is set further down. */
-        request->exact = asked->operation == DLOCK_OP_LIST ? waited != 0 : asked->exact;
-        request->token = takes_token(asked->operation) ? asked->token : 0;
+
+        /* The protocol has one flag, "exact", whose meaning depends on the operation. */
+        if (asked->operation == DLOCK_OP_LIST)
+                request->exact = only_waited;
+        else
+                request->exact = asked->operation == DLOCK_OP_JOBS ? asked->with_schedules : asked->exact;
+        return 0;
+}
+
+/* Each step may rely on the fields that the steps before it have set. */
+static int (*const steps[])(struct dlock *dlock, const struct dlock_request *asked, struct request *request) = {
+        set_operand,        set_lease, set_slots_and_wait, set_token,
+        request_set_period, set_fixed, set_extra_locks,    set_row_selection,
+};
+
+int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < ARRAY_SIZE(steps); i++)
+                r = steps[i](dlock, asked, request);
+        if (r < 0)
+                return r;
+        if (asked->backup == 0 && asked->offset != 0)
+                return set_error(dlock, -EINVAL, "invalid offset: expected 0 for a new backup");
+        if (asked->timeout_ms > LIMIT_DEADLINE_MS)
+                return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
+
+        request->operation = asked->operation;
         request->now = asked->now;
         request->backup = asked->backup;
         request->offset = asked->offset;
         request->timeout_ms = asked->timeout_ms ? asked->timeout_ms : dlock->timeout_ms;
-        if (asked->operation == DLOCK_OP_INVITE && set_invite(dlock, asked, request) < 0)
-                return -EINVAL;
-        if (asked->operation == DLOCK_OP_JOBS)
-                request->exact = asked->with_schedules != 0;
-        if (asked->operation == DLOCK_OP_DUE)
+        if (asked->operation == DLOCK_OP_INVITE)
+                r = set_invite(dlock, asked, request);
+        else if (asked->operation == DLOCK_OP_DUE)
                 r = request_set_due(dlock, asked, request);
         else if (operation_has(asked->operation, OPERATION_NAMES_HOLDER | OPERATION_HAS_STATE))
                 r = holder_describe(dlock, asked, request);
