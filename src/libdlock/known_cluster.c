@@ -53,8 +53,7 @@ static const char *format_address(const struct address *address, char text[KEY_B
         bool is_local;
 
         simplify_path(simple.host);
-        is_local = strncmp(simple.host, SERVERS_DIRECTORY "/", strlen(SERVERS_DIRECTORY "/")) == 0 &&
-                   servers_is_usual_socket(simple.host);
+        is_local = text_after(simple.host, SERVERS_DIRECTORY "/") && servers_is_usual_socket(simple.host);
         if (*simple.host && !is_local)
                 return address_format(&simple, text);
         (void)snprintf(text, KEY_BYTES, "local");

@@ -274,7 +274,7 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
 {
         enum tunnel_failure failure = TUNNEL_DOWN;
         int status = SIGKILL;
-        bool is_wrong;
+        bool lacks_relay;
 
         (void)shutdown(socket, SHUT_RDWR);
         /* If somebody has stopped dlock-tunnel, waitpid would wait for ever, so let it continue. __WCLONE is needed to
@@ -282,19 +282,19 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
         (void)kill(tunnel->pid, SIGCONT);
         while (waitpid(tunnel->pid, &status, (int)__WCLONE) < 0 && errno == EINTR) {
         }
-        /* is_wrong means that the login worked, but did not run "dlockctl relay". Perhaps the shell did not find
+        /* The login may have worked without running "dlockctl relay". Perhaps the shell did not find
          * dlockctl, dlockctl is too old, or sshd forces another command.
          *
          * ssh passes on the exit status of the remote command. Two kinds of status have another explanation. The relay
          * exits with RELAY_EXIT_NO_NODE if its node is gone. A status from 128 up comes from a signal or from ssh
-         * itself. Any status but these sets is_wrong, even 0. */
-        is_wrong = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
-        (void)strcpy(problem, is_wrong ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
+         * itself. Any status but these sets lacks_relay, even 0. */
+        lacks_relay = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
+        (void)strcpy(problem, lacks_relay ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
         /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host.
          * dlock-tunnel exits with 128 + SIGKILL if ssh was killed. */
         if (WIFEXITED(status) && WEXITSTATUS(status) != 0 && WEXITSTATUS(status) != 128 + SIGKILL)
                 failure = read_problem(tunnel->errors, problem);
         (void)close(tunnel->errors);
         *tunnel = (struct tunnel){ 0 };
-        return is_wrong ? TUNNEL_REFUSED : failure;
+        return lacks_relay ? TUNNEL_REFUSED : failure;
 }
