@@ -11,13 +11,8 @@
 
 #define GROUP "dlock-redis"
 
-/* The database is read for each connection, so adduser needs no restart of any program. */
-static bool is_member(const struct passwd *user)
+static bool is_member(const struct passwd *user, const struct group *group)
 {
-        const struct group *group = getgrnam(GROUP);
-
-        if (!group)
-                return false;
         for (char **name = group->gr_mem; *name; name++)
                 if (strcmp(*name, user->pw_name) == 0)
                         return true;
@@ -25,14 +20,13 @@ static bool is_member(const struct passwd *user)
 }
 
 /* A dynamic user or a container has the group without a line in the database. Only a Unix socket shows that. */
-static bool has_group(int fd)
+static bool process_has_group(int fd, const struct group *group)
 {
         static gid_t others[NGROUPS_MAX];
-        const struct group *group = getgrnam(GROUP);
         struct ucred peer;
         socklen_t size = sizeof(others), peer_size = sizeof(peer);
 
-        if (!group || getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, others, &size) < 0)
+        if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, others, &size) < 0)
                 return false;
         for (size_t i = 0; i < size / sizeof(*others); i++)
                 if (others[i] == group->gr_gid)
@@ -43,6 +37,7 @@ static bool has_group(int fd)
 bool access_allows(int fd, char *refusal, size_t refusal_size)
 {
         const struct passwd *user;
+        const struct group *group;
         uid_t uid;
 
         if (owner_of_peer(fd, &uid) != OWNER_LOCAL) {
@@ -52,7 +47,9 @@ bool access_allows(int fd, char *refusal, size_t refusal_size)
         if (uid == 0 || uid == geteuid())
                 return true;
         user = getpwuid(uid);
-        if ((user && is_member(user)) || has_group(fd))
+        /* The database is read for each connection, so adduser needs no restart of any program. */
+        group = getgrnam(GROUP);
+        if (group && ((user && is_member(user, group)) || process_has_group(fd, group)))
                 return true;
         if (user)
                 (void)snprintf(refusal, refusal_size,

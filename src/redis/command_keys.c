@@ -117,34 +117,40 @@ static bool has_value(const struct key *key, struct word value)
         return key->exists && key->value.size == value.size && memcmp(key->value.data, value.data, value.size) == 0;
 }
 
+/* SET KEY VALUE [NX | XX | IFEQ EXPECTED] [EX SECONDS | PX MILLISECONDS] */
 void command_set(struct call *call)
 {
         const struct words *words = call->words;
         struct key *key = get_key(call, 1);
-        bool if_free = false, if_held = false;
+        enum { ALWAYS, IF_FREE, IF_HELD, IF_EQUAL } condition = ALWAYS;
         int64_t left_ms = KEY_NEVER, unit_ms = 0;
-        size_t time = 0, expected = 0;
+        size_t time_at = 0, expected_at = 0;
 
         for (size_t i = 3; i < words->count; i++) {
-                const int64_t unit = word_is(words->at[i], "ex") ? 1000 : word_is(words->at[i], "px");
+                const bool has_operand = i + 1 < words->count;
 
-                if (word_is(words->at[i], "nx") && !if_held && !expected) {
-                        if_free = true;
-                } else if (word_is(words->at[i], "xx") && !if_free && !expected) {
-                        if_held = true;
-                } else if (word_is(words->at[i], "ifeq") && !if_free && !if_held && !expected && i + 1 < words->count) {
-                        expected = ++i;
-                } else if (unit != 0 && (time == 0 || unit == unit_ms) && i + 1 < words->count) {
-                        unit_ms = unit;
-                        time = ++i;
+                if (word_is(words->at[i], "nx") && (condition == ALWAYS || condition == IF_FREE)) {
+                        condition = IF_FREE;
+                } else if (word_is(words->at[i], "xx") && (condition == ALWAYS || condition == IF_HELD)) {
+                        condition = IF_HELD;
+                } else if (word_is(words->at[i], "ifeq") && condition == ALWAYS && has_operand) {
+                        condition = IF_EQUAL;
+                        expected_at = ++i;
+                } else if (word_is(words->at[i], "ex") && unit_ms != 1 && has_operand) {
+                        unit_ms = 1000;
+                        time_at = ++i;
+                } else if (word_is(words->at[i], "px") && unit_ms != 1000 && has_operand) {
+                        unit_ms = 1;
+                        time_at = ++i;
                 } else {
                         reply_fail(call->reply, ERROR_SYNTAX);
                         return;
                 }
         }
-        if (time != 0 && !read_time(call, time, unit_ms, false, &left_ms))
+        if (time_at != 0 && !read_time(call, time_at, unit_ms, false, &left_ms))
                 return;
-        if ((key->exists ? if_free : if_held) || (expected && !has_value(key, words->at[expected])))
+        if ((condition == IF_FREE && key->exists) || (condition == IF_HELD && !key->exists) ||
+            (condition == IF_EQUAL && !has_value(key, words->at[expected_at])))
                 reply_nil(call->reply);
         else if (set_value(call, key, 2, left_ms))
                 reply_ok(call->reply);
