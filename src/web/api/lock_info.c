@@ -1,10 +1,11 @@
 #include "web/api/lock_info.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/name.h"
+#include "base/phrase.h"
+#include "report/json.h"
 #include "web/http/body.h"
 
 /* The fields in the note, by importance. Created is the time of the grant, and Path is the name of the state. */
@@ -49,19 +50,16 @@ struct json_object *lock_info_read(const struct dlock_row *row, const char *stat
         _cleanup_json_ struct json_object *note = json_tokener_parse(row->note);
         struct json_object *info = json_object_new_object();
         time_t since = (time_t)(row->since_wall_ms / 1000);
-        char created[32], token[24];
+        char created[32];
         struct tm fields_of_time;
+        PHRASE_SCOPE;
 
         for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
                 json_object_object_add(info, fields[i], json_object_new_string(text_of(note, fields[i])));
-        if (!*text_of(info, "ID")) {
-                (void)snprintf(token, sizeof(token), "%llu", (unsigned long long)row->token);
-                json_object_object_add(info, "ID", json_object_new_string(token));
-        }
+        if (!*text_of(info, "ID"))
+                JSON_ADD(info, JSON_STRING("ID", phrase("%llu", (unsigned long long)row->token)));
         if (!*text_of(info, "Who"))
-                json_object_object_add(info, "Who", json_object_new_string(row->owner));
+                JSON_ADD(info, JSON_STRING("Who", row->owner));
         (void)strftime(created, sizeof(created), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&since, &fields_of_time));
-        json_object_object_add(info, "Created", json_object_new_string(created));
-        json_object_object_add(info, "Path", json_object_new_string(state));
-        return info;
+        return JSON_ADD(info, JSON_STRING("Created", created), JSON_STRING("Path", state));
 }

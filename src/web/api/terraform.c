@@ -16,7 +16,7 @@
 
 #define HOLDER "terraform"
 #define PREFIX "terraform/"
-/* Of the lease: longer than a request takes. */
+/* The time to live of that lease. It is longer than a request takes. */
 #define TTL_MS 30000
 
 /* NULL: the body is no lock info, and the request is answered. */
@@ -116,7 +116,7 @@ static void on_kept(const struct dlock_answer *kept, void *context)
 {
         struct holding *holding = context;
 
-        if (holding_has_left(holding)) {
+        if (holding_detach_if_left(holding)) {
                 holding_undo(holding, holding->token);
         } else if (kept->outcome == DLOCK_YES) {
                 send_answer(holding, 200, NULL);
@@ -136,7 +136,7 @@ static void keep_lock(struct holding *holding, uint64_t token)
         holding_ask(holding, holding->client, &question, on_kept);
 }
 
-/* If the lock is its own, the answer to an earlier request was lost. */
+/* The preempt was refused. If this client holds the lock itself, the answer to its earlier request was lost. */
 static void on_holder(const struct dlock_answer *holder, void *context)
 {
         struct holding *holding = context;
@@ -145,11 +145,11 @@ static void on_holder(const struct dlock_answer *holder, void *context)
         if (row && client_id_is_of_user(cluster_machine(), holding->uid, row->owner) &&
             lock_info_is_same(holding->note, row->note)) {
                 (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
-                if (holding_has_left(holding))
+                if (holding_detach_if_left(holding))
                         holding_undo(holding, row->token);
                 else
                         keep_lock(holding, row->token);
-        } else if (holding_has_left(holding)) {
+        } else if (holding_detach_if_left(holding)) {
                 holding_free(holding);
         } else if (row) {
                 send_answer(holding, 423, row);
