@@ -26,7 +26,6 @@ static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, s
                       bool (*is_good)(const char *text))
 {
         char item[ITEM_BYTES];
-        size_t count = 0;
 
         *ret_count = 0;
         if (strcasecmp(value, "none") == 0)
@@ -34,12 +33,11 @@ static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, s
         while (ini_list_next(&value, item, sizeof(item))) {
                 if (!*item)
                         continue;
-                if (count == max || !is_good(item))
+                if (*ret_count == max || !is_good(item))
                         return false;
-                (void)strcpy(items[count++], item);
+                (void)strcpy(items[(*ret_count)++], item);
         }
-        *ret_count = count;
-        return count > 0;
+        return *ret_count > 0;
 }
 
 static bool read_remote(const char *text, void *target)

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/parse.h"
 #include "format/line.h"
 #include "format/rule.h"
 #include "report/job_state.h"
@@ -11,6 +10,7 @@
 #include "web/api/merge.h"
 #include "web/api/outcome.h"
 #include "web/cluster/cluster.h"
+#include "web/http/body.h"
 
 /* The most jobs in an answer, at 4 KiB each. It also limits the metrics: Prometheus keeps each name for weeks. */
 #define JOBS_MAX 1000
@@ -23,23 +23,22 @@ struct query {
         bool only_late, wants_internal;
 };
 
-/* Returns NULL, or what is wrong. */
-static const char *read_query(const struct server_request *request, struct query *ret_query)
+/* False: the query is wrong, and the request is answered. */
+static bool read_query(struct server_request *request, struct query *ret_query)
 {
-        const char *after = server_query(request, "after"), *limit = server_query(request, "limit"),
-                   *late = server_query(request, "late"), *internal = server_query(request, "internal");
+        static const struct value fields[] = {
+                { "after", VALUE_POINTER, VALUE_IN(struct query, after) },
+                { "internal", VALUE_FLAG, VALUE_IN(struct query, wants_internal), .expected = "1 or 0" },
+                { "late", VALUE_FLAG, VALUE_IN(struct query, only_late), .expected = "1 or 0" },
+                { "limit", VALUE_NUMBER, VALUE_IN(struct query, limit), 1, JOBS_MAX },
+                { 0 },
+        };
 
-        *ret_query = (struct query){ .after = after ? after : "", .limit = JOBS_MAX, .wants_internal = true };
-        if (internal && !parse_bool(internal, &ret_query->wants_internal))
-                return "internal must be 1 or 0.";
-        if (late && !parse_bool(late, &ret_query->only_late))
-                return "late must be 1 or 0.";
-        if (limit && (!parse_u64(limit, &ret_query->limit) || ret_query->limit == 0 || ret_query->limit > JOBS_MAX))
-                return "limit must be a number from 1 to 1000.";
-        return NULL;
+        *ret_query = (struct query){ .after = "", .limit = JOBS_MAX, .wants_internal = true };
+        return query_read(request, fields, ret_query);
 }
 
-/* Takes the object over. As objects of json-c, the jobs of an answer would take several times the memory. */
+/* Appends the object as text, and frees it. All jobs together would take several times the memory as objects. */
 static void put_json(struct bytes *out, const char *before, struct json_object *object)
 {
         line_put(out, before);
@@ -59,15 +58,15 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
                         continue;
                 all++;
                 late += job.late;
-                if ((query->only_late && !job.late) || strcmp(job.name, query->after) <= 0 || ++found > query->limit)
+                if ((query->only_late && !job.late) || strcmp(job.name, query->after) <= 0)
+                        continue;
+                if (++found > query->limit)
                         continue;
                 put_json(out, found > 1 ? "," : "", jobs_json(&job));
                 memcpy(last, job.name, sizeof(last));
         }
         put_json(out, "],\"next\":", tool_json_text(found > query->limit ? last : NULL));
-        put_json(out, ",\"count\":", json_object_new_uint64(all));
-        put_json(out, ",\"late_count\":", json_object_new_uint64(late));
-        line_put(out, "}\n");
+        line_printf(out, ",\"count\":%" PRIu64 ",\"late_count\":%" PRIu64 "}\n", all, late);
 }
 
 static void on_list(const struct cluster_view *view, void *context)
@@ -89,11 +88,8 @@ static void on_list(const struct cluster_view *view, void *context)
 void jobs_list(struct server_request *request)
 {
         struct query query;
-        const char *problem = read_query(request, &query);
 
-        if (problem)
-                server_problem(request, 400, "bad-query", problem);
-        else
+        if (read_query(request, &query))
                 outcome_look(request, VIEW_JOBS, on_list);
 }
 
@@ -126,29 +122,29 @@ struct samples {
         size_t count; /* of jobs, also of those that are left out */
 };
 
-static void put_seconds(struct bytes *out, const char *metric, const char *job, uint64_t ms)
-{
-        merge_put_sample(out, metric, job, "%" PRIu64 ".%03" PRIu64, ms / 1000, ms % 1000);
-}
-
 static void add_samples(struct samples *samples, const struct job *job)
 {
         const struct job_run *ended = job_last_ended(job);
 
         if (++samples->count > JOBS_MAX)
                 return;
-        merge_put_sample(&samples->late, "dlock_job_late", job->name, "%d", job->late);
+        merge_put_count(&samples->late, "dlock_job_late", job->name, job->late);
         if (job->succeeded_wall_ms > 0)
-                put_seconds(&samples->success, "dlock_job_last_success_timestamp_seconds", job->name,
-                            job->succeeded_wall_ms);
+                merge_put_seconds(&samples->success, "dlock_job_last_success_timestamp_seconds", job->name,
+                                  job->succeeded_wall_ms);
         if (ended && ended->took_ms >= 0)
-                put_seconds(&samples->duration, "dlock_job_last_duration_seconds", job->name, (uint64_t)ended->took_ms);
+                merge_put_seconds(&samples->duration, "dlock_job_last_duration_seconds", job->name,
+                                  (uint64_t)ended->took_ms);
 }
 
-/* If there are too many jobs, late ones come first, and then those that can become late. */
-static int rank_of(const struct job *job)
+/* If there are too many jobs, they get their metrics in this order. */
+enum rank { IS_LATE, CAN_BECOME_LATE, IS_NEVER_LATE };
+
+static enum rank rank_of(const struct job *job)
 {
-        return !job->late + (job->late_age_ms == 0);
+        if (job->late)
+                return IS_LATE;
+        return job->late_age_ms != 0 ? CAN_BECOME_LATE : IS_NEVER_LATE;
 }
 
 void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
@@ -156,18 +152,17 @@ void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
         struct samples samples = { 0 };
         struct job job;
 
-        for (int rank = 0; rank <= 2; rank++)
+        for (enum rank rank = IS_LATE; rank <= IS_NEVER_LATE; rank++)
                 for (const char *rest = text; samples.count <= JOBS_MAX && jobs_next(&rest, &job);)
                         if (rank_of(&job) == rank && !job.is_hidden)
                                 add_samples(&samples, &job);
-        merge_put_metric(
-                out, "dlock_job_late",
-                " 1 if a job with a schedule failed, hangs or missed a run, or --every had no success for 9/8.",
-                &samples.late);
-        merge_put_metric(out, "dlock_job_last_success_timestamp_seconds", " When the last successful run ended.",
+        merge_put_metric(out, "dlock_job_late",
+                         "1 if a job with a schedule failed, hangs or missed a run, or --every had no success for 9/8.",
+                         &samples.late);
+        merge_put_metric(out, "dlock_job_last_success_timestamp_seconds", "When the last successful run ended.",
                          &samples.success);
-        merge_put_metric(out, "dlock_job_last_duration_seconds", " How long the last run that has ended took.",
+        merge_put_metric(out, "dlock_job_last_duration_seconds", "How long the last run that has ended took.",
                          &samples.duration);
-        merge_put_metric(out, "dlock_jobs_left_out", " 1 if some jobs are missing here.", &(struct bytes){ 0 });
+        merge_put_metric(out, "dlock_jobs_left_out", "1 if some jobs are missing here.", &(struct bytes){ 0 });
         line_put(out, is_whole && samples.count <= JOBS_MAX ? "dlock_jobs_left_out 0\n" : "dlock_jobs_left_out 1\n");
 }

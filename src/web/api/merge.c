@@ -1,7 +1,6 @@
 #include "web/api/merge.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,17 +39,12 @@ static bool next_metric(const char **text, struct metric *ret_metric)
         return true;
 }
 
-static bool is_same(const struct metric *a, const struct metric *b)
-{
-        size_t size = strcspn(a->name, " \n");
-
-        return size == strcspn(b->name, " \n") && memcmp(a->name, b->name, size) == 0;
-}
-
 static bool find_metric(const char *text, const struct metric *wanted, struct metric *ret_metric)
 {
+        size_t size = strcspn(wanted->name, " \n");
+
         while (next_metric(&text, ret_metric))
-                if (is_same(ret_metric, wanted))
+                if (strcspn(ret_metric->name, " \n") == size && memcmp(ret_metric->name, wanted->name, size) == 0)
                         return true;
         return false;
 }
@@ -87,9 +81,9 @@ void merge_texts(struct bytes *out, const char *const texts[], size_t count)
 
 /* --- locks --- */
 
-void merge_put_value(struct bytes *out, const char *text)
+void merge_put_value(struct bytes *out, const char *before, const char *text)
 {
-        line_put(out, "\"");
+        line_printf(out, "%s\"", before);
         for (; *text; text++)
                 if (*text == '\n')
                         line_put(out, "\\n");
@@ -100,17 +94,18 @@ void merge_put_value(struct bytes *out, const char *text)
         line_put(out, "\"");
 }
 
-void merge_put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...)
+void merge_put_count(struct bytes *out, const char *metric, const char *lock, uint32_t count)
 {
-        char value[48];
-        va_list values;
+        line_put(out, metric);
+        merge_put_value(out, "{lock=", lock);
+        line_printf(out, "} %" PRIu32 "\n", count);
+}
 
-        va_start(values, format);
-        (void)vsnprintf(value, sizeof(value), format, values);
-        va_end(values);
-        line_printf(out, "%s{lock=", metric);
-        merge_put_value(out, lock);
-        line_printf(out, "} %s\n", value);
+void merge_put_seconds(struct bytes *out, const char *metric, const char *lock, uint64_t ms)
+{
+        line_put(out, metric);
+        merge_put_value(out, "{lock=", lock);
+        line_printf(out, "} %" PRIu64 ".%03" PRIu64 "\n", ms / 1000, ms % 1000);
 }
 
 void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
@@ -123,15 +118,14 @@ void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
         }
         (void)snprintf(locks->last, sizeof(locks->last), "%s", row->lock);
         locks->count++;
-        merge_put_sample(&locks->held, "dlock_lock_held_seconds", row->lock, "%" PRIu64 ".%03" PRIu64,
-                         row->held_ms / 1000, row->held_ms % 1000);
-        merge_put_sample(&locks->holders, "dlock_lock_holders", row->lock, "%" PRIu32, row->holders);
-        merge_put_sample(&locks->waiters, "dlock_lock_waiters", row->lock, "%" PRIu32, row->waiting);
+        merge_put_seconds(&locks->held, "dlock_lock_held_seconds", row->lock, row->held_ms);
+        merge_put_count(&locks->holders, "dlock_lock_holders", row->lock, row->holders);
+        merge_put_count(&locks->waiters, "dlock_lock_waiters", row->lock, row->waiting);
 }
 
 void merge_put_metric(struct bytes *out, const char *name, const char *help, struct bytes *samples)
 {
-        line_printf(out, HELP "%s%s\n# TYPE %s gauge\n", name, help, name);
+        line_printf(out, HELP "%s %s\n# TYPE %s gauge\n", name, help, name);
         bytes_put(out, samples->data, samples->size);
         bytes_done(samples);
 }
@@ -139,10 +133,10 @@ void merge_put_metric(struct bytes *out, const char *name, const char *help, str
 void merge_put_locks(struct bytes *out, struct merge_locks *locks)
 {
         merge_put_metric(out, "dlock_lock_held_seconds",
-                         " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
-        merge_put_metric(out, "dlock_lock_holders", " Holders of the lock.", &locks->holders);
-        merge_put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
-        merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.",
+                         "Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
+        merge_put_metric(out, "dlock_lock_holders", "Holders of the lock.", &locks->holders);
+        merge_put_metric(out, "dlock_lock_waiters", "Waiters of the lock.", &locks->waiters);
+        merge_put_metric(out, "dlock_locks_left_out", "1 if some locks with the prefixes in web.ini are missing here.",
                          &(struct bytes){ 0 });
         line_put(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
 }

@@ -7,17 +7,17 @@
 #include <stddef.h>
 
 #include "base/bytes.h"
-#include "base/cleanup.h"
 #include "dlock.h"
 
 /* texts: what the nodes answered to DLOCK_OP_METRICS. The samples in them name their nodes. */
 void merge_texts(struct bytes *out, const char *const texts[], size_t count);
 
-/* Adds text as the value of a label: quoted, with all escapes. */
-void merge_put_value(struct bytes *out, const char *text);
-/* Adds a sample with the label "lock". */
-void merge_put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...) _printf_(4, 5);
-/* Adds a gauge with its samples, and leaves them empty and freed. help begins with a space. */
+/* Adds "before" as it is, and then the text as the value of a label: quoted, with all escapes. */
+void merge_put_value(struct bytes *out, const char *before, const char *text);
+/* Both add a sample with the label "lock". */
+void merge_put_count(struct bytes *out, const char *metric, const char *lock, uint32_t count);
+void merge_put_seconds(struct bytes *out, const char *metric, const char *lock, uint64_t ms);
+/* Adds a gauge with its samples, and leaves them empty and freed. */
 void merge_put_metric(struct bytes *out, const char *name, const char *help, struct bytes *samples);
 
 /* Locks with samples of their own. Prometheus keeps each of them for weeks. */

@@ -1,12 +1,16 @@
 /* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, the services, jobs and
  * problems.
  *
- * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask. */
+ * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask.
+ *
+ * A reading is a chain of callbacks, which runs from the end of this file upwards: the nodes, the locks, the services,
+ * the jobs. The problems are read beside that chain. The answer is sent when both have ended. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 #include "format/line.h"
 #include "report/services.h"
 #include "web/api/jobs.h"
@@ -28,11 +32,11 @@ struct asker {
 };
 
 /* One reading, which concurrent requests share. It exists only while a client waits. */
-static struct look {
+static struct reading {
         LIST_HEAD(, asker) askers;
         struct cluster *cluster;
         const struct web_settings *settings;
-        struct node_metrics *reports;
+        struct node_metrics *nodes;
         struct cluster_call *call; /* NULL: none is in progress */
         char *remote;              /* metrics of a node on another host, when there is none on this one; NULL: none */
         size_t prefix;             /* number of the prefix whose locks are read */
@@ -40,65 +44,57 @@ static struct look {
         struct cluster_look *view; /* first the services, then the jobs; NULL: neither is being read */
         /* The problems are read beside all else, so their timeouts do not add up. */
         struct cluster_look *problems; /* NULL: they are not being read */
-        bool has_jobs;                 /* all else was read */
-        struct bytes tail;             /* the metrics of services, jobs and problems */
-} look;
+        bool chain_has_ended;
+        struct bytes tail; /* the metrics of services, jobs and problems */
+} reading;
 
-static void end_look(void)
+static void end_reading(void)
 {
-        (void)node_metrics_free(look.reports);
-        (void)cluster_forget(look.call);
-        cluster_forget_look(look.view);
-        cluster_forget_look(look.problems);
-        bytes_done(&look.tail);
-        merge_free_locks(&look.locks);
-        free(look.remote);
-        look = (struct look){ .prefix = 0 };
+        (void)node_metrics_free(reading.nodes);
+        (void)cluster_forget(reading.call);
+        cluster_forget_look(reading.view);
+        cluster_forget_look(reading.problems);
+        bytes_done(&reading.tail);
+        merge_free_locks(&reading.locks);
+        free(reading.remote);
+        reading = (struct reading){ .prefix = 0 };
 }
 
 /* --- the answer --- */
 
-/* A comment tells why a node has no metrics. */
-static void put_reach(struct bytes *out)
+/* Writes dlock_up for each node, after a comment that says why a node has no metrics. */
+static void put_reachability(struct bytes *out)
 {
-        struct node_metrics_answer report;
+        const struct node_metrics_answer *node;
 
         line_put(out, "# HELP dlock_up 1 if the node with this socket answers.\n# TYPE dlock_up gauge\n");
-        for (size_t i = 0; node_metrics_get(look.reports, i, &report); i++) {
-                bool answers = report.outcome == DLOCK_YES || report.outcome == DLOCK_REJECTED;
-
-                if (report.outcome != DLOCK_YES) {
-                        line_put(out, "# ");
-                        merge_put_value(out, report.reason);
+        for (size_t i = 0; (node = node_metrics_get(reading.nodes, i)); i++) {
+                if (node->outcome != DLOCK_YES) {
+                        merge_put_value(out, "# ", node->reason);
                         line_put(out, "\n");
                 }
-                line_put(out, "dlock_up{server=");
-                merge_put_value(out, report.server);
-                line_put(out, answers ? "} 1\n" : "} 0\n");
+                merge_put_value(out, "dlock_up{server=", node->server);
+                line_printf(out, "} %d\n", node->outcome == DLOCK_YES || node->outcome == DLOCK_REJECTED);
         }
 }
 
 static void put_nodes(struct bytes *out)
 {
         const char *texts[NODE_METRICS_MAX + 1];
-        struct node_metrics_answer report;
         size_t count = 0;
 
-        for (; node_metrics_get(look.reports, count, &report); count++)
-                texts[count] = report.text;
-        if (look.remote)
-                texts[count++] = look.remote;
+        for (; node_metrics_get(reading.nodes, count); count++)
+                texts[count] = node_metrics_get(reading.nodes, count)->text;
+        if (reading.remote)
+                texts[count++] = reading.remote;
         merge_texts(out, texts, count);
 }
 
 static void put_state(struct bytes *samples, const char *service, const char *host, enum service_phase phase)
 {
-        line_put(samples, "dlock_service_state{service=");
-        merge_put_value(samples, service);
-        line_put(samples, ",host=");
-        merge_put_value(samples, host);
-        line_put(samples, ",state=");
-        merge_put_value(samples, service_phase_name(phase));
+        merge_put_value(samples, "dlock_service_state{service=", service);
+        merge_put_value(samples, ",host=", host);
+        merge_put_value(samples, ",state=", service_phase_name(phase));
         line_put(samples, "} 1\n");
 }
 
@@ -114,40 +110,31 @@ static void put_services(struct bytes *out, const struct services *services)
                 for (size_t i = 0; i < holders->count; i++)
                         put_state(&samples, service->name, holders->all[i].name, holders->all[i].state.phase);
         }
-        merge_put_metric(out, "dlock_service_state", " 1 for the state of a service on each holder of its lock.",
+        merge_put_metric(out, "dlock_service_state", "1 for the state of a service on each holder of its lock.",
                          &samples);
 }
 
-static size_t count_running(const struct service *service)
-{
-        size_t count = 0;
-
-        for (size_t i = 0; i < service->holders.count; i++)
-                count += service_phase_serves(service->holders.all[i].state.phase);
-        return count;
-}
-
-static size_t count_standbys(const struct service *service)
-{
-        size_t count = 0;
-
-        for (size_t i = 0; i < service->next.count; i++)
-                count += !service->next.all[i].unhealthy;
-        return count;
-}
-
 /* Without a majority the numbers are not known. */
-static void put_counts(const struct services *services, const char *metric, const char *help,
-                       size_t (*count)(const struct service *))
+static void put_host_counts(struct bytes *out, const struct services *services)
 {
-        struct bytes samples = { 0 };
+        struct bytes running = { 0 }, standbys = { 0 };
 
-        for (size_t i = 0; i < services->count && !services->unsure; i++) {
-                line_printf(&samples, "%s{service=", metric);
-                merge_put_value(&samples, services->all[i].name);
-                line_printf(&samples, "} %zu\n", count(&services->all[i]));
+        for (size_t at = 0; at < services->count && !services->unsure; at++) {
+                const struct service *service = &services->all[at];
+                size_t running_count = 0, standby_count = 0;
+
+                for (size_t i = 0; i < service->holders.count; i++)
+                        running_count += service_phase_serves(service->holders.all[i].state.phase);
+                for (size_t i = 0; i < service->next.count; i++)
+                        standby_count += !service->next.all[i].unhealthy;
+                merge_put_value(&running, "dlock_service_running{service=", service->name);
+                line_printf(&running, "} %zu\n", running_count);
+                merge_put_value(&standbys, "dlock_service_standbys{service=", service->name);
+                line_printf(&standbys, "} %zu\n", standby_count);
         }
-        merge_put_metric(&look.tail, metric, help, &samples);
+        merge_put_metric(out, "dlock_service_running", "On how many hosts a service runs and is healthy.", &running);
+        merge_put_metric(out, "dlock_service_standbys", "How many healthy hosts wait to take a service over.",
+                         &standbys);
 }
 
 static void answer_when_complete(void)
@@ -155,63 +142,60 @@ static void answer_when_complete(void)
         struct bytes out = { 0 };
         struct asker *asker;
 
-        if (look.problems || !look.has_jobs)
+        if (reading.problems || !reading.chain_has_ended)
                 return;
-        put_reach(&out);
+        put_reachability(&out);
         put_nodes(&out);
-        if (look.settings->prefix_count > 0)
-                merge_put_locks(&out, &look.locks);
-        bytes_put(&out, look.tail.data, look.tail.size);
-        while ((asker = LIST_FIRST(&look.askers))) {
+        if (reading.settings->prefix_count > 0)
+                merge_put_locks(&out, &reading.locks);
+        bytes_put(&out, reading.tail.data, reading.tail.size);
+        while ((asker = LIST_FIRST(&reading.askers))) {
                 LIST_REMOVE(asker, link);
                 server_answer(asker->request, 200, FORMAT, out.data, out.size);
                 free(asker);
         }
         bytes_done(&out);
-        end_look();
+        end_reading();
 }
 
 static void on_problems(const struct cluster_view *view, _unused_ void *context)
 {
-        look.problems = NULL;
-        problems_put_metrics(&look.tail, view->problems);
+        reading.problems = NULL;
+        problems_put_metrics(&reading.tail, view->problems);
         answer_when_complete();
 }
 
 /* --- services and jobs --- */
 
-static void finish_jobs(const char *jobs, bool has_all_jobs)
+static void end_chain(const char *jobs, bool has_all_jobs)
 {
-        jobs_put_metrics(&look.tail, jobs, has_all_jobs);
-        look.has_jobs = true;
+        jobs_put_metrics(&reading.tail, jobs, has_all_jobs);
+        reading.chain_has_ended = true;
         answer_when_complete();
 }
 
 /* A node of version 1.0.0 refuses the question, and has no jobs. */
 static void on_jobs(const struct cluster_view *view, _unused_ void *context)
 {
-        look.view = NULL;
-        finish_jobs(view->jobs, view->last->outcome == DLOCK_YES || view->last->outcome == DLOCK_REJECTED);
+        reading.view = NULL;
+        end_chain(view->jobs, view->last->outcome == DLOCK_YES || view->last->outcome == DLOCK_REJECTED);
 }
 
 static void on_services(const struct cluster_view *view, _unused_ void *context)
 {
-        look.view = NULL;
+        reading.view = NULL;
         if (view->services) {
-                put_services(&look.tail, view->services);
-                put_counts(view->services, "dlock_service_running", " On how many hosts a service runs and is healthy.",
-                           count_running);
-                put_counts(view->services, "dlock_service_standbys",
-                           " How many healthy hosts wait to take a service over.", count_standbys);
+                put_services(&reading.tail, view->services);
+                put_host_counts(&reading.tail, view->services);
         }
-        if (!view->services || cluster_look(look.cluster, VIEW_JOBS, on_jobs, NULL, &look.view) < 0)
-                finish_jobs("", false);
+        if (!view->services || cluster_look(reading.cluster, VIEW_JOBS, on_jobs, NULL, &reading.view) < 0)
+                end_chain("", false);
 }
 
 static void read_services(void)
 {
-        if (cluster_look(look.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &look.view) < 0)
-                finish_jobs("", false);
+        if (cluster_look(reading.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &reading.view) < 0)
+                end_chain("", false);
 }
 
 /* --- locks --- */
@@ -219,13 +203,12 @@ static void read_services(void)
 /* Another prefix has all locks of this one, too. They must not appear twice. */
 static bool is_covered(size_t number)
 {
-        const char *prefix = look.settings->prefixes[number];
+        const char *prefix = reading.settings->prefixes[number];
 
-        for (size_t i = 0; i < look.settings->prefix_count; i++) {
-                const char *other = look.settings->prefixes[i];
+        for (size_t i = 0; i < reading.settings->prefix_count; i++) {
+                const char *other = reading.settings->prefixes[i];
 
-                if (i != number && strncmp(prefix, other, strlen(other)) == 0 &&
-                    (strlen(other) < strlen(prefix) || i < number))
+                if (i != number && text_after(prefix, other) && (strlen(other) < strlen(prefix) || i < number))
                         return true;
         }
         return false;
@@ -238,27 +221,28 @@ static void read_locks(const char *after)
 {
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .after = after, .timeout_ms = PATIENCE_MS };
 
-        while (look.prefix < look.settings->prefix_count && is_covered(look.prefix))
-                look.prefix++;
-        if (look.prefix == look.settings->prefix_count || look.locks.lacks_some) {
+        while (reading.prefix < reading.settings->prefix_count && is_covered(reading.prefix))
+                reading.prefix++;
+        if (reading.prefix == reading.settings->prefix_count || reading.locks.lacks_some) {
                 read_services();
                 return;
         }
-        request.lock = look.settings->prefixes[look.prefix];
-        if (cluster_ask(look.cluster, NULL, &request, on_locks, NULL, &look.call) < 0) {
-                look.locks.lacks_some = true;
+        request.lock = reading.settings->prefixes[reading.prefix];
+        if (cluster_ask(reading.cluster, NULL, &request, on_locks, NULL, &reading.call) < 0) {
+                reading.locks.lacks_some = true;
                 read_services();
         }
 }
 
 static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
 {
-        look.call = NULL;
-        look.locks.lacks_some = look.locks.lacks_some || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO);
+        reading.call = NULL;
+        reading.locks.lacks_some =
+                reading.locks.lacks_some || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO);
         for (size_t i = 0; i < answer->count; i++)
-                merge_add_lock(&look.locks, &answer->rows[i]);
+                merge_add_lock(&reading.locks, &answer->rows[i]);
         if (!answer->more)
-                look.prefix++;
+                reading.prefix++;
         read_locks(answer->more ? answer->rows[answer->count - 1].lock : NULL);
 }
 
@@ -266,19 +250,18 @@ static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
 
 static void on_remote(const struct dlock_answer *answer, _unused_ void *context)
 {
-        look.call = NULL;
+        reading.call = NULL;
         if (answer->outcome == DLOCK_YES && answer->data)
-                look.remote = alloc_text(answer->data, answer->size);
+                reading.remote = alloc_text(answer->data, answer->size);
         read_locks(NULL);
 }
 
 static void on_nodes(void)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
-        struct node_metrics_answer first;
 
-        if (node_metrics_get(look.reports, 0, &first) ||
-            cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
+        if (node_metrics_get(reading.nodes, 0) ||
+            cluster_ask(reading.cluster, NULL, &request, on_remote, NULL, &reading.call) < 0)
                 read_locks(NULL);
 }
 
@@ -290,27 +273,27 @@ static void on_gone(_unused_ struct server_request *request, void *context)
 
         LIST_REMOVE(asker, link);
         free(asker);
-        if (LIST_EMPTY(&look.askers))
-                end_look();
+        if (LIST_EMPTY(&reading.askers))
+                end_reading();
 }
 
 void metrics_answer(struct server_request *request)
 {
         struct asker *asker;
 
-        if (LIST_EMPTY(&look.askers)) {
-                look.cluster = request->cluster;
-                look.settings = request->settings;
-                if (node_metrics_query(&look.reports, request->loop, on_nodes) < 0) {
+        if (LIST_EMPTY(&reading.askers)) {
+                reading.cluster = request->cluster;
+                reading.settings = request->settings;
+                if (node_metrics_query(&reading.nodes, request->loop, on_nodes) < 0) {
                         server_problem(request, 503, "busy",
                                        "This program has no memory or descriptor left to ask the nodes.");
                         return;
                 }
-                (void)cluster_look(look.cluster, VIEW_PROBLEMS, on_problems, NULL, &look.problems);
+                (void)cluster_look(reading.cluster, VIEW_PROBLEMS, on_problems, NULL, &reading.problems);
         }
         asker = alloc_zeroed(1, sizeof(*asker));
         asker->request = request;
         request->gone = on_gone;
         request->context = asker;
-        LIST_INSERT_HEAD(&look.askers, asker, link);
+        LIST_INSERT_HEAD(&reading.askers, asker, link);
 }

@@ -40,13 +40,13 @@ void problems_put_metrics(struct bytes *out, const struct problems *problems)
         struct bytes samples = { 0 };
 
         line_printf(&samples, "dlock_problems %zu\n", problems->count);
-        merge_put_metric(out, "dlock_problems", " How many problems need a person. 0: all is well.", &samples);
+        merge_put_metric(out, "dlock_problems", "How many problems need a person. 0: all is well.", &samples);
         for (size_t i = 0; i < MIN(problems->count, (size_t)PROBLEMS_MAX); i++) {
                 const struct problem *problem = &problems->all[i];
 
-                line_printf(&samples, "dlock_problem{kind=\"%s\",subject=", problem_kind_name(problem->kind));
-                merge_put_value(&samples, problem->subject);
+                line_printf(&samples, "dlock_problem{kind=\"%s\"", problem_kind_name(problem->kind));
+                merge_put_value(&samples, ",subject=", problem->subject);
                 line_printf(&samples, ",may_heal=\"%s\"} 1\n", problem->may_heal ? "true" : "false");
         }
-        merge_put_metric(out, "dlock_problem", " 1 for each of the worst 1000 problems.", &samples);
+        merge_put_metric(out, "dlock_problem", "1 for each of the worst 1000 problems.", &samples);
 }

@@ -15,12 +15,9 @@
 #define PATIENCE_MS 3000
 
 struct node {
-        struct node_metrics *reports;
-        char *server;
+        struct node_metrics_answer answer;
         struct dlock *dlock; /* NULL: it has answered */
         struct loop_source *ready;
-        enum dlock_outcome outcome;
-        char *text, *reason;
 };
 
 struct node_metrics {
@@ -28,18 +25,17 @@ struct node_metrics {
         struct loop_source *timer;
         node_metrics_handler handler;
         struct node items[NODE_METRICS_MAX];
-        size_t count, waiting;
+        size_t count;
         bool is_over; /* the handler was called */
 };
 
 static void end_question(struct node *node, enum dlock_outcome outcome, const char *text, const char *reason)
 {
-        node->outcome = outcome;
-        node->text = alloc_text(text, strlen(text));
-        node->reason = alloc_text(reason, strlen(reason));
+        node->answer.outcome = outcome;
+        node->answer.text = alloc_text(text, strlen(text));
+        node->answer.reason = alloc_text(reason, strlen(reason));
         node->ready = loop_source_free(node->ready);
         node->dlock = dlock_free(node->dlock);
-        node->reports->waiting--;
 }
 
 static void read_answer(struct node *node)
@@ -53,41 +49,25 @@ static void read_answer(struct node *node)
                 end_question(node, answer.outcome, answer.data ? answer.data : "", answer.reason);
 }
 
-/* The handler comes last, because it may free the nodes. The timer may still fire after it. */
-static void finish_or_set_timer(struct node_metrics *reports)
-{
-        int least = PATIENCE_MS, timeout;
-
-        if (reports->is_over)
-                return;
-        if (reports->waiting == 0) {
-                reports->is_over = true;
-                reports->handler();
-                return;
-        }
-        for (size_t i = 0; i < reports->count; i++) {
-                timeout = reports->items[i].dlock ? dlock_get_timeout(reports->items[i].dlock) : -1;
-                if (timeout >= 0)
-                        least = MIN(least, timeout);
-        }
-        loop_timer_set(reports->timer, clock_monotonic_ms() + (uint64_t)least);
-}
-
-static void on_ready(void *context, _unused_ uint32_t events)
-{
-        struct node *node = context;
-
-        read_answer(node);
-        finish_or_set_timer(node->reports);
-}
-
-static void on_time(void *context, _unused_ uint32_t events)
+/* Runs when a node has sent something, and at each timeout. The handler comes last, because it may free everything. */
+static void process_nodes(void *context, _unused_ uint32_t events)
 {
         struct node_metrics *reports = context;
+        int timeout_ms = PATIENCE_MS;
+        bool is_waiting = false;
 
-        for (size_t i = 0; i < reports->count; i++)
-                read_answer(&reports->items[i]);
-        finish_or_set_timer(reports);
+        for (struct node *node = reports->items; node < reports->items + reports->count; node++) {
+                read_answer(node);
+                is_waiting = is_waiting || node->dlock;
+                if (node->dlock && dlock_get_timeout(node->dlock) >= 0)
+                        timeout_ms = MIN(timeout_ms, dlock_get_timeout(node->dlock));
+        }
+        if (is_waiting) {
+                loop_timer_set(reports->timer, clock_monotonic_ms() + (uint64_t)timeout_ms);
+        } else if (!reports->is_over) {
+                reports->is_over = true;
+                reports->handler();
+        }
 }
 
 static void query_node(struct node_metrics *reports, const char *server)
@@ -99,11 +79,9 @@ static void query_node(struct node_metrics *reports, const char *server)
         if (reports->count == NODE_METRICS_MAX)
                 return;
         reports->count++;
-        reports->waiting++;
-        node->reports = reports;
-        node->server = alloc_text(server, strlen(server));
+        node->answer.server = alloc_text(server, strlen(server));
         if (dlock_new(&node->dlock, server, error, sizeof(error)) < 0 || dlock_submit(node->dlock, &request) < 0 ||
-            loop_add_io(reports->loop, dlock_get_fd(node->dlock), EPOLLIN, on_ready, node, &node->ready) < 0)
+            loop_add_io(reports->loop, dlock_get_fd(node->dlock), EPOLLIN, process_nodes, reports, &node->ready) < 0)
                 end_question(node, DLOCK_UNREACHABLE, "", node->dlock ? dlock_get_error(node->dlock) : error);
 }
 
@@ -119,12 +97,11 @@ static void ask_named(struct node_metrics *reports, const char *servers)
 
 static void ask_all(struct node_metrics *reports)
 {
-        glob_t found = { 0 };
+        _cleanup_(globfree) glob_t found = { 0 };
 
         if (glob(SOCKETS, 0, NULL, &found) == 0)
                 for (size_t i = 0; i < found.gl_pathc; i++)
                         query_node(reports, found.gl_pathv[i]);
-        globfree(&found);
 }
 
 int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler)
@@ -134,7 +111,7 @@ int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, nod
         int r;
 
         *reports = (struct node_metrics){ .loop = loop, .handler = handler };
-        r = loop_add_timer(loop, on_time, reports, &reports->timer);
+        r = loop_add_timer(loop, process_nodes, reports, &reports->timer);
         if (r < 0) {
                 free(reports);
                 return r;
@@ -148,16 +125,9 @@ int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, nod
         return 0;
 }
 
-bool node_metrics_get(const struct node_metrics *reports, size_t number, struct node_metrics_answer *ret_report)
+const struct node_metrics_answer *node_metrics_get(const struct node_metrics *reports, size_t number)
 {
-        const struct node *node = &reports->items[number];
-
-        if (number >= reports->count)
-                return false;
-        *ret_report = (struct node_metrics_answer){
-                .server = node->server, .outcome = node->outcome, .text = node->text, .reason = node->reason
-        };
-        return true;
+        return number < reports->count ? &reports->items[number].answer : NULL;
 }
 
 struct node_metrics *node_metrics_free(struct node_metrics *reports)
@@ -169,9 +139,9 @@ struct node_metrics *node_metrics_free(struct node_metrics *reports)
 
                 loop_source_free(node->ready);
                 dlock_free(node->dlock);
-                free(node->server);
-                free(node->text);
-                free(node->reason);
+                free(node->answer.server);
+                free(node->answer.text);
+                free(node->answer.reason);
         }
         loop_source_free(reports->timer);
         free(reports);

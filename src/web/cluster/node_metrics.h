@@ -1,7 +1,6 @@
 /* node_metrics.h - asks every node of this host for its metrics, each through a connection of its own. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "dlock.h"
@@ -14,10 +13,10 @@ struct node_metrics;
 
 /* The metrics of one node. */
 struct node_metrics_answer {
-        const char *server; /* the path of its socket */
+        char *server; /* the path of its socket */
         enum dlock_outcome outcome;
-        const char *text;   /* YES: its metrics */
-        const char *reason; /* else: one line for people */
+        char *text;   /* YES: its metrics */
+        char *reason; /* else: one line for people */
 };
 
 /* Called from the event loop when all nodes have answered, or their time is over. It may free the question. */
@@ -26,7 +25,7 @@ typedef void (*node_metrics_handler)(void);
 /* Asks the nodes whose sockets $DLOCK_SERVER names, or else those with a socket in /run/dlock. Without such a node,
  * handler is called all the same. 0 or -errno. */
 int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler);
-/* The answer of the node with this number, from 0 on. False: there are no more. */
-bool node_metrics_get(const struct node_metrics *reports, size_t number, struct node_metrics_answer *ret_report);
+/* The answer of the node with this number, from 0 on. NULL: there are no more. */
+const struct node_metrics_answer *node_metrics_get(const struct node_metrics *reports, size_t number);
 /* The handler is not called any more. Accepts NULL; returns NULL. */
 struct node_metrics *node_metrics_free(struct node_metrics *reports);

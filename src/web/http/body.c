@@ -72,13 +72,13 @@ static const struct value *find_field(const struct value *fields, const char *na
 }
 
 /* Both return false. */
-static bool refuse_value(struct server_request *request, const struct value *field)
+static bool refuse_value(struct server_request *request, const char *kind, const struct value *field)
 {
         char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
 
         (void)snprintf(detail, sizeof(detail), "%s must be %s%s.", field->name, value_describe(field, expected),
                        field->kind == VALUE_TEXT ? " without control characters" : "");
-        server_problem(request, 400, "bad-field", detail);
+        server_problem(request, 400, kind, detail);
         return false;
 }
 
@@ -103,7 +103,7 @@ static bool read_members(struct server_request *request, const struct value *fie
                 if (!field)
                         return refuse_name(request, name);
                 if (value && !read_field(field, value, target))
-                        return refuse_value(request, field);
+                        return refuse_value(request, "bad-field", field);
         }
         return true;
 }
@@ -118,8 +118,8 @@ static bool read_query_value(const struct value *field, const char *text, void *
 }
 
 /* Skips the fields that the body has. False: the request is answered. */
-static bool read_query(struct server_request *request, const struct value *fields, struct json_object *body,
-                       void *target)
+static bool read_fields_in_query(struct server_request *request, const struct value *fields, struct json_object *body,
+                                 void *target)
 {
         const struct url *url = server_url(request);
 
@@ -128,7 +128,18 @@ static bool read_query(struct server_request *request, const struct value *field
 
                 if (field && !json_object_object_get(body, field->name) &&
                     !read_query_value(field, url->values[i].value, target))
-                        return refuse_value(request, field);
+                        return refuse_value(request, "bad-field", field);
+        }
+        return true;
+}
+
+bool query_read(struct server_request *request, const struct value *fields, void *target)
+{
+        for (const struct value *field = fields; field->name; field++) {
+                const char *text = server_query(request, field->name);
+
+                if (text && !value_parse(field, text, target))
+                        return refuse_value(request, "bad-query", field);
         }
         return true;
 }
@@ -142,7 +153,8 @@ bool body_read(struct server_request *request, const struct value *fields, void 
         _cleanup_json_ struct json_object *lenient = NULL;
 
         if (object)
-                return read_query(request, fields, object, target) && read_members(request, fields, object, target);
+                return read_fields_in_query(request, fields, object, target) &&
+                       read_members(request, fields, object, target);
         /* From json-c 0.18 on, a number above 2^64 is an error of the text. Read leniently, the text shows which field
          * has it. */
         if (error == json_tokener_error_parse_number)

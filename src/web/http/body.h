@@ -18,3 +18,5 @@ static inline void cleanup_json(struct json_object **object)
  * A VALUE_NUMBER takes a JSON number, and also a string if it has parse. A VALUE_LIST takes an array of strings.
  * No string may have control characters. False: the body is wrong, and the request is answered. */
 bool body_read(struct server_request *request, const struct value *fields, void *target);
+/* Reads only the query, and takes the first value of each key. False: a value is wrong, and the request is answered. */
+bool query_read(struct server_request *request, const struct value *fields, void *target);

@@ -7,22 +7,16 @@
 
 #include "base/parse.h"
 
-/* Copies the host without port and brackets. */
-static void take_host(const char *header, char host[LIMIT_ADDRESS_BYTES])
-{
-        bool is_ipv6 = *header == '[';
-
-        header += is_ipv6;
-        (void)snprintf(host, LIMIT_ADDRESS_BYTES, "%.*s", (int)strcspn(header, is_ipv6 ? "]" : ":"), header);
-}
-
 /* No other site can have a numeric address as its name. */
 static bool is_this_host(const char *header, const struct web_settings *settings)
 {
         struct address address = { .kind = ADDRESS_TCP };
+        const char *host = *header == '[' ? header + 1 : header;
         char own[HOST_NAME_MAX + 1] = "";
 
-        take_host(header, address.host);
+        /* Leave out the port, and the brackets of an IPv6 address. */
+        (void)snprintf(address.host, sizeof(address.host), "%.*s", (int)strcspn(host, *header == '[' ? "]" : ":"),
+                       host);
         if (address_is_numeric(&address) || strcasecmp(address.host, "localhost") == 0)
                 return true;
         if (gethostname(own, sizeof(own) - 1) == 0 && *own && strcasecmp(address.host, own) == 0)

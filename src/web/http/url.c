@@ -9,27 +9,19 @@
 #include "base/name.h"
 #include "base/text.h"
 
-static int hex_digit(char c)
-{
-        if (!isxdigit((unsigned char)c))
-                return -1;
-        return c <= '9' ? c - '0' : (c | 0x20) - 'a' + 10;
-}
-
-/* In place. plus: '+' stands for a space, as in a query. */
-static bool decode(char *text, bool plus)
+/* Decodes in place. In a query, '+' stands for a space. False: an escape is wrong, or the result is not clean UTF-8. */
+static bool decode(char *text, bool is_query)
 {
         char *to = text;
 
         for (const char *from = text; *from; from++) {
-                char c = plus && *from == '+' ? ' ' : *from;
+                char c = is_query && *from == '+' ? ' ' : *from;
 
                 if (c == '%') {
-                        int high = hex_digit(from[1]), low = high < 0 ? -1 : hex_digit(from[2]);
-
-                        if (low < 0 || high + low == 0)
+                        if (!isxdigit((unsigned char)from[1]) || !isxdigit((unsigned char)from[2]) ||
+                            text_after(from, "%00"))
                                 return false;
-                        c = (char)(16 * high + low);
+                        c = (char)strtoul((char[]){ from[1], from[2], 0 }, NULL, 16);
                         from += 2;
                 }
                 *to++ = c;
@@ -52,7 +44,7 @@ static bool take_value(struct url *url, char *pair)
         return decode(pair, true) && decode(value, true);
 }
 
-/* Ends the host with a zero, and returns what follows it. */
+/* If the text begins with "http://HOST" or "https://HOST", this sets url->host. Returns the rest of the text. */
 static char *take_host(struct url *url)
 {
         const char *start = strncasecmp(url->text, "https", 5) == 0 ? "https://" : "http://";

@@ -60,7 +60,7 @@ TEST(metric_that_only_some_nodes_have_is_kept)
 
 TEST(name_cannot_leave_its_quotes)
 {
-        merge_put_value(&out, "a\"} 1\nb\\{ü}");
+        merge_put_value(&out, "", "a\"} 1\nb\\{ü}");
         expect_text("\"a\\\"} 1\\nb\\\\{ü}\"");
 }
 
