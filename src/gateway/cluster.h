@@ -41,16 +41,14 @@ struct cluster_settings {
         size_t calls_max, calls_of_one_max; /* open requests with other client ids: all, and those of one user */
         size_t undos_of_one_max;            /* with so many to undo, a user acquires no more locks */
         bool (*is_same_user)(const char *client, const char *other); /* NULL: all client ids are of one user */
-        /* Both or none. The first is called after the handle of questions has worked. The second returns the
-         * milliseconds until it has to be called in any case, or -1. */
-        void (*observe)(void *context);
-        int (*get_timeout)(const void *context);
+        /* Called after each dlock_process of the handle for reads. Returns the milliseconds until it has to be called
+         * in any case, or -1. It may be NULL. */
+        int (*observe)(void *context);
         void *context;
 };
 
-/* 0; or -errno with one line for people in error. */
-int cluster_new(struct cluster **ret_cluster, struct loop *loop, const struct cluster_settings *settings, char *error,
-                size_t error_size);
+/* Returns 0 or -errno. It logs what is wrong with the settings of the library. */
+int cluster_new(struct cluster **ret_cluster, struct loop *loop, const struct cluster_settings *settings);
 /* No handler is called any more. Accepts NULL; returns NULL. */
 struct cluster *cluster_free(struct cluster *cluster);
 void *cluster_get_context(const struct cluster *cluster);

@@ -6,7 +6,7 @@
 #include "base/os/clock.h"
 
 #define QUIET_MS 60000
-/* More than the source has. */
+/* A kind is a string literal, and is compared by its address. The programs have fewer kinds than this. */
 #define KINDS_MAX 128
 
 size_t gateway_raise_descriptors(void)

@@ -11,8 +11,7 @@
 #include "base/os/clock.h"
 #include "gateway/internal.h"
 
-/* From one attempt to the next. */
-#define AGAIN_MS 1000
+#define RETRY_MS 1000
 
 struct undo {
         LIST_ENTRY(undo) link;
@@ -22,10 +21,10 @@ struct undo {
         char client_text[DLOCK_CLIENT_MAX + 1];
         struct dlock_doubt doubt;
         uint64_t token; /* to release; 0: the request in doubt is cancelled */
-        uint64_t until_ms;
+        uint64_t give_up_ms;
         cluster_undo_handler handler;
         void *context;
-        size_t left; /* locks to release, the last one first */
+        size_t locks_left; /* they are released from the last to the first */
         char locks[][DLOCK_NAME_MAX + 1];
 };
 
@@ -36,7 +35,7 @@ static void undo_free(struct undo *undo)
         free(undo);
 }
 
-static void attempt(void *context, uint32_t events);
+static void send_release_or_cancel(void *context, uint32_t events);
 
 static void end_undo(struct undo *undo)
 {
@@ -53,24 +52,25 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         bool is_certain = answer->outcome != DLOCK_UNKNOWN && answer->outcome != DLOCK_UNREACHABLE;
 
         if (undo->token == 0 && answer->outcome == DLOCK_YES) {
+                /* The cancel came too late. Release the grant instead. */
                 undo->token = answer->token;
-                attempt(undo, 0);
-        } else if (is_certain && undo->token != 0 && undo->left > 1) {
-                undo->left--;
-                attempt(undo, 0);
-        } else if (is_certain || clock_monotonic_ms() >= undo->until_ms) {
+                send_release_or_cancel(undo, 0);
+        } else if (is_certain && undo->token != 0 && undo->locks_left > 1) {
+                undo->locks_left--;
+                send_release_or_cancel(undo, 0);
+        } else if (is_certain || clock_monotonic_ms() >= undo->give_up_ms) {
                 end_undo(undo);
         } else {
-                loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
+                loop_timer_set(undo->timer, clock_monotonic_ms() + RETRY_MS);
                 undo->handler(false, undo->context);
         }
 }
 
-static void attempt(void *context, _unused_ uint32_t events)
+static void send_release_or_cancel(void *context, _unused_ uint32_t events)
 {
         struct undo *undo = context;
         const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
-                                               .lock = undo->locks[undo->left - 1],
+                                               .lock = undo->locks[undo->locks_left - 1],
                                                .token = undo->token };
         struct channel *channel = cluster_get_channel(undo->cluster, undo->client);
         int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL)
@@ -78,7 +78,7 @@ static void attempt(void *context, _unused_ uint32_t events)
                                                       on_answer, undo, NULL);
 
         if (r < 0)
-                loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
+                loop_timer_set(undo->timer, clock_monotonic_ms() + RETRY_MS);
 }
 
 void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
@@ -92,17 +92,17 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
         undo->cluster = cluster;
         undo->client = client ? strcpy(undo->client_text, client) : NULL;
-        for (; undo->left < count; undo->left++)
-                (void)snprintf(undo->locks[undo->left], sizeof(undo->locks[0]), "%s", locks[undo->left]);
+        for (; undo->locks_left < count; undo->locks_left++)
+                (void)snprintf(undo->locks[undo->locks_left], sizeof(undo->locks[0]), "%s", locks[undo->locks_left]);
         undo->handler = handler;
         undo->context = context;
-        /* No lease that needs renewals lives longer. */
-        undo->until_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
+        /* By then any lease without renewals has expired. */
+        undo->give_up_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
         if ((token != 0 || dlock_get_doubt(cluster_get_channel(cluster, client)->dlock, &undo->doubt)) &&
-            loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
-                attempt(undo, 0);
+            loop_add_timer(cluster->loop, send_release_or_cancel, undo, &undo->timer) == 0)
+                send_release_or_cancel(undo, 0);
         else
                 end_undo(undo);
 }
@@ -119,9 +119,7 @@ bool undos_are_too_many(const struct cluster *cluster, const char *client)
 
 void undos_done(struct cluster *cluster)
 {
-        struct undo *undo, *next;
-
-        for (undo = LIST_FIRST(&cluster->undos); undo; undo = next) {
+        for (struct undo *undo = LIST_FIRST(&cluster->undos), *next; undo; undo = next) {
                 next = LIST_NEXT(undo, link);
                 undo_free(undo);
         }

@@ -1,5 +1,4 @@
 /* dlock-redis - locks over the Redis protocol. See dlock-redis(8). */
-#include "base/diag.h"
 #include "format/client_id.h"
 #include "gateway/cluster.h"
 #include "gateway/program.h"
@@ -39,19 +38,16 @@ static int start_program(void *context)
 {
         struct program *program = context;
         struct requests *requests = &program->requests;
-        char client[DLOCK_CLIENT_MAX + 1], error[ERROR_BYTES] = "";
+        char client[DLOCK_CLIENT_MAX + 1];
         const struct cluster_settings settings = { .client = client, .undos_of_one_max = REDIS_UNDOS_MAX };
         int r;
 
-        /* No other user can take a random id first. The next gateway needs only tokens, not this id (X5). */
+        /* The id is random, so that no other user can take it first. After a restart, tokens are enough to release
+         * (X5). */
         client_id_of_redis(client);
         requests->loop = program->gateway.loop;
-        r = cluster_new(&requests->cluster, requests->loop, &settings, error, sizeof(error));
-        if (*error)
-                diag_error("%s", error);
-        if (r == 0)
-                r = redis_server_new(&program->server, requests, &program->gateway.sockets);
-        return r;
+        r = cluster_new(&requests->cluster, requests->loop, &settings);
+        return r < 0 ? r : redis_server_new(&program->server, requests, &program->gateway.sockets);
 }
 
 static void finish_program(void *context)
@@ -67,13 +63,12 @@ static void finish_program(void *context)
 int main(int argc, char **argv)
 {
         struct program program = { .gateway = { .name = "dlock-redis",
-                                                usage,
-                                                ADDRESSES,
-                                                PORT,
-                                                .has_settings = false,
-                                                start_program,
-                                                on_signal,
-                                                finish_program } };
+                                                .usage = usage,
+                                                .default_addresses = ADDRESSES,
+                                                .port = PORT,
+                                                .start = start_program,
+                                                .on_signal = on_signal,
+                                                .finish = finish_program } };
 
         gateway_read_arguments(&program.gateway, argc, argv);
         return gateway_run(&program.gateway, &program);

@@ -22,19 +22,19 @@
 struct listener {
         struct server_stream *stream;
         struct cluster_subscription *subscription;
-        char *prefix;                      /* of the names of locks */
-        bool wants_keys;                   /* of dlock-redis */
-        bool wants_internal;               /* dlock's own locks */
-        uint64_t per_second;               /* UINT64_MAX: all changes */
-        uint64_t second_ms, sent, skipped; /* in the second that began then */
-        struct loop_source *timer;         /* tells what was skipped; NULL: nothing is */
+        char *prefix;                            /* of the names of locks */
+        bool wants_keys;                         /* of dlock-redis */
+        bool wants_internal;                     /* dlock's own locks */
+        uint64_t per_second;                     /* UINT64_MAX: all changes */
+        uint64_t second_began_ms, sent, skipped; /* in the second that began then */
+        struct loop_source *timer;               /* calls tell_skipped */
 };
 
 static void listener_free(void *context)
 {
         struct listener *listener = context;
 
-        (void)cluster_unsubscribe(listener->subscription);
+        cluster_unsubscribe(listener->subscription);
         loop_source_free(listener->timer);
         free(listener->prefix);
         free(listener);
@@ -54,22 +54,19 @@ static void send_object(struct listener *listener, const char *event, uint64_t a
 static void tell_skipped(void *context, _unused_ uint32_t events)
 {
         struct listener *listener = context;
-        struct json_object *object;
 
-        if (listener->skipped == 0)
-                return;
-        object = JSON_OBJECT(JSON_NUMBER("changes", listener->skipped));
+        if (listener->skipped > 0)
+                send_object(listener, "skipped", 0, JSON_OBJECT(JSON_NUMBER("changes", listener->skipped)));
         listener->skipped = 0;
-        send_object(listener, "skipped", 0, object);
 }
 
-/* False: enough was sent in this second. */
-static bool has_capacity(struct listener *listener)
+/* Counts a change as sent, and returns true. If enough were sent in this second, it counts the change as skipped. */
+static bool admit_change(struct listener *listener)
 {
         uint64_t now = clock_monotonic_ms();
 
-        if (now - listener->second_ms >= SECOND_MS) {
-                listener->second_ms = now;
+        if (now - listener->second_began_ms >= SECOND_MS) {
+                listener->second_began_ms = now;
                 listener->sent = 0;
         }
         if (listener->sent < listener->per_second) {
@@ -77,7 +74,7 @@ static bool has_capacity(struct listener *listener)
                 return true;
         }
         if (listener->skipped++ == 0)
-                loop_timer_set(listener->timer, listener->second_ms + SECOND_MS);
+                loop_timer_set(listener->timer, listener->second_began_ms + SECOND_MS);
         return false;
 }
 
@@ -90,7 +87,9 @@ static void on_change(const struct dlock_change *change, void *context)
         if ((!listener->wants_keys && rule_is_redis_key(change->lock)) ||
             (!listener->wants_internal && rule_is_reserved(change->lock)))
                 return;
-        if (!is_anew && (!text_after(change->lock, listener->prefix) || !has_capacity(listener)))
+        if (!is_anew && !text_after(change->lock, listener->prefix))
+                return;
+        if (!is_anew && !admit_change(listener))
                 return;
         object = tool_json_change(change);
         JSON_ADD(object, JSON_BOOL("owner_generated", change->owner && client_id_is_generated(change->owner)));
@@ -109,26 +108,27 @@ static void on_skipped(uint64_t changes, void *context)
 void events_answer(struct server_request *request)
 {
         const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"),
-                   *last = server_header(request, "Last-Event-ID"), *keys = server_query(request, "keys"),
+                   *last_id = server_header(request, "Last-Event-ID"), *keys = server_query(request, "keys"),
                    *internal = server_query(request, "internal");
         struct listener *listener;
-        uint64_t number = UINT64_MAX, after = 0;
+        uint64_t rate = UINT64_MAX, after = 0;
         bool wants_keys = true, wants_internal = true;
 
         if ((keys && !parse_bool(keys, &wants_keys)) || (internal && !parse_bool(internal, &wants_internal))) {
                 server_problem(request, 400, "bad-query", "keys and internal must be 1 or 0.");
                 return;
         }
-        if (per_second && (!parse_u64(per_second, &number) || number == 0)) {
+        if (per_second && (!parse_u64(per_second, &rate) || rate == 0)) {
                 server_problem(request, 400, "bad-query", "per_second must be a number above 0.");
                 return;
         }
-        if (!last)
-                last = server_query(request, "after");
-        (void)(last && parse_u64(last, &after)); /* otherwise it begins anew */
+        if (!last_id)
+                last_id = server_query(request, "after");
+        /* Without a valid id, "after" stays 0, and the subscription begins at the present. */
+        (void)parse_u64(last_id ? last_id : "", &after);
         listener = alloc_zeroed(1, sizeof(*listener));
         listener->prefix = alloc_text(prefix ? prefix : "", prefix ? strlen(prefix) : 0);
-        listener->per_second = number;
+        listener->per_second = rate;
         listener->wants_keys = wants_keys;
         listener->wants_internal = wants_internal;
         if (loop_add_timer(request->loop, tell_skipped, listener, &listener->timer) < 0)
@@ -138,7 +138,8 @@ void events_answer(struct server_request *request)
                 listener_free(listener);
                 return;
         }
+        /* The shared watch may skip changes only for a client that wants a small sample of all locks anyway. */
         listener->subscription =
                 cluster_subscribe(request->cluster, after, on_change,
-                                  number <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_skipped : NULL, listener);
+                                  rate <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_skipped : NULL, listener);
 }

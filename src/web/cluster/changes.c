@@ -26,49 +26,21 @@ struct cluster_subscription {
         uint64_t after; /* where it wants to continue; 0: nowhere */
 };
 
-static char *put_text(char *place, const char **text)
+/* The copy and its texts are one allocation. */
+static struct dlock_change *copy_change(struct dlock_change change)
 {
-        size_t size = strlen(*text) + 1;
+        const char **texts[] = { &change.lock, &change.owner, &change.host, &change.unit, &change.note };
+        size_t size = sizeof(change), used = sizeof(change);
+        char *block;
 
-        *text = memcpy(place, *text, size);
-        return place + size;
-}
-
-/* A copy in one piece. */
-static struct dlock_change *copy_change(const struct dlock_change *change)
-{
-        struct dlock_change *copy;
-        char *place;
-
-        copy = alloc_zeroed(1, sizeof(*copy) + strlen(change->lock) + strlen(change->owner) + strlen(change->host) +
-                                       strlen(change->unit) + strlen(change->note) + 5);
-        *copy = *change;
-        place = (char *)(copy + 1);
-        place = put_text(place, &copy->lock);
-        place = put_text(place, &copy->owner);
-        place = put_text(place, &copy->host);
-        place = put_text(place, &copy->unit);
-        (void)put_text(place, &copy->note);
-        return copy;
-}
-
-static void forget_oldest(struct changes *changes)
-{
-        struct dlock_change **oldest = &changes->kept[changes->count % WEB_CHANGES_KEPT];
-
-        if (!*oldest)
-                return;
-        changes->begin = (*oldest)->index;
-        free(TAKE_POINTER(*oldest));
-}
-
-static void notify_subscribers(struct changes *changes, const struct dlock_change *change)
-{
-        struct cluster_subscription *subscription;
-
-        LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->is_new)
-                        subscription->handler(change, subscription->context);
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
+                size += strlen(*texts[i]) + 1;
+        block = alloc_zeroed(1, size);
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                *texts[i] = strcpy(block + used, *texts[i]);
+                used += strlen(*texts[i]) + 1;
+        }
+        return memcpy(block, &change, sizeof(change));
 }
 
 static void stop_watch(struct changes *changes)
@@ -77,7 +49,7 @@ static void stop_watch(struct changes *changes)
         for (size_t i = 0; i < WEB_CHANGES_KEPT; i++)
                 free(TAKE_POINTER(changes->kept[i]));
         changes->count = 0;
-        changes->left = 0;
+        changes->throttled_at = 0;
 }
 
 /* The node has forgotten where the watch was. Everybody begins anew. */
@@ -94,24 +66,25 @@ static void restart_watch(struct changes *changes)
 
 static void take_change(struct changes *changes, const struct dlock_change *change)
 {
-        struct dlock_change *copy;
+        struct dlock_change **slot = &changes->kept[changes->count % WEB_CHANGES_KEPT];
+        struct cluster_subscription *subscription;
 
-        if (change->kind == DLOCK_CHANGE_ANEW) {
-                restart_watch(changes);
-                return;
-        }
-        if (change->kind >= DLOCK_CHANGE_LISTED)
-                return; /* it tells of no change */
-        /* Keys must not throttle the watch, or it would miss the changes of other locks. */
+        /* The keys of dlock-redis must not throttle the watch, or it would miss the changes of other locks. */
         if (!rule_is_redis_key(change->lock))
-                changes->taken++;
-        copy = copy_change(change);
-        forget_oldest(changes);
-        changes->kept[changes->count++ % WEB_CHANGES_KEPT] = copy;
-        notify_subscribers(changes, copy);
+                changes->taken_in_second++;
+
+        if (*slot)
+                changes->kept_after = (*slot)->index;
+        free(*slot);
+        *slot = copy_change(*change);
+        changes->count++;
+
+        LIST_FOREACH(subscription, &changes->subscriptions, link)
+                if (!subscription->is_new)
+                        subscription->handler(*slot, subscription->context);
 }
 
-/* Repeats what came after its last change, or says that this is not known. */
+/* Replays the changes that the subscriber has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW instead. */
 static void begin_subscription(struct changes *changes, struct cluster_subscription *subscription)
 {
         const uint64_t index = dlock_watch_get_index(changes->watch), after = subscription->after;
@@ -122,24 +95,23 @@ static void begin_subscription(struct changes *changes, struct cluster_subscript
                                            .unit = "",
                                            .note = "",
                                            .index = index,
-                                           .after = index > changes->begin ? index : changes->begin };
+                                           .after = MAX(index, changes->kept_after) };
 
         subscription->is_new = false;
-        if (after == 0 || after < changes->begin || after > anew.after) {
+        if (after == 0 || after < changes->kept_after || after > anew.after) {
                 subscription->handler(&anew, subscription->context);
                 return;
         }
-        for (uint64_t i = changes->count > WEB_CHANGES_KEPT ? changes->count - WEB_CHANGES_KEPT : 0; i < changes->count;
-             i++)
+        for (uint64_t i = changes->count - MIN(changes->count, (uint64_t)WEB_CHANGES_KEPT); i < changes->count; i++)
                 if (changes->kept[i % WEB_CHANGES_KEPT]->index > after)
                         subscription->handler(changes->kept[i % WEB_CHANGES_KEPT], subscription->context);
 }
 
-static bool may_throttle(const struct changes *changes)
+static bool must_throttle(const struct changes *changes)
 {
         const struct cluster_subscription *subscription;
 
-        if (changes->taken < WEB_CHANGES_PER_SECOND)
+        if (changes->taken_in_second < WEB_CHANGES_PER_SECOND)
                 return false;
         LIST_FOREACH(subscription, &changes->subscriptions, link)
                 if (!subscription->skipped)
@@ -152,19 +124,18 @@ static void throttle_watch(struct changes *changes)
         uint64_t index = dlock_watch_get_index(changes->watch);
 
         stop_watch(changes);
-        changes->left = index;
+        changes->throttled_at = index;
 }
 
-/* now: the present, as an index. */
-static void end_throttle(struct changes *changes, uint64_t now)
+static void end_throttle(struct changes *changes, uint64_t present_index)
 {
         struct cluster_subscription *subscription;
 
         LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->is_new && now > changes->left)
-                        subscription->skipped(now - changes->left, subscription->context);
-        changes->begin = now > changes->left ? now : changes->left;
-        changes->left = 0;
+                if (!subscription->is_new && present_index > changes->throttled_at)
+                        subscription->skipped(present_index - changes->throttled_at, subscription->context);
+        changes->kept_after = MAX(present_index, changes->throttled_at);
+        changes->throttled_at = 0;
 }
 
 /* The watch begins where one of the subscriptions wants to continue, or at the present. */
@@ -173,33 +144,35 @@ static void on_status(const struct dlock_answer *answer, void *context)
         struct observer *observer = context;
         struct changes *changes = &observer->changes;
         const struct cluster_subscription *subscription = LIST_FIRST(&changes->subscriptions);
-        uint64_t now = answer->outcome == DLOCK_YES ? answer->status->applied : 0;
+        uint64_t present = answer->outcome == DLOCK_YES ? answer->status->applied : 0;
 
-        changes->starting = false;
-        if (!subscription || now == 0)
+        changes->is_starting = false;
+        if (!subscription || present == 0)
                 return; /* the next iteration asks again, if somebody still wants to know */
-        if (changes->left != 0)
-                end_throttle(changes, now);
+        if (changes->throttled_at != 0)
+                end_throttle(changes, present);
         else
-                changes->begin = subscription->after != 0 && subscription->after < now ? subscription->after : now;
-        if (dlock_watch_new(&changes->watch, cluster_get_reader(observer->cluster), NULL, 0, changes->begin) < 0)
+                changes->kept_after = subscription->after != 0 ? MIN(subscription->after, present) : present;
+        if (dlock_watch_new(&changes->watch, cluster_get_reader(observer->cluster), NULL, 0, changes->kept_after) < 0)
                 changes->watch = NULL;
 }
 
-static void start_watch(struct observer *observer)
+static void start_watch_if_wanted(struct observer *observer)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS };
+        struct changes *changes = &observer->changes;
 
-        observer->changes.starting = cluster_ask(observer->cluster, NULL, &request, on_status, observer, NULL) == 0;
+        if (!changes->is_starting && !LIST_EMPTY(&changes->subscriptions))
+                changes->is_starting = cluster_ask(observer->cluster, NULL, &request, on_status, observer, NULL) == 0;
 }
 
 int changes_get_timeout(const struct changes *changes)
 {
-        uint64_t now = clock_monotonic_ms(), end = changes->second_ms + SECOND_MS;
+        uint64_t now_ms = clock_monotonic_ms(), end_ms = changes->second_began_ms + SECOND_MS;
 
-        if (changes->left == 0 || changes->starting)
+        if (changes->throttled_at == 0 || changes->is_starting)
                 return -1;
-        return now < end ? (int)(end - now) : 0;
+        return now_ms < end_ms ? (int)(end_ms - now_ms) : 0;
 }
 
 void changes_take(struct observer *observer)
@@ -207,27 +180,28 @@ void changes_take(struct observer *observer)
         struct changes *changes = &observer->changes;
         struct cluster_subscription *subscription;
         struct dlock_change change;
-        uint64_t now = clock_monotonic_ms();
-        bool is_over = now - changes->second_ms >= SECOND_MS;
+        uint64_t now_ms = clock_monotonic_ms();
+        bool is_new_second = now_ms - changes->second_began_ms >= SECOND_MS;
 
-        if (is_over && changes->watch) {
-                changes->second_ms = now;
-                changes->taken = 0;
+        if (is_new_second && changes->watch) {
+                changes->second_began_ms = now_ms;
+                changes->taken_in_second = 0;
         }
-        while (changes->watch && !may_throttle(changes) && dlock_watch_next(changes->watch, &change) > 0)
-                take_change(changes, &change);
+        while (changes->watch && !must_throttle(changes) && dlock_watch_next(changes->watch, &change) > 0)
+                if (change.kind == DLOCK_CHANGE_ANEW)
+                        restart_watch(changes);
+                else if (change.kind < DLOCK_CHANGE_LISTED) /* the later kinds are no changes of locks */
+                        take_change(changes, &change);
         if (!changes->watch) {
-                if (!changes->starting && !LIST_EMPTY(&changes->subscriptions) && (changes->left == 0 || is_over))
-                        start_watch(observer);
-                return;
-        }
-        if (may_throttle(changes)) {
+                if (changes->throttled_at == 0 || is_new_second)
+                        start_watch_if_wanted(observer);
+        } else if (must_throttle(changes)) {
                 throttle_watch(changes);
-                return;
+        } else {
+                LIST_FOREACH(subscription, &changes->subscriptions, link)
+                        if (subscription->is_new)
+                                begin_subscription(changes, subscription);
         }
-        LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (subscription->is_new)
-                        begin_subscription(changes, subscription);
 }
 
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
@@ -235,9 +209,7 @@ struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t
 {
         struct observer *observer = cluster_get_context(cluster);
         struct changes *changes = &observer->changes;
-        struct cluster_subscription *subscription;
-
-        subscription = alloc_zeroed(1, sizeof(*subscription));
+        struct cluster_subscription *subscription = alloc_zeroed(1, sizeof(*subscription));
         *subscription = (struct cluster_subscription){ .changes = changes,
                                                        .handler = handler,
                                                        .skipped = skipped,
@@ -249,26 +221,19 @@ struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t
         return subscription;
 }
 
-struct cluster_subscription *cluster_unsubscribe(struct cluster_subscription *subscription)
+void cluster_unsubscribe(struct cluster_subscription *subscription)
 {
-        struct changes *changes;
-
         if (!subscription)
-                return NULL;
-        changes = subscription->changes;
+                return;
         LIST_REMOVE(subscription, link);
+        if (LIST_EMPTY(&subscription->changes->subscriptions))
+                stop_watch(subscription->changes);
         free(subscription);
-        if (LIST_EMPTY(&changes->subscriptions))
-                stop_watch(changes);
-        return NULL;
 }
 
 void changes_stop(struct changes *changes)
 {
-        struct cluster_subscription *subscription, *next;
-
-        for (subscription = LIST_FIRST(&changes->subscriptions); subscription; subscription = next) {
-                next = LIST_NEXT(subscription, link);
-                (void)cluster_unsubscribe(subscription);
-        }
+        while (!LIST_EMPTY(&changes->subscriptions))
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                cluster_unsubscribe(LIST_FIRST(&changes->subscriptions));
 }

@@ -38,8 +38,8 @@ typedef void (*cluster_change_handler)(const struct dlock_change *change, void *
  * left out, and skipped gets an estimate of their number. With skipped NULL, none is left out. */
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
                                                void (*skipped)(uint64_t changes, void *context), void *context);
-/* Accepts NULL; returns NULL. Do not call it from a handler of a change. */
-struct cluster_subscription *cluster_unsubscribe(struct cluster_subscription *subscription);
+/* Accepts NULL. Do not call it from a handler of a change. */
+void cluster_unsubscribe(struct cluster_subscription *subscription);
 
 /* Identifies this host in client ids. */
 uint32_t cluster_machine(void);
@@ -47,5 +47,5 @@ uint32_t cluster_machine(void);
 /* --- for main.c --- */
 
 /* As cluster_new and cluster_free, for a cluster with a view and changes. */
-int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop, char *error, size_t error_size);
+int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop);
 struct cluster *cluster_free_observed(struct cluster *cluster);

@@ -17,22 +17,17 @@ uint32_t cluster_machine(void)
         return (uint32_t)id.bytes[0] << 24 | (uint32_t)id.bytes[1] << 16 | (uint32_t)id.bytes[2] << 8 | id.bytes[3];
 }
 
-static void observe(void *context)
+static int observe(void *context)
 {
         struct observer *observer = context;
 
         view_show(&observer->views[VIEW_NODES], NULL);
         changes_take(observer);
-}
-
-static int get_timeout(const void *context)
-{
-        const struct observer *observer = context;
 
         return changes_get_timeout(&observer->changes);
 }
 
-int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop, char *error, size_t error_size)
+int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop)
 {
         struct observer *observer = alloc_zeroed(1, sizeof(*observer));
         char client[DLOCK_CLIENT_MAX + 1];
@@ -43,10 +38,9 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop, char *
                 .undos_of_one_max = WEB_UNDOS_OF_ONE_MAX,
                 .is_same_user = client_id_same_user,
                 .observe = observe,
-                .get_timeout = get_timeout,
                 .context = observer,
         };
-        int r = cluster_new(&observer->cluster, loop, &settings, error, error_size);
+        int r = cluster_new(&observer->cluster, loop, &settings);
 
         if (r < 0) {
                 free(observer);

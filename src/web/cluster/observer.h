@@ -25,12 +25,12 @@ struct view {
 /* The watch that all subscriptions share, and its last changes. */
 struct changes {
         struct dlock_watch *watch;
-        bool starting;  /* asks where to begin */
-        uint64_t begin; /* all changes after this index were seen, and those in kept are known */
+        bool is_starting;    /* it has asked the node for the present index */
+        uint64_t kept_after; /* "kept" has all changes after this index */
         struct dlock_change *kept[WEB_CHANGES_KEPT];
-        uint64_t count;            /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
-        uint64_t second_ms, taken; /* changes in the second that began then */
-        uint64_t left;             /* the watch is throttled, and has seen everything up to this index; 0: it is not */
+        uint64_t count; /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
+        uint64_t second_began_ms, taken_in_second;
+        uint64_t throttled_at; /* the last index that the watch saw before it was throttled; 0: it is not */
         LIST_HEAD(, cluster_subscription) subscriptions;
 };
 

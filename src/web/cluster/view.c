@@ -19,9 +19,11 @@ struct cluster_look {
         void *context;
 };
 
-static const struct dlock_answer busy = { .outcome = DLOCK_UNKNOWN,
-                                          .reason = "Too many requests wait for the cluster." };
+static const struct dlock_answer busy_answer = { .outcome = DLOCK_UNKNOWN,
+                                                 .reason = "Too many requests wait for the cluster." };
 
+/* Each step_ function takes an answer, or NULL at the start, and fills in the next request. It returns false when the
+ * reading is over. This one asks for the status, the members and the links, in that order. */
 static bool step_nodes(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
         if (!answer) {
@@ -33,7 +35,7 @@ static bool step_nodes(struct view *view, const struct dlock_answer *answer, str
                 request->operation = DLOCK_OP_MEMBERS;
                 return answer->outcome == DLOCK_YES;
         }
-        if (answer == &busy)
+        if (answer == &busy_answer)
                 return false;
         if (!view->members) {
                 view->members = members_take(cluster_get_reader(view->cluster));
@@ -82,7 +84,6 @@ static bool step_services(struct view *view, const struct dlock_answer *answer, 
         return view->services && services_next(view->services, request);
 }
 
-/* A step takes an answer, or NULL at the start, and fills in the next request. False: the reading is over. */
 static const struct {
         bool (*step)(struct view *view, const struct dlock_answer *answer, struct dlock_request *request);
         uint32_t timeout_ms; /* 0: the default */
@@ -135,11 +136,12 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         struct view *view = context;
 
         view->call = NULL;
+        /* If the next request cannot be sent, the step gets a made-up answer for it. */
         while (advance(view, answer) < 0)
-                answer = &busy;
+                answer = &busy_answer;
         if (view->call)
                 return;
-        bytes_put(&view->jobs, "", 1);
+        bytes_put_u8(&view->jobs, '\0');
         view->fresh_until_ms = clock_monotonic_ms() + kinds[view->kind].kept_ms;
         view_show(view, answer);
         if (kinds[view->kind].kept_ms == 0)
