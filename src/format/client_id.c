@@ -16,8 +16,9 @@
 #define KEY_DIGITS 32
 #define HEX "0123456789abcdef"
 
-/* One user can take only a few percent of the ids with so many random letters. So a second try nearly always works. */
-#define RANDOM_BYTES 4
+/* The number of random letters. A user can occupy only a few percent of such ids, so a random one is nearly always
+ * free. */
+#define RANDOM_LETTERS 4
 
 static bool has_hex_after(const char *client, const char *prefix, size_t digits)
 {
@@ -100,13 +101,13 @@ const char *client_id_parse_holder(const char *client, uint32_t *ret_uid)
                 return NULL;
         *ret_uid = (uint32_t)uid;
         client += size;
-        if (*client == '~' && strlen(client) > RANDOM_BYTES)
-                return client + 1 + RANDOM_BYTES;
+        if (*client == '~' && strlen(client) > RANDOM_LETTERS)
+                return client + 1 + RANDOM_LETTERS;
         return *client ? text_after(client, "-") : "";
 }
 
-/* Bytes of "web-1a2b3c4d-1000" in a client id that begins so. */
-static size_t user_bytes(const char *client)
+/* Returns the size of the part that names the machine and the user, such as "web-1a2b3c4d-1000". */
+static size_t user_part_size(const char *client)
 {
         size_t size = strcspn(client, "-");
 
@@ -115,11 +116,19 @@ static size_t user_bytes(const char *client)
         return size;
 }
 
+/* Returns "deploy" for "web-1a2b3c4d-1000-deploy", and "" for an id without a holder. */
+static const char *holder_part(const char *client)
+{
+        const char *separator = client + user_part_size(client);
+
+        return *separator ? separator + 1 : "";
+}
+
 bool client_id_same_user(const char *client, const char *other)
 {
-        size_t size = user_bytes(client);
+        size_t size = user_part_size(client);
 
-        return size == user_bytes(other) && strncmp(client, other, size) == 0;
+        return size == user_part_size(other) && strncmp(client, other, size) == 0;
 }
 
 bool client_id_is_of_user(uint32_t machine, uint32_t uid, const char *client)
@@ -132,15 +141,16 @@ bool client_id_is_of_user(uint32_t machine, uint32_t uid, const char *client)
 bool client_id_randomize(char client[CLIENT_ID_BYTES])
 {
         static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._";
-        size_t size = user_bytes(client);
+        size_t size = user_part_size(client);
         char holder[CLIENT_ID_BYTES];
         uint64_t random = random_u64();
 
-        if (client[size] == '~' || strlen(client) + !client[size] + RANDOM_BYTES > LIMIT_CLIENT_ID_BYTES)
+        if (client[size] == '~' ||
+            size + strlen("~") + RANDOM_LETTERS + strlen(holder_part(client)) > LIMIT_CLIENT_ID_BYTES)
                 return false;
-        (void)strcpy(holder, client[size] ? client + size + 1 : "");
+        (void)strcpy(holder, holder_part(client));
         client[size++] = '~';
-        for (unsigned i = 0; i < RANDOM_BYTES; i++, random /= 64)
+        for (unsigned i = 0; i < RANDOM_LETTERS; i++, random /= 64)
                 client[size++] = letters[random % 64];
         (void)strcpy(client + size, holder);
         return true;
@@ -148,10 +158,10 @@ bool client_id_randomize(char client[CLIENT_ID_BYTES])
 
 bool client_id_matches(const char *owner, const char *client)
 {
-        size_t size = user_bytes(client);
+        const char *randomized = text_after(owner + user_part_size(owner), "~");
 
         if (strcmp(owner, client) == 0)
                 return true;
-        return client_id_same_user(owner, client) && owner[size] == '~' && strlen(owner + size) > RANDOM_BYTES &&
-               strcmp(owner + size + 1 + RANDOM_BYTES, client[size] ? client + size + 1 : "") == 0;
+        return client_id_same_user(owner, client) && randomized && strlen(randomized) >= RANDOM_LETTERS &&
+               strcmp(randomized + RANDOM_LETTERS, holder_part(client)) == 0;
 }

@@ -5,8 +5,10 @@
 
 /* Crockford's base32 (crockford.com/base32.html): no letter looks like a digit, and none makes a word. */
 static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-#define DIGITS (8 * sizeof(struct invite_code) / 5)
-#define GROUP 5
+#define CODE_BITS (8 * sizeof(struct invite_code))
+#define DIGIT_BITS 5
+#define DIGITS (CODE_BITS / DIGIT_BITS) /* without the check digit, which follows them */
+#define DIGITS_PER_GROUP 5
 
 /* Times x, in the field of 32 elements with x^5 = x^2 + 1. */
 static unsigned times_x(unsigned value)
@@ -25,28 +27,25 @@ static unsigned check_digit(const uint8_t digits[DIGITS])
         return times_x(sum);
 }
 
-static void to_digits(const struct invite_code *code, uint8_t digits[DIGITS])
+/* Copies the bits of a code between bytes and digits, the highest bit first. The target must be all zeros. */
+static void regroup_bits(const uint8_t *from, unsigned from_bits, uint8_t *to, unsigned to_bits)
 {
-        const uint8_t *bytes = (const uint8_t *)code;
-        unsigned bits = 0, held = 0;
-        size_t count = 0;
+        for (size_t i = 0; i < CODE_BITS; i++) {
+                int bit = (from[i / from_bits] >> (from_bits - 1 - i % from_bits)) & 1;
 
-        for (size_t i = 0; i < sizeof(*code); i++) {
-                held = (held << 8 | bytes[i]) & 0xfff;
-                for (bits += 8; bits >= 5; bits -= 5)
-                        digits[count++] = (uint8_t)(held >> (bits - 5) & 31);
+                to[i / to_bits] = (uint8_t)(to[i / to_bits] << 1 | bit);
         }
 }
 
 char *invite_code_format(const struct invite_code *code, char buffer[INVITE_CODE_TEXT_BYTES])
 {
-        uint8_t digits[DIGITS + 1];
+        uint8_t digits[DIGITS + 1] = { 0 };
         char *out = buffer;
 
-        to_digits(code, digits);
+        regroup_bits((const uint8_t *)code, 8, digits, DIGIT_BITS);
         digits[DIGITS] = (uint8_t)check_digit(digits);
         for (size_t i = 0; i <= DIGITS; i++) {
-                if (i > 0 && i % GROUP == 0)
+                if (i > 0 && i % DIGITS_PER_GROUP == 0)
                         *out++ = '-';
                 *out++ = alphabet[digits[i]];
         }
@@ -70,8 +69,7 @@ static int value_of(char c)
 
 bool invite_code_parse(const char *text, struct invite_code *ret_code)
 {
-        uint8_t digits[DIGITS + 1], *out = (uint8_t *)ret_code;
-        unsigned bits = 0, held = 0;
+        uint8_t digits[DIGITS + 1];
         size_t count = 0;
 
         for (; *text; text++) {
@@ -85,13 +83,7 @@ bool invite_code_parse(const char *text, struct invite_code *ret_code)
         }
         if (count != DIGITS + 1 || digits[DIGITS] != check_digit(digits))
                 return false;
-        for (size_t i = 0; i < DIGITS; i++) {
-                held = (held << 5 | digits[i]) & 0xfff;
-                bits += 5;
-                if (bits >= 8) {
-                        bits -= 8;
-                        *out++ = (uint8_t)(held >> bits);
-                }
-        }
+        *ret_code = (struct invite_code){ 0 };
+        regroup_bits(digits, DIGIT_BITS, (uint8_t *)ret_code, 8);
         return true;
 }

@@ -33,7 +33,7 @@ struct principal principal_of_uid(uint32_t uid)
         return principal_format(PRINCIPAL_UID "%" PRIu32, uid);
 }
 
-/* The longest number leaves 39 bytes for the host. */
+/* Beside the longest uid and the tag, a principal has room for 39 bytes of the host name. */
 struct principal principal_on_host(uint32_t uid, const char *host, const char *tag)
 {
         return principal_format(PRINCIPAL_UID "%" PRIu32 "@%.39s.%s", uid, host, tag);
@@ -92,7 +92,7 @@ bool principal_is_remote(const char *principal)
 /* A socket for both families has IPv4 addresses as ::ffff:a.b.c.d. */
 static const char *unmapped(const char *address)
 {
-        return strncmp(address, "::ffff:", 7) == 0 ? address + 7 : address;
+        return text_after(address, "::ffff:") ?: address;
 }
 
 bool principal_is_from(const char *principal, const char *address)
@@ -101,12 +101,12 @@ bool principal_is_from(const char *principal, const char *address)
                strcmp(unmapped(principal_host(principal)), unmapped(address)) == 0;
 }
 
-/* A host that got another name is still the same. */
+/* Returns the tag with its point, such as ".1a2b3c4d", or NULL if the principal has none. */
 static const char *host_tag(const char *principal)
 {
         size_t size = strlen(principal);
 
-        if (principal_user_size(principal) == size || size < HOST_TAG_BYTES || principal_is_remote(principal))
+        if (!strchr(principal, '@') || size < HOST_TAG_BYTES || principal_is_remote(principal))
                 return NULL;
         return principal + size - HOST_TAG_BYTES;
 }
@@ -127,7 +127,7 @@ size_t principal_untagged_size(const char *principal)
         return tag ? (size_t)(tag - principal) : principal_user_size(principal);
 }
 
-/* The tags of other hosts are hexadecimal. */
+/* The first letter of a tag tells its kind. The tags of all other hosts are hexadecimal. */
 #define GUEST 'g'
 #define RELAY 's'
 
@@ -195,14 +195,15 @@ bool principal_reaches(const char *principal, const char *user)
 
 bool principal_is_same_user(const char *a, const char *b)
 {
-        bool is_anywhere = (!host_tag(a) || !host_tag(b)) && !principal_is_guest(a) && !principal_is_guest(b);
+        bool has_guest = principal_is_guest(a) || principal_is_guest(b);
+        bool is_anywhere = !has_guest && (!host_tag(a) || !host_tag(b));
 
-        /* Y5. Without its relay, such a user is known only by the number and the name of the host. */
+        /* Y5: behind a relay, the tag stands for the name of the user. */
         if (is_relayed(a) && is_relayed(b))
                 return strcmp(host_tag(a), host_tag(b)) == 0;
+        /* If only one came through a relay, the tags cannot be compared. All that precedes them must be equal. */
         if ((is_relayed(a) || is_relayed(b)) && !is_anywhere)
-                return !principal_is_guest(a) && !principal_is_guest(b) &&
-                       strncmp(a, b, principal_untagged_size(a) + 1) == 0 && strlen(a) == strlen(b);
+                return !has_guest && strlen(a) == strlen(b) && strncmp(a, b, principal_untagged_size(a) + 1) == 0;
         return principal_has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));
 }
 
@@ -215,7 +216,7 @@ bool principal_pattern_matches(const char *pattern, const char *principal)
 {
         size_t size = strlen(pattern);
 
-        if (pattern[principal_user_size(pattern)] == '\0')
+        if (!strchr(pattern, '@'))
                 return principal_has_same_number(pattern, principal);
         return strncmp(pattern, principal, size) == 0 &&
                (principal[size] == '\0' || strlen(principal + size) == HOST_TAG_BYTES);

@@ -44,7 +44,7 @@ bool rule_take_word(const char **who, struct rule_word *ret_word)
 }
 
 /* After a mismatch only the last "*" takes one more letter, so no pattern takes long. */
-static bool matches(const char *pattern, const char *end, const char *text)
+static bool glob_matches(const char *pattern, const char *end, const char *text)
 {
         const char *after_star = NULL, *taken = NULL;
 
@@ -69,7 +69,8 @@ static bool matches(const char *pattern, const char *end, const char *text)
 
 bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest)
 {
-        return word->hosts_size == 0 ? !is_guest : *host && matches(word->hosts, word->hosts + word->hosts_size, host);
+        return word->hosts_size == 0 ? !is_guest
+                                     : *host && glob_matches(word->hosts, word->hosts + word->hosts_size, host);
 }
 
 bool rule_who_singles_out(const char *who, const char *host)
@@ -78,7 +79,7 @@ bool rule_who_singles_out(const char *who, const char *host)
         struct rule_word word;
         size_t size = strlen(host);
 
-        /* No pattern contains "#", so only a "*" matches it. */
+        /* The sibling of "web12" is "web#", and stands for any other number. Only a "*" can match the "#". */
         while (size > 0 && host[size - 1] >= '0' && host[size - 1] <= '9')
                 size--;
         (void)snprintf(sibling, sizeof(sibling), "%.*s#", (int)size, host);
@@ -88,7 +89,7 @@ bool rule_who_singles_out(const char *who, const char *host)
         return false;
 }
 
-/* A number would name another user on each host. */
+/* A uid is refused, because it may belong to different users on different hosts. */
 static bool user_is_valid(const char *user, size_t size)
 {
         struct client_id printable;

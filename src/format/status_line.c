@@ -18,7 +18,7 @@ static const char *const roles[] = {
 const char *status_line_format(const struct status_line *line, char text[STATUS_LINE_BYTES])
 {
         (void)snprintf(text, STATUS_LINE_BYTES, "%s", roles[line->role]);
-        if (line->role <= STATUS_JOINING)
+        if (line->role == STATUS_OTHER || line->role == STATUS_JOINING)
                 return text_add(text, STATUS_LINE_BYTES, "%s%s", *text && *line->remark ? ": " : "", line->remark);
         text_add(text, STATUS_LINE_BYTES, ", term %" PRIu64 ", commit %" PRIu64, line->term, line->commit);
         if (!line->has_majority)
@@ -35,6 +35,7 @@ struct status_line status_line_parse(const char *text)
         char term[21] = "", commit[21] = "";
         const char *rest, *separator;
 
+        /* Try the roles from the last to the first. That is STATUS_OTHER, whose empty name always matches. */
         while (!(rest = text_after(text, roles[line.role])))
                 line.role--;
         separator = strstr(rest, line.role == STATUS_JOINING ? ": " : "; ");
