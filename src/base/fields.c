@@ -19,6 +19,7 @@ void lock_fields_code_begin(struct codec codec, struct lock_fields *fields)
 
 void lock_fields_code_end(struct codec codec, struct lock_fields *fields)
 {
+        /* The field is optional. A writer leaves it out if it is 0, and a reader then finds no bytes left. */
         if (codec.out ? fields->run == 0 : codec.in->left == 0)
                 return;
         codec_u16(codec, &fields->run);
@@ -33,6 +34,7 @@ bool lock_fields_due_is_valid(const struct lock_fields *fields)
 
         if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_SET_COMMAND || !limit_period_is_valid(due->grace_ms))
                 return false;
+        /* A run needs a token, and no other kind has one. The note of the holder carries the schedule. */
         if ((due->kind == LOCK_DUE_RUN) != (fields->token != 0) || !holder_get(fields->holder, &holder) ||
             !*holder.note)
                 return false;
@@ -89,8 +91,8 @@ bool lock_fields_agree(const struct lock_fields *fields)
                 return false;
         if (fields->further.count > 0 && (fields->slots != 0 || fields->period_ms != 0))
                 return false;
-        return limit_slots_is_valid(fields->slots) &&
-               (fields->ttl_ms == 0 || (fields->session == 0 && limit_ttl_is_valid(fields->ttl_ms))) &&
-               limit_delay_is_valid(fields->ttl_ms, fields->delay_ms) &&
+        if (fields->ttl_ms != 0 && (fields->session != 0 || !limit_ttl_is_valid(fields->ttl_ms)))
+                return false;
+        return limit_slots_is_valid(fields->slots) && limit_delay_is_valid(fields->ttl_ms, fields->delay_ms) &&
                (fields->period_ms == 0 || limit_period_is_valid(fields->period_ms & ~PERIOD_AT_BEGIN));
 }

@@ -12,12 +12,13 @@
 
 static bool can_move(const struct floating *floating)
 {
-        struct in6_addr six;
+        struct in6_addr ipv6;
 
+        /* In IPv4, 127 begins loopback addresses, and those from 224 on are multicast or reserved. */
         if (floating->family == AF_INET)
                 return floating->bytes[0] != 0 && floating->bytes[0] != 127 && floating->bytes[0] < 224;
-        memcpy(&six, floating->bytes, sizeof(six));
-        return floating->bytes[0] != 0 && !IN6_IS_ADDR_LINKLOCAL(&six) && !IN6_IS_ADDR_MULTICAST(&six);
+        memcpy(&ipv6, floating->bytes, sizeof(ipv6));
+        return floating->bytes[0] != 0 && !IN6_IS_ADDR_LINKLOCAL(&ipv6) && !IN6_IS_ADDR_MULTICAST(&ipv6);
 }
 
 const char *floating_parse(const char *text, struct floating *ret_floating)
@@ -53,7 +54,7 @@ bool floating_is(const struct floating *floating, const struct sockaddr *address
 }
 
 /* The number of leading bits that are equal. */
-static unsigned common_bits(const unsigned char *a, const unsigned char *b, unsigned size)
+static unsigned count_common_bits(const unsigned char *a, const unsigned char *b, unsigned size)
 {
         unsigned bits = 0;
 
@@ -62,7 +63,8 @@ static unsigned common_bits(const unsigned char *a, const unsigned char *b, unsi
         return bits;
 }
 
-/* Networks of two addresses have no such address (RFC 3021), and neither has IPv6. */
+/* True for the broadcast address of the interface's network, and for the first and last address in it. IPv6 reserves no
+ * such addresses, and neither does a network of two addresses (RFC 3021). */
 static bool is_broadcast(const struct floating *floating, const struct ifaddrs *one, unsigned common, unsigned prefix)
 {
         uint32_t address, host_mask;
@@ -92,8 +94,8 @@ const char *floating_find(struct floating *floating)
 
                 if (!one->ifa_addr || one->ifa_addr->sa_family != floating->family)
                         continue;
-                common = common_bits(floating->bytes, bytes_of(one->ifa_addr, floating->family), floating->size);
-                prefix = common_bits(ones, bytes_of(one->ifa_netmask, floating->family), floating->size);
+                common = count_common_bits(floating->bytes, bytes_of(one->ifa_addr, floating->family), floating->size);
+                prefix = count_common_bits(ones, bytes_of(one->ifa_netmask, floating->family), floating->size);
                 floating->is_here = floating->is_here || common == all_bits;
                 if (one->ifa_flags & IFF_LOOPBACK)
                         continue;
@@ -103,6 +105,7 @@ const char *floating_find(struct floating *floating)
                         problem = "this host has it as an address of its own";
                         break;
                 }
+                /* Among the interfaces in its network, the one with the most similar address wins. */
                 if (common < MIN(prefix, floating->network_bits) || (!problem && common <= best_bits))
                         continue;
                 problem = NULL;
@@ -123,7 +126,8 @@ size_t floating_parse_all(const char *text, struct floating ret_all[FLOATING_MAX
                 size_t size = strcspn(text, " ");
 
                 (void)snprintf(word, sizeof(word), "%.*s", (int)size, text);
-                count += !floating_parse(word, &ret_all[count]);
+                if (floating_parse(word, &ret_all[count]) == NULL)
+                        count++;
                 text += size;
         }
         return count;
@@ -137,7 +141,7 @@ static int compare_texts(const void *one, const void *two)
 void floating_format_all(const struct floating *all, size_t count, char *text, size_t size)
 {
         char names[FLOATING_MAX][INET6_ADDRSTRLEN], list[sizeof(names)] = "";
-        uint32_t sum = 0;
+        uint32_t checksum = 0;
 
         for (size_t i = 0; i < count; i++)
                 (void)inet_ntop(all[i].family, all[i].bytes, names[i], sizeof(names[i]));
@@ -149,6 +153,6 @@ void floating_format_all(const struct floating *all, size_t count, char *text, s
                 return;
         }
         for (const char *at = list; *at; at++)
-                sum = sum * 65599 + (unsigned char)*at;
-        (void)snprintf(text, size, "%.*s... (%08x)", (int)(size - sizeof("... (12345678)")), list, sum);
+                checksum = checksum * 65599 + (unsigned char)*at;
+        (void)snprintf(text, size, "%.*s... (%08x)", (int)(size - sizeof("... (12345678)")), list, checksum);
 }

@@ -4,7 +4,7 @@
 
 #include "base/cleanup.h"
 
-static size_t find_length(uint8_t first)
+static size_t utf8_length(uint8_t first)
 {
         if (first < 0x80)
                 return 1;
@@ -18,7 +18,7 @@ size_t sanitize_decode(const char *text, size_t size, uint32_t *ret_code)
 {
         static const uint32_t smallest[] = { 0, 0, 0x80, 0x800, 0x10000 };
         const uint8_t *s = (const uint8_t *)text;
-        size_t length = find_length(s[0]);
+        size_t length = utf8_length(s[0]);
         uint32_t code;
 
         if (length == 0 || length > size)
@@ -54,7 +54,7 @@ static bool is_hidden(uint32_t code)
 }
 
 /* Joins or varies the character before it. Emoji and some scripts need these, but ASCII has no use for them. */
-static bool is_part_of(uint32_t code, char before)
+static bool modifies_previous(uint32_t code, char before)
 {
         return ((unsigned char)before & 0x80) &&
                (code == 0x200c || code == 0x200d || (code >= 0xfe00 && code <= 0xfe0f));
@@ -65,7 +65,7 @@ size_t sanitize_letter(const char *text, char before, bool *ret_is_plain)
         uint32_t code = 0;
         size_t size = sanitize_decode(text, strnlen(text, 4), &code);
 
-        *ret_is_plain = size > 0 && (!is_hidden(code) || is_part_of(code, before));
+        *ret_is_plain = size > 0 && (!is_hidden(code) || modifies_previous(code, before));
         return size > 0 ? size : 1;
 }
 

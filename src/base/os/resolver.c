@@ -14,15 +14,14 @@
 #include "base/os/clock.h"
 
 /* A result is fresh for this time. After that, the next question begins another lookup. */
-#define NEW_MS 1000
+#define FRESH_MS 1000
 /* Enough for all members or servers. Beyond it, the least recently used name is forgotten. */
 #define NAMES_MAX 512
 
 /* Shared with its thread. Whoever is done with it last frees it. */
 struct lookup {
-        atomic_bool left; /* by one of the two */
-        char host[LIMIT_ADDRESS_BYTES];
-        uint16_t port;
+        atomic_bool was_released; /* by the thread when it has finished, or by the resolver when it gives up */
+        struct address address;
         struct resolved found;
         int error; /* of getaddrinfo(3) */
 };
@@ -32,7 +31,7 @@ struct resolver_name {
         struct address address;
         struct resolved known; /* by the last lookup that found something */
         struct lookup *lookup; /* under way; NULL: none */
-        int error;             /* of the last one */
+        int error;             /* of the last lookup */
         uint64_t ended_ms;     /* 0: none has ended */
 };
 
@@ -41,15 +40,15 @@ socklen_t resolved_size(const struct sockaddr_storage *item)
         return item->ss_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
 }
 
-static int look_up(const char *host, uint16_t port, int flags, struct resolved *ret_found)
+static int look_up(const struct address *address, int flags, struct resolved *ret_found)
 {
         const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | flags };
         struct addrinfo *list = NULL;
         char service[8];
         int r;
 
-        (void)snprintf(service, sizeof(service), "%u", (unsigned)port);
-        r = getaddrinfo(host, service, &hints, &list);
+        (void)snprintf(service, sizeof(service), "%u", (unsigned)address->port);
+        r = getaddrinfo(address->host, service, &hints, &list);
         if (r != 0)
                 return r;
         *ret_found = (struct resolved){ 0 };
@@ -62,7 +61,7 @@ static int look_up(const char *host, uint16_t port, int flags, struct resolved *
 
 static void release_lookup(struct lookup *lookup)
 {
-        if (atomic_exchange(&lookup->left, true))
+        if (atomic_exchange(&lookup->was_released, true))
                 free(lookup);
 }
 
@@ -70,7 +69,7 @@ static void *run_lookup(void *context)
 {
         struct lookup *lookup = context;
 
-        lookup->error = look_up(lookup->host, lookup->port, 0, &lookup->found);
+        lookup->error = look_up(&lookup->address, 0, &lookup->found);
         release_lookup(lookup);
         return NULL;
 }
@@ -99,8 +98,7 @@ static void begin_lookup(struct resolver_name *name, uint64_t now)
         struct lookup *lookup = calloc(1, sizeof(*lookup));
 
         if (lookup) {
-                memcpy(lookup->host, name->address.host, sizeof(lookup->host));
-                lookup->port = name->address.port;
+                lookup->address = name->address;
                 if (start_thread(lookup) == 0) {
                         name->lookup = lookup;
                         return;
@@ -113,7 +111,7 @@ static void begin_lookup(struct resolver_name *name, uint64_t now)
 
 static void take_result(struct resolver_name *name, uint64_t now)
 {
-        if (!name->lookup || !atomic_load(&name->lookup->left))
+        if (!name->lookup || !atomic_load(&name->lookup->was_released))
                 return;
         name->error = name->lookup->error;
         name->ended_ms = now;
@@ -131,7 +129,7 @@ static void forget_name(struct resolver *resolver, struct resolver_name *name)
         free(name);
 }
 
-static struct resolver_name *find_name(struct resolver *resolver, const struct address *address)
+static struct resolver_name *find_or_add_name(struct resolver *resolver, const struct address *address)
 {
         struct resolver_name *name;
 
@@ -161,15 +159,15 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
         uint64_t now = clock_monotonic_ms();
         struct resolver_name *name;
 
-        if (look_up(address->host, address->port, AI_NUMERICHOST, ret_found) == 0)
+        if (look_up(address, AI_NUMERICHOST, ret_found) == 0)
                 return 0;
-        name = find_name(resolver, address);
+        name = find_or_add_name(resolver, address);
         if (!name) {
                 *ret_problem = gai_strerror(EAI_MEMORY);
                 return -ENXIO;
         }
         take_result(name, now);
-        if (!name->lookup && (name->ended_ms == 0 || now - name->ended_ms >= NEW_MS))
+        if (!name->lookup && (name->ended_ms == 0 || now - name->ended_ms >= FRESH_MS))
                 begin_lookup(name, now);
         if (name->known.count > 0) {
                 *ret_found = name->known;
@@ -184,7 +182,7 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
 void resolver_prepare(struct resolver *resolver, const struct address *address)
 {
         uint64_t now = clock_monotonic_ms();
-        struct resolver_name *name = address_is_numeric(address) ? NULL : find_name(resolver, address);
+        struct resolver_name *name = address_is_numeric(address) ? NULL : find_or_add_name(resolver, address);
 
         if (!name)
                 return;

@@ -12,11 +12,12 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "base/text.h"
 
-/* The first one says that the others are complete. */
-static const char *const names[] = { "joined",  "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
-                                     "members", "hosts",    "origin",       "all-copies",   "rejoin",
-                                     "node.id", "node.key", "replaced",     "former-voters" };
+/* The files of a node. "joined" marks the others as complete, so it is moved first. */
+static const char *const node_files[] = { "joined",  "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
+                                          "members", "hosts",    "origin",       "all-copies",   "rejoin",
+                                          "node.id", "node.key", "replaced",     "former-voters" };
 
 void retire_state_name(const char *directory, const char *separator, const char *why,
                        char kept[RETIRE_STATE_PATH_BYTES])
@@ -28,6 +29,7 @@ void retire_state_name(const char *directory, const char *separator, const char 
 
         while (size > 0 && directory[size - 1] == '/')
                 size--;
+        /* If the name is taken, try that of the next second. */
         for (; gmtime_r(&now, &parts); now++) {
                 (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
                 (void)snprintf(kept, RETIRE_STATE_PATH_BYTES, "%.*s%s%s-%s", (int)size, directory, separator, why,
@@ -55,37 +57,38 @@ int retire_state_files(const char *directory, const char *why, char ret_kept[RET
         to = openat(from, kept, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (to < 0)
                 return -errno;
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-                if (renameat(from, names[i], to, names[i]) < 0 && errno != ENOENT)
+        for (size_t i = 0; i < ARRAY_SIZE(node_files); i++)
+                if (renameat(from, node_files[i], to, node_files[i]) < 0 && errno != ENOENT)
                         return -errno;
+        /* The new directory can be removed only if it is empty, which means that there was nothing to move. */
         if (unlinkat(from, kept, AT_REMOVEDIR) == 0)
                 return -ENOENT;
         return fsync(to) < 0 || fsync(from) < 0 ? -errno : 0;
 }
 
 /* Unfinished files and kept databases begin with the same names. */
-static bool is_of_node(const char *name)
+static bool is_node_file(const char *name)
 {
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-                if (strncmp(name, names[i], strlen(names[i])) == 0)
+        for (size_t i = 0; i < ARRAY_SIZE(node_files); i++)
+                if (text_after(name, node_files[i]))
                         return true;
         return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
 }
 
-static bool has_only_node(const char *directory)
+static bool has_only_node_files(const char *directory)
 {
         DIR *stream = opendir(directory);
         const struct dirent *entry;
 
         if (!stream)
                 return false;
-        while ((entry = readdir(stream)) && is_of_node(entry->d_name))
+        while ((entry = readdir(stream)) && is_node_file(entry->d_name))
                 continue;
         (void)closedir(stream);
         return !entry;
 }
 
-static bool are_same(const char *first, const char *second)
+static bool is_same_file(const char *first, const char *second)
 {
         struct stat one, other;
 
@@ -96,10 +99,10 @@ static bool are_same(const char *first, const char *second)
 int retire_state_directory(const char *directory, const char *spared, const char *why,
                            char ret_kept[RETIRE_STATE_PATH_BYTES])
 {
-        if (spared && are_same(directory, spared))
+        if (spared && is_same_file(directory, spared))
                 return -ENOENT;
         retire_state_name(directory, ".", why, ret_kept);
-        if (has_only_node(directory) && rename(directory, ret_kept) == 0)
+        if (has_only_node_files(directory) && rename(directory, ret_kept) == 0)
                 return 0;
         return retire_state_files(directory, why, ret_kept);
 }

@@ -16,13 +16,18 @@ static bool ends_with(const char *text, size_t size, const char *end)
 
 bool unit_parse(const char *line, char unit[LIMIT_UNIT_BYTES + 1])
 {
-        /* The hierarchy of version 2, or systemd's own hierarchy in version 1. */
+        /* The line is "0::/PATH" with cgroups version 2, and "N:name=systemd:/PATH" with version 1. The last unit in
+         * the path counts. */
         const char *path = strncmp(line, "0::/", 4) == 0 ? line + 3 : strstr(line, ":name=systemd:/");
         bool found = false;
 
         for (const char *name = path ? strchr(path, '/') : NULL; name; name = strchr(name, '/')) {
-                /* systemd puts it before a name that would otherwise look like a file of the kernel. */
-                size_t size = strcspn(name += 1 + (name[1] == '_'), "/\n");
+                size_t size;
+
+                /* Skip the slash, and the underscore with which systemd escapes a name that looks like a file of the
+                 * kernel. */
+                name += name[1] == '_' ? 2 : 1;
+                size = strcspn(name, "/\n");
 
                 if (size > LIMIT_UNIT_BYTES || (!ends_with(name, size, ".service") && !ends_with(name, size, ".scope")))
                         continue;
