@@ -15,10 +15,11 @@ static const char *name_in_holds(const struct member *member)
 /* O12: a host is here while any of its nodes is. It counts as removed only if the hosts of all members are known. */
 struct lost_host lost_host_find(const struct members *members, const struct dlock_row *hold)
 {
-        bool knows_all = members->count > 0;
+        bool knows_all = members->count > 0, has_node = false;
         uint64_t absent_ms = UINT64_MAX;
 
-        /* Y9: a node verifies the host of each local user, except behind a relay. That holder is on another machine. */
+        /* A lease ends by itself, so its host does not matter. A local user whose host is not verified came through a
+         * relay, from a machine of which the cluster knows nothing (Y9). */
         if (hold->session != 0 || !*hold->host || (!hold->host_verified && principal_is_local(hold->user)))
                 return (struct lost_host){ .presence = PRESENCE_HERE };
         if (hold->host_verified == DLOCK_HOST_REMOVED)
@@ -29,9 +30,10 @@ struct lost_host lost_host_find(const struct members *members, const struct dloc
                         continue;
                 if (member_answers(member))
                         return (struct lost_host){ .presence = PRESENCE_HERE };
+                has_node = true;
                 absent_ms = MIN(absent_ms, member->link.absent_ms);
         }
-        if (absent_ms == UINT64_MAX)
+        if (!has_node)
                 return (struct lost_host){ .presence = knows_all && hold->host_verified ? PRESENCE_REMOVED
                                                                                         : PRESENCE_HERE };
         /* A client that got the lock through another host's node has shown that its own host was up then. */
@@ -48,7 +50,7 @@ const char *lost_host_describe(struct lost_host lost, const struct dlock_row *ho
                 return phrase("%s has been away for %s", hold->host, jobs_span(lost.absent_ms));
         if (lost.presence != PRESENCE_REMOVED)
                 return NULL;
-        /* Except for a guest, only the name tells the host. */
+        /* A host that is no guest is known only by its name, so it may just have been renamed. */
         return phrase("%s was removed from the cluster%s", hold->host,
                       hold->host_verified == DLOCK_HOST_REMOVED ? "" : " or renamed");
 }
