@@ -17,8 +17,7 @@
 struct followed_unit {
         struct followed_unit *next;
         char name[UNIT_NAME_BYTES];
-        bool has_succeeded; /* its Result= was "success" in the last signal */
-        bool was_clean;     /* has_succeeded at the moment when the unit last began to wait for a restart */
+        struct unit_signals signals;
 };
 
 static void free_message(sd_bus_message **message)
@@ -130,31 +129,57 @@ static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_messag
 
 /* --- signals --- */
 
-/* Handles a PropertiesChanged signal. For each change of a service, systemd first sends a signal with Result, and then
- * one with SubState. So the result is already known when SubState becomes "auto-restart", which means that the unit
- * waits for its restart. */
+/* The parameters are the unit's ActiveState and SubState. */
+static enum unit_phase parse_phase(const char *active, const char *sub)
+{
+        if (strcmp(active, "inactive") == 0)
+                return UNIT_INACTIVE;
+        if (strcmp(active, "failed") == 0)
+                return UNIT_FAILED;
+        if (strcmp(active, "deactivating") == 0)
+                return UNIT_STOPPING;
+        if (strcmp(active, "activating") != 0)
+                return UNIT_ACTIVE;
+        return strncmp(sub, AUTO_RESTART, strlen(AUTO_RESTART)) == 0 ? UNIT_CRASHED : UNIT_STARTING;
+}
+
+/* Handles a PropertiesChanged signal. For each change of a service, systemd first sends a signal with its result, and
+ * then one with its state. */
 static int take_changes(sd_bus_message *signal, void *data, _unused_ sd_bus_error *error)
 {
-        struct followed_unit *unit = data;
-        const char *property, *value;
+        struct unit_signals *signals = &((struct followed_unit *)data)->signals;
+        const char *property, *result = NULL, *active = NULL, *sub = NULL;
+        const struct {
+                const char *name, *type;
+                void *value;
+        } wanted[] = {
+                { "Result", "s", &result },
+                { "ActiveState", "s", &active },
+                { "SubState", "s", &sub },
+                { "Job", "(uo)", &signals->job },
+                { "ExecMainCode", "i", &signals->code },
+                { "ExecMainStatus", "i", &signals->status },
+                { "ActiveEnterTimestampMonotonic", "t", &signals->active_us },
+                { "StateChangeTimestampMonotonic", "t", &signals->changed_us },
+        };
         int r = libsystemd.sd_bus_message_skip(signal, "s");
 
         if (r >= 0)
                 r = libsystemd.sd_bus_message_enter_container(signal, 'a', "{sv}");
         while (r >= 0 && libsystemd.sd_bus_message_enter_container(signal, 'e', "sv") > 0 &&
                libsystemd.sd_bus_message_read(signal, "s", &property) > 0) {
-                bool is_result = strcmp(property, "Result") == 0;
-
-                if (!is_result && strcmp(property, "SubState") != 0) {
-                        (void)libsystemd.sd_bus_message_skip(signal, "v");
-                } else if (libsystemd.sd_bus_message_read(signal, "v", "s", &value) > 0) {
-                        if (is_result)
-                                unit->has_succeeded = strcmp(value, "success") == 0;
-                        else if (strcmp(value, AUTO_RESTART) == 0)
-                                unit->was_clean = unit->has_succeeded;
-                }
+                for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
+                        if (strcmp(property, wanted[i].name) == 0)
+                                (void)libsystemd.sd_bus_message_read(signal, "v", wanted[i].type, wanted[i].value,
+                                                                     NULL);
+                /* This skips the value, unless it was read. */
+                (void)libsystemd.sd_bus_message_skip(signal, "v");
                 r = libsystemd.sd_bus_message_exit_container(signal);
         }
+        if (result)
+                (void)snprintf(signals->result, sizeof(signals->result), "%s", result);
+        if (active && sub)
+                unit_note_phase(signals, parse_phase(active, sub));
         return 0;
 }
 
@@ -171,7 +196,7 @@ int systemd_take_signals(struct systemd *systemd)
 
 /* Begins to receive the signals of a unit. systemd refuses a second Subscribe on the same connection, which does no
  * harm. */
-static int follow_unit(struct systemd *systemd, const char *name)
+static int subscribe(struct systemd *systemd, const char *name)
 {
         _cleanup_message_ sd_bus_message *call = NULL;
         _cleanup_free_ char *path = NULL;
@@ -184,6 +209,8 @@ static int follow_unit(struct systemd *systemd, const char *name)
                 return r;
         unit = alloc_zeroed(1, sizeof(*unit));
         (void)snprintf(unit->name, sizeof(unit->name), "%s", name);
+        /* If the unit runs already, its first signal is that of its end. */
+        unit->signals.phase = UNIT_ACTIVE;
         unit->next = systemd->followed;
         systemd->followed = unit;
         r = libsystemd.sd_bus_match_signal_async(systemd->bus, NULL, BUS_SYSTEMD, path, NULL, "PropertiesChanged",
@@ -191,31 +218,18 @@ static int follow_unit(struct systemd *systemd, const char *name)
         return r >= 0 && end_call(systemd, call, NULL) == -ETIMEDOUT ? -ETIMEDOUT : r;
 }
 
-static const struct followed_unit *find_followed(const struct systemd *systemd, const char *unit)
+struct unit_end systemd_follow(struct systemd *systemd, const char *unit)
 {
-        const struct followed_unit *followed = systemd->followed;
-
-        while (followed && strcmp(followed->name, unit) != 0)
-                followed = followed->next;
-        return followed;
-}
-
-void systemd_follow(struct systemd *systemd, const char *unit)
-{
-        int r = find_followed(systemd, unit) ? 0 : follow_unit(systemd, unit);
-
-        if (r < 0)
-                systemd->error = r;
-}
-
-bool systemd_exit_was_clean(struct systemd *systemd, const char *unit)
-{
-        const struct followed_unit *followed;
+        int r;
 
         (void)systemd_take_signals(systemd);
-        systemd_follow(systemd, unit);
-        followed = find_followed(systemd, unit);
-        return followed && followed->was_clean;
+        for (const struct followed_unit *followed = systemd->followed; followed; followed = followed->next)
+                if (strcmp(followed->name, unit) == 0)
+                        return followed->signals.last;
+        r = subscribe(systemd, unit);
+        if (r < 0)
+                systemd->error = r;
+        return (struct unit_end){ 0 };
 }
 
 /* --- reading the state of units --- */
@@ -317,20 +331,6 @@ char *systemd_get(struct systemd *systemd, const char *unit, const char *propert
         systemd->error = r;
         free(text);
         return alloc_text("", 0);
-}
-
-/* The parameters are the unit's ActiveState and SubState. */
-static enum unit_phase parse_phase(const char *active, const char *sub)
-{
-        if (strcmp(active, "inactive") == 0)
-                return UNIT_INACTIVE;
-        if (strcmp(active, "failed") == 0)
-                return UNIT_FAILED;
-        if (strcmp(active, "deactivating") == 0)
-                return UNIT_STOPPING;
-        if (strcmp(active, "activating") != 0)
-                return UNIT_ACTIVE;
-        return strncmp(sub, AUTO_RESTART, strlen(AUTO_RESTART)) == 0 ? UNIT_CRASHED : UNIT_STARTING;
 }
 
 /* Reads the next unit from the reply to ListUnitsByNames or ListUnitsByPatterns. It does not set unit->name. *ret_name

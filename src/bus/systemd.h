@@ -42,6 +42,24 @@ struct unit {
         bool is_start_job, is_stop_job; /* a restart counts as a stop job until the unit has stopped */
 };
 
+/* How a run of a unit has ended. All zero: that is not known. */
+struct unit_end {
+        bool is_expected;  /* it was clean, or a command or RuntimeMaxSec= has asked for it */
+        uint64_t ended_ms; /* on CLOCK_MONOTONIC */
+        uint64_t run_ms;   /* for how long the unit was active; 0: its start has failed */
+        char status[24];   /* for people: "status 3", "signal 9", or a Result= such as "timeout" */
+};
+
+/* What the signals of one unit have said. systemd resets most of this when it restarts the unit. */
+struct unit_signals {
+        char result[24];                /* Result= */
+        int code, status;               /* ExecMainCode=, ExecMainStatus= */
+        uint32_t job;                   /* the id in Job= */
+        uint64_t active_us, changed_us; /* ActiveEnterTimestampMonotonic=, StateChangeTimestampMonotonic= */
+        enum unit_phase phase;
+        struct unit_end coming, last; /* of the present run, and of the last one that has ended */
+};
+
 /* Clears the error, so that calls work again. If there was an error, it also closes the connection, and the next call
  * opens a new one. */
 void systemd_retry(struct systemd *systemd);
@@ -64,15 +82,13 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct unit **ret_units);
 
 /* Asks systemd to send a signal for each change of this unit, unless that has been done on this connection. The caller
- * must then call systemd_take_signals regularly, or the signals pile up. */
-void systemd_follow(struct systemd *systemd, const char *unit);
+ * must then call systemd_take_signals regularly, or the signals pile up.
+ *
+ * Returns the last end that these signals have told, after which the unit has failed or has waited for its restart. */
+struct unit_end systemd_follow(struct systemd *systemd, const char *unit);
 /* Handles the signals that have arrived. Returns a descriptor that becomes readable with the next one, or a negative
  * number if none can come. */
 int systemd_take_signals(struct systemd *systemd);
-/* Returns true if systemd's last automatic restart of this service followed a clean exit. systemd resets the service's
- * Result= at the restart, so the old result can be learned only from D-Bus signals. The first call for a unit
- * subscribes to the signals of that unit. Returns false if the answer is not known. */
-bool systemd_exit_was_clean(struct systemd *systemd, const char *unit);
 
 /* The functions below send a command to systemd, and do not wait until the unit has changed its state. systemd refuses
  * a start that would cancel a pending stop. */
@@ -110,3 +126,5 @@ bool unit_stops_by_command(struct systemd *systemd, const char *unit);
 /* Returns true if unit_stops_by_command is true for the unit, and the unit failed while it stopped, not while it
  * started. The result stays true until the unit is reset or started. */
 bool unit_stop_has_failed(struct systemd *systemd, const char *unit);
+/* Call this for each signal that tells the unit's phase, after storing its other properties. It updates the ends. */
+void unit_note_phase(struct unit_signals *signals, enum unit_phase phase);

@@ -87,3 +87,26 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
                (unit_has(systemd, unit, "Service.Result", "exit-code") &&
                 unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED);
 }
+
+/* O18: the cause of an end shows at the moment when the unit ceases to be active. After a command, it has a job and no
+ * failure yet. RuntimeMaxSec= has set the result "timeout". A later job or timeout is only an effect of the end. */
+void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
+{
+        struct unit_end *end = &signals->coming;
+
+        if (phase == UNIT_STARTING || phase == UNIT_ACTIVE) {
+                *end = (struct unit_end){ 0 };
+        } else if (signals->phase == UNIT_ACTIVE) {
+                end->is_expected = strcmp(signals->result, signals->job != 0 ? "success" : "timeout") == 0;
+                end->run_ms = (signals->changed_us - signals->active_us) / 1000;
+        }
+        signals->phase = phase;
+        if (phase != UNIT_CRASHED && phase != UNIT_FAILED)
+                return;
+        end->is_expected = end->is_expected || strcmp(signals->result, "success") == 0;
+        end->ended_ms = signals->changed_us / 1000;
+        (void)strcpy(end->status, signals->result);
+        if (signals->status != 0)
+                (void)sprintf(end->status, "%s %d", signals->code == CLD_EXITED ? "status" : "signal", signals->status);
+        signals->last = *end;
+}

@@ -19,10 +19,3 @@ bool service_next_warning(const struct service *service, size_t *at, struct serv
 /* Describes one fault of a host. */
 struct service_warning service_describe_fault(const char *service, const struct service_host *host,
                                               enum service_fault fault);
-
-/* A phrase: the command that takes the lock away from this holder. reason is one word. */
-const char *service_break_command(const struct service *service, const struct service_host *holder, const char *reason);
-/* The holder waits for a unit whose stop is not known to be timely, and a break is a safe way to go on. A mount would
- * stay, and be on two hosts. */
-bool service_stop_can_break(const struct service_host *holder);
-#define SERVICE_BREAK_COSTS "A break kills its daemon, and unsaved data is lost"

@@ -1,20 +1,22 @@
 /* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service (V5).
  *
- * A restart after a crash is a failure. A restart after a clean exit is not, because deployments often restart workers
- * that way. But if the unit keeps exiting soon after its start, the fifth such exit in a row is a failure, and so is
+ * A restart after a crash is a failure. One after an expected end is not, because many workers end after each batch or
+ * deployment. But if the unit keeps ending soon after its start, the fifth such end in a row is a failure, and so is
  * each later one. */
 #pragma once
 
 #include "bus/systemd.h"
 
+/* A unit that ends within this time has ended at once, without doing its work. */
+#define RESTARTS_AT_ONCE_MS 1500
+
 /* What is known about the restarts of one unit. Zero it before the first call. */
 struct restarts {
         char unit[UNIT_NAME_BYTES];
         uint64_t count;      /* the unit's NRestarts= at the last call */
-        uint64_t started_ms; /* when that count last rose, or the time of the first call */
-        uint64_t ended_ms;   /* when the unit last exited, estimated as started_ms minus RestartSec= */
+        struct unit_end end; /* its last end */
         unsigned short_runs; /* how many times in a row the unit has exited soon after its start */
-        bool is_clean;       /* its last exit was clean, and it is not in a restart loop */
+        bool is_clean;       /* its last end was expected, and it is not in a restart loop */
 };
 
 /* Returns the number of failures since the last call for this unit. If the struct was used for another unit before, or

@@ -38,10 +38,10 @@ def take_mail(hosts):
     return mails
 
 
-def look(hosts):
-    """The subjects of what the alarms send."""
+def look(hosts, read=lambda mail: mail["Subject"].removeprefix("dlock: ")):
+    """What the alarms send: the subjects, or what read returns."""
     hosts[0].lab.each(lambda host: host.run("systemctl start dlock-alarm", bound=240))
-    return sorted(mail["Subject"].removeprefix("dlock: ") for mail in take_mail(hosts))
+    return sorted(map(read, take_mail(hosts)))
 
 
 def run_job(host, name):
@@ -112,7 +112,7 @@ def test_a_crash_loop_is_one_problem_and_a_crash_or_a_slow_drain_is_none(labs):
     wait_until(lambda: seen.append(problems(c)) or "".join(each["text"] for each in seen[-1]).count(" on ") == 3, "crashes on all hosts")
     assert all([problem["kind"] for problem in each] == ["service-crashing"] for each in seen), seen
     (subject,) = look(hosts)
-    assert re.fullmatch(r"The service app keeps crashing: \d+ crashes \((\d+ on [abc],? ?)+\)", subject), subject
+    assert re.fullmatch(r"The service app keeps crashing: \d+ crashes \((\d+ on [abc],? ?)+\), the last with status 124", subject), subject
     assert "status=124" in holder.out(seen[-1][0]["command"])
     for _ in range(10):
         assert look(hosts) == [] and [each["kind"] for each in problems(c)] == ["service-crashing"]

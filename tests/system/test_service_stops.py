@@ -232,10 +232,10 @@ def redis_with_a_full_disk_waits_for_a_person(watcher, hosts):
         fill_disk(a)
         move = c.start("dlockctl service move redis-server b")
         assert "break" not in move.stderr.readline() and not problems(c)
-        said = move.stderr.readline()
         problem = wait_for_problem(c, "service-nowhere", "it waits for redis-server.service")
-        assert quoted(said, "it waits for redis-server.service") == [problem["command"]] and runs(a, REDIS)
-        c.run(problem["command"])
+        assert "can't exit" in a.out("cat /var/log/redis/redis-server.log") and runs(a, REDIS)
+        assert "deactivating" in a.run(problem["command"], check=False).stdout and "break" not in str(problem), problem
+        c.run("dlockctl break --reason hangs redis/server")
         assert move.communicate()[0].startswith("redis-server: b has it after ") and not has_address(a)
         all_is_well(hosts)
 

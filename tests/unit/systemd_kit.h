@@ -4,6 +4,8 @@
 #include "bus/systemd.h"
 
 extern struct systemd fake_systemd;
+/* How each unit has last ended. */
+extern struct unit_end fake_end;
 
 /* A list has spaces between its items. A property that is not set is "". */
 void fake_set(const char *unit, const char *property, const char *value);

@@ -20,22 +20,15 @@ static bool has_lasted(uint64_t *since_ms, uint64_t ms)
 const char *departure_find_failure(struct departure *departure, const struct service *service,
                                    const struct service_host *holder)
 {
-        const char *advice = "";
-
         if (holder->state.phase != SERVICE_STOPPING)
                 return NULL;
         if (*holder->state.faults[FAULT_STOP_FAILED])
                 return phrase("%s Until then, %s keeps the lock.",
                               service_describe_fault(service->name, holder, FAULT_STOP_FAILED).text, holder->name);
-        if (departure->has_advised || (departure->is_told && !service_stop_can_break(holder)) ||
-            !has_lasted(&departure->since_ms, SLOW_STOP_MS))
+        if (departure->is_told || !has_lasted(&departure->since_ms, SLOW_STOP_MS))
                 return NULL;
-        if (service_stop_can_break(holder))
-                advice = phrase(". If it hangs, run \"%s\". " SERVICE_BREAK_COSTS,
-                                service_break_command(service, holder, "hangs"));
-        tool_warn("%s is still stopping on %s: %s%s", service->name, holder->name, holder->state.reason, advice);
+        tool_warn("%s is still stopping on %s: %s", service->name, holder->name, holder->state.reason);
         departure->is_told = true;
-        departure->has_advised = *advice;
         return NULL;
 }
 

@@ -388,42 +388,63 @@ TEST(a_wait_is_a_problem_only_behind_a_hold_without_a_lease_whose_host_is_gone)
 TEST(a_service_that_starts_may_heal_for_five_minutes)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
-        struct service_host host = { .state.phase = SERVICE_STARTING, .since_wall_ms = 1 };
+        struct service_host host = { .state.phase = SERVICE_STARTING, .since_wall_ms = clock_wall_ms() };
         const struct service service = { .name = "app", .holders = { .all = &host, .count = 1 } };
 
-        problems_find_service(problems, &service,
-                              (struct service_outage){ .since_wall_ms = clock_wall_ms(), .last_wall_ms = 1 });
-        problems_find_service(
-                problems, &service,
-                (struct service_outage){ .since_wall_ms = clock_wall_ms() - LIMIT_AWAY_MS, .last_wall_ms = 1 });
+        problems_find_service(problems, &service, (struct service_outage){ 0 });
+        host.since_wall_ms -= LIMIT_AWAY_MS;
+        problems_find_service(problems, &service, (struct service_outage){ 0 });
         ck_assert(problems->all[0].may_heal);
         ck_assert(!problems->all[1].may_heal);
 }
 
-/* history: words such as "state:running@900", for an entry of 900 seconds ago. The holder has been starting the
- * service for held_s. Returns for how many seconds the service has been listed. */
-static uint64_t count_outage_s(const char *history, uint64_t held_s)
+/* history: words such as "state:running@900", for an entry of 900 seconds ago. "_" stands for a space. The holder has
+ * had the lock for held_s, and has this state. */
+static void judge_history(struct problems *problems, const char *history, uint64_t held_s, const char *state)
 {
         PHRASE_SCOPE;
-        _cleanup_problems_ struct problems *problems = problems_new();
         uint64_t now_ms = clock_wall_ms();
-        struct service_host host = { .state.phase = SERVICE_STARTING, .since_wall_ms = now_ms - 1000 * held_s };
+        struct service_host host = { .name = "a", .token = 2, .since_wall_ms = now_ms - 1000 * held_s };
         const struct service service = { .name = "app", .holders = { .all = &host, .count = 1 } };
         struct service_outage outage = { 0 };
 
-        for (char *rest = phrase("%s", history), *word; (word = strsep(&rest, " "));) {
+        for (char *rest = phrase("%s", history), *word; *history && (word = strsep(&rest, " "));) {
                 char *entry = strsep(&word, "@"), *kind = strsep(&entry, ":");
+                uint64_t ago_s = strtoull(word, NULL, 10);
 
-                if (entry && strchr(entry, '_'))
+                while (entry && strchr(entry, '_'))
                         *strchr(entry, '_') = ' ';
-                problems_follow_outage(&outage,
-                                       &(struct dlock_event){ .kind = kind,
-                                                              .detail = entry ? entry : "",
-                                                              .wall_ms = now_ms - 1000 * strtoull(word, NULL, 10) });
+                outage_follow_entry(&outage, &(struct dlock_event){ .kind = kind,
+                                                                    .detail = entry ? entry : "",
+                                                                    .token = ago_s < held_s ? 2 : 1,
+                                                                    .wall_ms = now_ms - 1000 * ago_s });
         }
+        service_state_parse(state, &host.state);
         problems_find_service(problems, &service, outage);
-        ck_assert(problems->all->may_heal == (now_ms - problems->all->since_wall_ms < LIMIT_AWAY_MS));
-        return (now_ms - problems->all->since_wall_ms) / 1000;
+}
+
+/* For how many seconds a service that is starting has been listed. */
+static uint64_t count_outage_s(const char *history, uint64_t held_s)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        uint64_t listed_ms;
+
+        judge_history(problems, history, held_s, "starting");
+        listed_ms = clock_wall_ms() - problems->all->since_wall_ms;
+        ck_assert(problems->all->may_heal == (listed_ms < LIMIT_AWAY_MS));
+        return listed_ms / 1000;
+}
+
+/* What becomes of a service whose holder has had the lock for a day. */
+static const char *describe_history(const char *history, const char *state, bool is_for_alarm)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        problems->lists_past_outages = is_for_alarm;
+        judge_history(problems, history, 86400, state);
+        if (problems->count == 0)
+                return problems_judge(problems, TOPIC_SERVICE, "app") == VERDICT_WELL ? "well" : "not listed";
+        return phrase("%s: %s", problems->all->may_heal ? "listed" : "mailed", problems->all->command);
 }
 
 /* O16 */
@@ -436,10 +457,11 @@ TEST(the_five_minutes_of_a_service_count_from_the_time_at_which_it_last_ran)
                           400);
         ck_assert_uint_eq(count_outage_s("preempt@400 state:starting@399 break@20", 10), 400);
         /* It has run in between, or its host has died. */
-        ck_assert_uint_eq(count_outage_s("state:starting@400 state:running@30 state:stopping@20 release@19", 19), 20);
+        ck_assert_uint_eq(count_outage_s("state:starting@200 state:running@30 state:stopping@20 release@19", 19), 20);
         ck_assert_uint_eq(count_outage_s("state:running@9000 wait@8000", 5), 5);
-        /* Its stop was slow, but timely. That counts only if it had run. */
-        ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping;_stop=timely@400 release@10", 10), 10);
+        /* Its stop was slow, but timely. That counts, unless its host has vanished meanwhile. */
+        ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping;_stop=timely@400 release@10", 10), 400);
+        ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping;_stop=timely@400", 10), 10);
         ck_assert_uint_eq(count_outage_s("state:starting@500 state:stopping;_stop=timely@400 release@10", 10), 500);
         /* It was stopped on purpose, or ran on a host that tells no states. */
         ck_assert_uint_eq(count_outage_s("state:running@9000 state:stopping@8000 release@7999 wait@5", 5), 5);
@@ -459,47 +481,57 @@ TEST(a_failed_stop_on_a_standby_is_a_problem_although_the_service_runs)
         ck_assert_ptr_nonnull(strstr(problems->all->sentence, "srv.mount on b is outside"));
 }
 
-TEST(a_break_is_advised_for_a_slow_daemon_but_not_for_a_busy_mount)
-{
-        _cleanup_problems_ struct problems *problems = problems_new();
-        struct service_host holder = { .token = 4 };
-        const struct service service = { .name = "my-app", .lock = "my/app", .holders = { &holder, 1, 1 } };
-
-        service_state_parse("stopping; unit=my-app.service", &holder.state);
-        problems_find_service(problems, &service, (struct service_outage){ 0 });
-        service_state_parse("stopping; unit=srv.mount", &holder.state);
-        problems_find_service(problems, &service, (struct service_outage){ 0 });
-        ck_assert_str_eq(problems->all[0].command, "dlockctl break --token 4 --reason hangs my/app");
-        ck_assert_str_eq(problems->all[1].command, "dlockctl service");
-}
-
-/* The advice after a stop has lasted so long. "": it is no problem. */
-static const char *advise_on_stop(const char *unit, uint64_t limit_us, uint64_t seconds)
-{
-        _cleanup_problems_ struct problems *problems = problems_new();
-        struct service_host holder = { .token = 4 };
-        const struct service service = { .name = "db", .lock = "db", .holders = { &holder, 1, 1 } };
-        char text[SERVICE_STATE_BYTES];
-
-        service_state_await_stop(&holder.state, unit, limit_us, 1000);
-        service_state_await_stop(&holder.state, unit, limit_us, 1000 + 1000 * seconds);
-        service_state_parse(service_state_format(&holder.state, text), &holder.state);
-        problems_find_service(problems, &service, (struct service_outage){ .since_wall_ms = clock_wall_ms() });
-        ck_assert_int_ne(problems_judge(problems, TOPIC_SERVICE, "db"), VERDICT_WELL);
-        return phrase("%s", problems->count > 0 ? problems->all->command : "");
-}
-
-/* O17 */
-TEST(a_stop_is_a_problem_only_when_it_takes_longer_than_its_unit_allows)
+TEST(a_repaired_outage_leaves_the_list_at_once_but_the_alarm_still_tells_it)
 {
         PHRASE_SCOPE;
 
-        ck_assert_str_eq(advise_on_stop("db.service", 3600000000, 3600), "");
-        ck_assert_str_eq(advise_on_stop("db.service", 3600000000, 3603), "dlockctl break --token 4 --reason hangs db");
-        ck_assert_str_eq(advise_on_stop("db.service", UINT64_MAX, 90), "");
-        ck_assert_str_eq(advise_on_stop("db.service", UINT64_MAX, 93), "dlockctl break --token 4 --reason hangs db");
-        ck_assert_str_eq(advise_on_stop("srv.mount", 0, 10), "");
-        ck_assert_str_eq(advise_on_stop("srv.mount", 0, 11), "dlockctl service");
+        ck_assert_str_eq(describe_history("state:starting@400 state:running@10", "running", false), "not listed");
+        ck_assert_str_eq(describe_history("state:starting@590 state:running@280", "running", true),
+                         "mailed: journalctl -n 50 -u app.service");
+        ck_assert_str_eq(describe_history("state:starting@900 state:running@310", "running", true), "well");
+        ck_assert_str_eq(describe_history("state:stopped@100 state:running@1", "running", true), "well");
+}
+
+TEST(a_failed_start_is_told_at_once_but_a_first_restart_is_not)
+{
+        PHRASE_SCOPE;
+
+        ck_assert_str_eq(describe_history("state:running@900 state:stopped@3", "stopped", true),
+                         "listed: dlockctl service");
+        ck_assert_str_eq(describe_history("state:running@900 state:starting@2 state:stopped@1", "stopped", true),
+                         "mailed: dlockctl service");
+}
+
+/* The holder tells its state each second. The cluster's log has only the entries of the last kept_s. */
+static const char *describe_stop(const char *unit, uint64_t seconds, uint64_t kept_s)
+{
+        struct service_state state = { 0 };
+        char text[SERVICE_STATE_BYTES], told[SERVICE_STATE_BYTES] = "", *history = "";
+
+        for (uint64_t second = 0; second <= seconds; second++) {
+                service_state_await_stop(&state, unit, strstr(unit, ".service"), 1000 + 1000 * second);
+                if (strcmp(service_state_format(&state, text), told) == 0)
+                        continue;
+                (void)strcpy(told, text);
+                while (strchr(text, ' '))
+                        *strchr(text, ' ') = '_';
+                if (seconds - second < kept_s)
+                        phrase_join(&history, " ", phrase("state:%s@%u", text, (unsigned)(seconds - second)));
+        }
+        return describe_history(history, told, true);
+}
+
+/* O17 */
+TEST_LOOP(a_slow_stop_is_listed_and_then_mailed_however_short_the_log_is, 0, 3)
+{
+        PHRASE_SCOPE;
+        uint64_t kept_s = (uint64_t[]){ 0, 70, 9000 }[_i];
+
+        ck_assert_str_eq(describe_stop("db.service", 80, kept_s), "not listed");
+        ck_assert_str_eq(describe_stop("db.service", 290, kept_s), "listed: systemctl status db.service");
+        ck_assert_str_eq(describe_stop("db.service", 300, kept_s), "mailed: systemctl status db.service");
+        ck_assert_str_eq(describe_stop("srv.mount", 10, kept_s), "not listed");
+        ck_assert_str_eq(describe_stop("srv.mount", 11, kept_s), "listed: dlockctl service");
 }
 
 TEST(busy_mounts_that_take_turns_are_overdue)
@@ -507,11 +539,11 @@ TEST(busy_mounts_that_take_turns_are_overdue)
         struct service_state state = { 0 };
 
         for (uint64_t second = 1; second <= 12; second++)
-                service_state_await_stop(&state, second % 2 ? "srv.mount" : "opt.mount", 0, 1000 * second);
+                service_state_await_stop(&state, second % 2 ? "srv.mount" : "opt.mount", false, 1000 * second);
         ck_assert_int_eq(state.pace, PACE_OVERDUE);
 }
 
-TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_root)
+TEST(no_break_is_advised_for_the_stop_of_an_old_host_or_for_the_work_of_root)
 {
         PHRASE_SCOPE;
         _cleanup_problems_ struct problems *problems = problems_new();
@@ -520,12 +552,12 @@ TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_ro
                 .name = "db", .lock = "db", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 }
         };
 
-        service_state_parse("stopping; unit=db.service", &holder.state);
+        service_state_parse("stopping; stop=overdue; unit=db.service", &holder.state);
         problems_find_service(problems, &service, (struct service_outage){ .since_wall_ms = clock_wall_ms() });
         service.holders.count = 0;
         service.foreign = (struct service_host){ .token = 5, .is_work_of_root = true };
         problems_find_service(problems, &service, (struct service_outage){ 0 });
-        ck_assert_str_eq(problems->all[0].command, "dlockctl service");
+        ck_assert_str_eq(problems->all[0].command, "systemctl status db.service");
         ck_assert_str_eq(problems->all[1].command, "dlockctl show db");
 }
 
@@ -533,7 +565,7 @@ TEST(no_break_is_advised_for_the_young_stop_of_an_old_host_or_for_the_work_of_ro
 static const char *describe_crashes(const char *of_holder, const char *of_standby)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
-        struct service_host holder = { .name = "a" }, standby = { .name = "b" };
+        struct service_host holder = { .name = "a", .since_wall_ms = clock_wall_ms() }, standby = { .name = "b" };
         const struct service service = { .name = "app", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 } };
 
         service_state_parse(of_holder, &holder.state);
@@ -567,10 +599,9 @@ TEST_LOOP(a_crash_loop_lasts_while_its_old_holder_is_in_no_queue, 0, 2)
         struct service_outage outage = { 0 };
         bool is_long_ago = _i == 1;
 
-        problems_follow_outage(&outage,
-                               &(struct dlock_event){ .kind = "state",
-                                                      .detail = "stopping; crashes=3; since=7",
-                                                      .wall_ms = clock_wall_ms() - (is_long_ago ? 60000 : 0) });
+        outage_follow_entry(&outage, &(struct dlock_event){ .kind = "state",
+                                                            .detail = "stopping; crashes=3; since=7",
+                                                            .wall_ms = clock_wall_ms() - (is_long_ago ? 60000 : 0) });
         problems_find_service(problems, &(struct service){ .name = "app", .holders = { &holder, 1, 1 } }, outage);
         ck_assert_int_eq(problems_judge(problems, TOPIC_SERVICE, "app"), is_long_ago ? VERDICT_WELL : VERDICT_LASTS);
 }

@@ -202,7 +202,7 @@ TEST(a_stopped_service_starts_again_after_five_seconds_and_the_journal_names_the
         ck_assert_str_eq(look_after(4999), "stopped; reason=app.service is inactive");
         ck_assert_str_eq(fake_actions(), "");
         ck_assert_uint_eq(supervisor.due_ms, facts.now_ms + 1);
-        ck_assert_str_eq(look_after(1), "starting; crashes=1; since=0");
+        ck_assert_str_eq(look_after(1), "starting");
         ck_assert_str_eq(fake_actions(), START);
         ck_assert_ptr_nonnull(strstr(journal, "dlockctl service stop app"));
 }
@@ -228,7 +228,6 @@ TEST(an_umbrella_does_not_run_without_its_part)
         change(PART, UNIT_ACTIVE);
         ck_assert_str_eq(look_after(100), "running");
         change(PART, UNIT_STOPPING);
-        fake_set_time(PART, "Service.TimeoutStopUSec", 90000);
         ck_assert_str_eq(look_after(60000), "stopping; stop=timely; unit=" PART "; reason=it waits for " PART);
         change(PART, UNIT_FAILED);
         ck_assert_str_eq(look_after(100), "stopped; crashes=1; since=0; reason=" PART " has failed");
@@ -274,6 +273,7 @@ static void crash(void)
 {
         facts.wall_ms += 6000;
         (void)look_after(6000);
+        fake_end = (struct unit_end){ .ended_ms = facts.now_ms, .run_ms = 6000, .status = "status 3" };
         change(APP, UNIT_FAILED);
         (void)look_after(0);
         (void)look_after(4000);
@@ -288,12 +288,12 @@ TEST(crashes_count_across_a_move_until_the_service_has_run_steadily)
                 crash();
         change(HOLD, UNIT_STARTING);
         change(APP, UNIT_INACTIVE);
-        ck_assert_str_eq(look_after(30000), "starting; crashes=3; since=6000");
+        ck_assert_str_eq(look_after(30000), "starting; crashes=3; since=6000; last=status 3");
         change(HOLD, UNIT_ACTIVE);
         (void)look_after(0);
         change(APP, UNIT_ACTIVE);
         crash();
-        ck_assert_str_eq(look_after(79999), "running; crashes=4; since=6000");
+        ck_assert_str_eq(look_after(83999), "running; crashes=4; since=6000; last=status 3");
         ck_assert_str_eq(look_after(1), "running");
 }
 
@@ -308,11 +308,11 @@ static const char *const workers[] = { APP, "w1.service", "w2.service" };
 
 static void start_workers(const char *result)
 {
+        fake_end.is_expected = strcmp(result, "success") == 0;
         get_lock_and_start();
         fake_set(HOLD, "PropagatesStopTo", APP " w1.service w2.service");
         for (size_t i = 0; i < ARRAY_SIZE(workers); i++) {
                 fake_set(workers[i], "UnitFileState", "enabled");
-                fake_set(workers[i], "Service.Result", result);
                 change(workers[i], UNIT_ACTIVE);
         }
         (void)look_after(0);
@@ -325,6 +325,8 @@ static bool restart_workers(uint64_t after_ms, unsigned restarts)
         char number[16];
 
         (void)snprintf(number, sizeof(number), "%u", restarts);
+        fake_end.run_ms = after_ms;
+        fake_end.ended_ms = facts.now_ms + after_ms;
         for (size_t i = 0; i < ARRAY_SIZE(workers); i++) {
                 fake_set(workers[i], "Service.NRestarts", number);
                 (void)look_after(i == 0 ? after_ms : 1000);
@@ -357,13 +359,13 @@ TEST(clean_exits_are_no_failures_unless_they_loop)
 
         start_workers("success");
         while (restarts < 20)
-                ck_assert(!restart_workers(10000, ++restarts));
+                ck_assert(!restart_workers(4000, ++restarts));
         change(APP, UNIT_CRASHED);
         ck_assert_str_eq(look_after(0), "starting; unit=" APP "; reason=it waits for " APP);
         change(APP, UNIT_ACTIVE);
         while (restarts < 26)
-                ck_assert(!restart_workers(2000, ++restarts));
-        ck_assert(restart_workers(2000, ++restarts));
+                ck_assert(!restart_workers(1000, ++restarts));
+        ck_assert(restart_workers(1000, ++restarts));
         ck_assert_str_eq(supervisor.mark_reason, "it keeps exiting, and systemd restarts it");
 }
 

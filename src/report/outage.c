@@ -1,0 +1,96 @@
+#include "report/outage.h"
+
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/text.h"
+
+/* In a move, the next holder tells its state sooner. */
+#define MOVE_MS 60000
+
+/* The times come from different clocks, so the result is 0 if they are in the wrong order. */
+static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
+{
+        return to_ms - MIN(from_ms, to_ms);
+}
+
+static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
+{
+        uint64_t now_ms = clock_wall_ms();
+        uint64_t ms = time_between(MAX(outage->last_wall_ms, now_ms - OUTAGE_WINDOW_MS), MIN(until_wall_ms, now_ms));
+
+        if (ms > 0 && outage->present_ms == 0 && ++outage->count == 1)
+                outage->first_wall_ms = outage->since_wall_ms;
+        outage->sum_ms += ms;
+        outage->present_ms += ms;
+        outage->longest_ms = MAX(outage->longest_ms, outage->present_ms);
+}
+
+/* O16: an outage begins with the first change after the service has served, and a move does not end it. A long silence
+ * does, unless a holder was trying meanwhile: the service was stopped on purpose, or it ran on a host that tells no
+ * states. state is NULL for an entry such as a release. */
+static void note_change(struct service_outage *outage, const struct service_state *state, uint64_t token,
+                        uint64_t wall_ms)
+{
+        enum service_phase phase = state ? state->phase : SERVICE_STARTING;
+        uint64_t passed_ms = time_between(outage->last_wall_ms, wall_ms);
+        /* If a holder has vanished during its stop, nobody knows how long that stop took. */
+        bool was_down = outage->is_down && (outage->phase != SERVICE_STOPPING || token == outage->token);
+
+        if (was_down)
+                add_time_down(outage, wall_ms);
+        /* A history that begins with a state follows a long run. */
+        if (outage->serves || (state && outage->since_wall_ms == 0))
+                outage->run_ms = time_between(outage->since_wall_ms, wall_ms);
+        if (phase == SERVICE_FAILING || (phase == SERVICE_STOPPED && outage->phase == SERVICE_STARTING))
+                outage->run_ms = 0;
+        if (outage->serves != service_phase_serves(phase) || (!outage->serves && !was_down && passed_ms >= MOVE_MS)) {
+                outage->since_wall_ms = wall_ms;
+                outage->present_ms = 0;
+        }
+        outage->phase_ms = was_down && phase == outage->phase ? outage->phase_ms + passed_ms : 0;
+        outage->last_wall_ms = wall_ms;
+        outage->token = token;
+        outage->phase = phase;
+        outage->serves = service_phase_serves(phase);
+        outage->is_down = state && !outage->serves;
+}
+
+void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
+{
+        bool is_state = strcmp(event->kind, "state") == 0;
+        struct service_state state;
+
+        if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
+                return;
+        service_state_parse(event->detail, &state);
+        /* A busy cluster may have dropped the entry with which a long stop began. */
+        if (is_state && outage->since_wall_ms == 0)
+                note_change(outage, &state, event->token, time_between(60000 * state.awaited_minutes, event->wall_ms));
+        note_change(outage, is_state ? &state : NULL, event->token, event->wall_ms);
+        if (is_state && state.crashes >= OUTAGE_LOOP_CRASHES) {
+                outage->crashed = state;
+                outage->crashed_wall_ms = event->wall_ms;
+        }
+}
+
+void outage_follow_holder(struct service_outage *outage, const struct service_host *holder)
+{
+        uint64_t now_ms = clock_wall_ms(), begin_ms = MAX(holder->since_wall_ms, outage->last_wall_ms);
+
+        /* Without any history, only the state says since when the holder has been stopping. */
+        if (holder->state.pace != PACE_UNKNOWN)
+                begin_ms = MAX(begin_ms, time_between(60000 * holder->state.awaited_minutes, now_ms));
+        if (holder->token != outage->token || !(outage->serves || outage->is_down))
+                note_change(outage, &holder->state, holder->token, begin_ms);
+        note_change(outage, &holder->state, holder->token, now_ms);
+}
+
+/* O16: a problem is not over while it is likely to return. That is so if one more outage would fill the five minutes,
+ * or if the service has only just come back from one of several outages. */
+bool outage_is_over(const struct service_outage *outage)
+{
+        if (outage->sum_ms + outage->longest_ms >= LIMIT_AWAY_MS)
+                return outage->run_ms >= LIMIT_AWAY_MS;
+        return outage->count <= 1 || outage->run_ms >= MIN(outage->longest_ms, OUTAGE_RESTART_MS);
+}
