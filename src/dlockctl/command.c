@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "options.h"
 #include "suggest.h"
 
@@ -119,9 +120,9 @@ int command_refuse_unknown(const char *name)
 
 const struct command_verb *command_find_verb(const struct command *command, char **operands)
 {
-        int count = -1;
+        int count = 0; /* of the operands after the verb */
 
-        while (operands[count + 1])
+        while (*operands && operands[count + 1])
                 count++;
         for (const struct command_verb *verb = command->verbs; *operands && verb->name; verb++)
                 if (strcmp(*operands, verb->name) == 0 && count >= verb->operands_min && count <= verb->operands_max)
@@ -137,14 +138,6 @@ bool command_takes_files(const struct command *command, const char *word)
         return false;
 }
 
-static bool verb_has_option(const struct command_verb *verb, const char *name)
-{
-        for (const char *const *own = verb->options; *own; own++)
-                if (strcmp(*own, name) == 0)
-                        return true;
-        return false;
-}
-
 void command_check_verb(const struct tool *tool, const char *name, const struct command_verb *verb)
 {
         for (const struct command_verb *other = tool->command->verbs; other->name; other++) {
@@ -154,7 +147,8 @@ void command_check_verb(const struct tool *tool, const char *name, const struct 
 
                 for (size_t i = 0; other != verb && names[i]; i++) {
                         phrase_join(&list, names[i + 1] ? ", " : " and ", phrase("--%s", names[i]));
-                        is_given = is_given || (options_is_given(tool, names[i]) && !verb_has_option(verb, names[i]));
+                        is_given = is_given ||
+                                   (options_is_given(tool, names[i]) && !text_is_one_of(names[i], verb->options));
                 }
                 if (is_given)
                         tool_die(EXIT_USAGE, "misplaced option: %s %s to %s %s", list, names[1] ? "belong" : "belongs",
@@ -175,11 +169,11 @@ int command_execute(struct tool *tool, char **operands)
 int command_call(const struct command *command, const struct tool *caller, const char *servers, const void *options,
                  char **operands)
 {
-        struct tool tool = { command,
-                             options ? options : command->defaults,
-                             servers,
-                             caller->client,
-                             caller->timeout_ms,
+        struct tool tool = { .command = command,
+                             .options = options ?: command->defaults,
+                             .servers = servers,
+                             .client = caller->client,
+                             .timeout_ms = caller->timeout_ms,
                              .json = caller->json,
                              .quiet = caller->quiet };
 

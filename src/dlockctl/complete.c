@@ -80,14 +80,9 @@ static void read_word(struct completion *line, const char *word, int at)
 
 /* --- the word that is typed --- */
 
-static bool begins(const struct completion *line, const char *word)
-{
-        return strncmp(word, line->typed, strlen(line->typed)) == 0;
-}
-
 void complete_offer(const struct completion *line, const char *word, const char *about)
 {
-        if (begins(line, word))
+        if (text_after(word, line->typed))
                 (void)printf("%.*s%s\t%s\n", line->head_size, line->typed - line->head_size, word, about);
 }
 
@@ -185,12 +180,12 @@ void complete_units(struct completion *line)
         globfree(&found);
 }
 
-/* A second name only to somebody who types it. */
+/* The second name of a command is offered only if the first one does not match. */
 void complete_commands(struct completion *line)
 {
         for (size_t at = 0; commands[at]; at++) {
                 complete_offer(line, commands[at]->name, commands[at]->summary);
-                if (commands[at]->other_name && !begins(line, commands[at]->name))
+                if (commands[at]->other_name && !text_after(commands[at]->name, line->typed))
                         complete_offer(line, commands[at]->other_name, commands[at]->summary);
         }
 }

@@ -11,6 +11,9 @@
 #define DIGITS "0123456789"
 /* Cron starts nothing more often than this. */
 #define MINUTE_MS 60000
+#define COUNT_DIGITS_MAX 5
+/* A bare number up to this one was probably meant as hours, and a higher one as minutes. */
+#define HOURS_MAX 48
 /* Options that accept so much are about jobs and invites, where nobody thinks in seconds. */
 #define WEEK_MS (UINT64_C(7) * 86400000)
 
@@ -40,7 +43,7 @@ static const struct span *find_span(const char *word)
         return NULL;
 }
 
-static bool fits(const struct value *value, const char *text)
+static bool is_in_range(const struct value *value, const char *text)
 {
         uint64_t ms;
 
@@ -55,7 +58,8 @@ struct guess {
 static struct guess guess_duration(const struct value *value, const char *text)
 {
         size_t digits = strspn(text, DIGITS);
-        unsigned long count = digits > 0 && digits < 6 ? strtoul(text, NULL, 10) : digits == 0;
+        /* "hourly" has no number, and means one hour. */
+        unsigned long count = digits == 0 ? 1 : strtoul(text, NULL, 10);
         char *plain = phrase("%s", text);
         const struct span *span;
 
@@ -63,6 +67,8 @@ static struct guess guess_duration(const struct value *value, const char *text)
                 return (struct guess){ .duration = phrase("%sms", text) };
         for (char *letter = plain; *letter; letter++)
                 *letter = (char)(*letter == ',' ? '.' : tolower((unsigned char)*letter));
+        if (digits > COUNT_DIGITS_MAX)
+                count = 0;
         /* For systemd, "M" is a month. */
         span = find_span(strcmp(text + digits, "M") == 0 && value->max >= WEEK_MS ? "month" : plain + digits);
         if (!span)
@@ -76,7 +82,7 @@ const char *duration_hint(const struct command_option *option, const char *text)
         const struct guess meant = guess_duration(value, text);
         struct calendar calendar;
 
-        if (fits(value, meant.duration) && !strchr(meant.duration, ' '))
+        if (is_in_range(value, meant.duration) && !strchr(meant.duration, ' '))
                 return phrase("; did you mean --%s%s%s%s?", value->name, option->may_lack_value ? "=" : " ",
                               meant.duration,
                               option->suggests_at && meant.schedule ? phrase(", or --at %s", meant.schedule) : "");
@@ -95,9 +101,11 @@ const char *duration_doubt(const struct value *value, const char *text, const ch
         /* In "--every 1 month backup", the lock is called month. */
         if (ms < MINUTE_MS && next && isalpha((unsigned char)*next))
                 meant = guess_duration(value, phrase("%s%s", text, next)).duration;
-        if (!fits(value, meant))
-                meant = phrase("%s%s", text, ms <= 48000 ? "h" : "min");
+        if (!is_in_range(value, meant))
+                meant = phrase("%s%s", text, ms <= HOURS_MAX * 1000 ? "h" : "min");
         return phrase("warning: --%s %s means %s second%s; write --%s %ss for that%s", value->name, text, text,
                       ms == 1000 ? "" : "s", value->name, text,
-                      fits(value, meant) && ms < 3600000 ? phrase(". Did you mean --%s %s?", value->name, meant) : "");
+                      is_in_range(value, meant) && ms < 60 * MINUTE_MS
+                              ? phrase(". Did you mean --%s %s?", value->name, meant)
+                              : "");
 }

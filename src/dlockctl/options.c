@@ -30,7 +30,8 @@ static int count_word(char **words, const char *word)
         return count;
 }
 
-static int take_information(struct command_line *line, const struct command_option *option, _unused_ const char *text)
+static int print_help_or_version(struct command_line *line, const struct command_option *option,
+                                 _unused_ const char *text)
 {
         if (option->letter == 'V')
                 (void)printf("dlockctl %s\n", dlock_version());
@@ -54,8 +55,8 @@ static const struct command_option common_options[] = {
         OPTION({ "json", VALUE_FLAG, IN(json) }, .is_in_tool = true, .letter = 'j',
                .help = "print JSON, one object on a line"),
         OPTION({ "help", .kind = VALUE_FLAG }, .help = "show this help, or that of a command", 'h',
-               .take = take_information),
-        OPTION({ "version", .kind = VALUE_FLAG }, .help = "show the version", 'V', .take = take_information),
+               .take = print_help_or_version),
+        OPTION({ "version", .kind = VALUE_FLAG }, .help = "show the version", 'V', .take = print_help_or_version),
 };
 
 /* --- finding an option --- */
@@ -97,13 +98,19 @@ const struct command_option *options_find(const struct command *command, const c
         return *ret_ambiguous ? NULL : oldest;
 }
 
-bool options_lacks_dashes(const struct command *command, const char *word)
+/* As options_find, but takes no abbreviation. */
+static const struct command_option *find_exact(const struct command *command, const char *name)
 {
-        const char *name = phrase("%.*s", (int)strcspn(word, "="), word);
         const struct command_option *option = options_find(command, name, &(bool){ false });
 
-        return option && strcmp(option->value.name, name) == 0 &&
-               (option->value.kind == VALUE_DURATION || (!option->is_in_tool && strchr(word, '=')));
+        return option && strcmp(option->value.name, name) == 0 ? option : NULL;
+}
+
+bool options_lacks_dashes(const struct command *command, const char *word)
+{
+        const struct command_option *option = find_exact(command, phrase("%.*s", (int)strcspn(word, "="), word));
+
+        return option && (option->value.kind == VALUE_DURATION || (!option->is_in_tool && strchr(word, '=')));
 }
 
 const struct command_option *options_find_letter(const struct command *command, char letter)
@@ -117,7 +124,7 @@ const struct command_option *options_find_letter(const struct command *command, 
 }
 
 /* 0: the row is not in the table of this command. */
-static uint64_t find_bit(const struct command *command, const struct command_option *option)
+static uint64_t given_bit_of(const struct command *command, const struct command_option *option)
 {
         for (size_t i = 0; command && i < command->option_count; i++)
                 if (&command->options[i] == option)
@@ -127,23 +134,18 @@ static uint64_t find_bit(const struct command *command, const struct command_opt
 
 bool options_is_given(const struct tool *tool, const char *name)
 {
-        return tool->given & find_bit(tool->command, options_find(tool->command, name, &(bool){ false }));
+        return tool->given & given_bit_of(tool->command, options_find(tool->command, name, &(bool){ false }));
 }
 
 /* typed: "-q" or "--quiet". */
 static bool has_option(const struct command *command, const char *typed)
 {
-        const struct command_option *option;
-
-        if (typed[1] != '-')
-                return options_find_letter(command, typed[1]);
-        option = options_find(command, typed + 2, &(bool){ false });
-        return option && strcmp(option->value.name, typed + 2) == 0;
+        return typed[1] == '-' ? find_exact(command, typed + 2) : options_find_letter(command, typed[1]);
 }
 
-/* --- a program in the place of a name --- */
+/* --- a forgotten name: in "run -- sync -j", the program would become the name of the lock --- */
 
-static const char *insert_name(const struct command_line *line)
+static const char *format_line_with_name(const struct command_line *line)
 {
         const char *name = line->tool.command->operands;
         char *text = phrase("dlockctl");
@@ -161,7 +163,7 @@ static const char *insert_name(const struct command_line *line)
 static int refuse_missing_name(const struct command_line *line)
 {
         return tool_fail(EXIT_USAGE, "the name of the %s is missing: expected %s", line->tool.command->noun,
-                         insert_name(line));
+                         format_line_with_name(line));
 }
 
 /* In "run -- sync -j -- true", the options before the second "--" are those of run. */
@@ -175,13 +177,13 @@ const char *options_doubt_name(const struct command_line *line)
         /* "run -- backup /usr/bin/backup" names the lock after its program. */
         if (!line->program || (line->operands[1] && strcmp(basename(line->operands[1]), line->program) == 0))
                 return NULL;
-        return insert_name(line);
+        return format_line_with_name(line);
 }
 
 /* --- wrong options --- */
 
 /* The arguments that show all options of this command. */
-static const char *name_help(const struct command *command)
+static const char *format_help_arguments(const struct command *command)
 {
         if (!command)
                 return "--help";
@@ -203,32 +205,33 @@ static int refuse_option(const struct command_line *line, const char *typed)
         }
         if (!last)
                 return tool_fail(EXIT_USAGE, "unknown option %s: dlockctl %s lists the options", typed,
-                                 name_help(line->tool.command));
+                                 format_help_arguments(line->tool.command));
         return tool_fail(EXIT_USAGE, "misplaced option %s: expected after %s%s%s", typed, others, *others ? " or " : "",
                          last);
 }
 
-static int refuse_name(const struct command_line *line, const char *name)
+static int refuse_long_option(const struct command_line *line, const char *name)
 {
         const struct command *command = line->tool.command;
         const struct command_option *option;
         struct suggest_guess guess = { .typed = name };
-        const char *elsewhere = NULL;
+        const char *other_option = NULL;
 
         for (size_t at = 0; commands[at]; at++)
                 for (size_t i = 0; (option = options_at(commands[at], i)); i++)
-                        if (text_after(option->value.name, name) && (!elsewhere || !option->value.name[strlen(name)]))
-                                elsewhere = option->value.name;
-        if (elsewhere && strcmp(elsewhere, "force") == 0 && command && command->force_refusal)
+                        if (text_after(option->value.name, name) &&
+                            (!other_option || !option->value.name[strlen(name)]))
+                                other_option = option->value.name;
+        if (other_option && strcmp(other_option, "force") == 0 && command && command->force_refusal)
                 return tool_fail(EXIT_USAGE, "%s", command->force_refusal);
-        for (size_t i = 0; !elsewhere && (option = accepted_at(command, i)); i++)
+        for (size_t i = 0; !other_option && (option = accepted_at(command, i)); i++)
                 suggest_compare(&guess, option->value.name);
         /* The words of flock(1). */
         if (TEXT_IS_ONE_OF(name, "nb", "nonblock", "nonblocking") && has_option(command, "--try"))
                 guess.word = "try";
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", name, guess.word);
-        return refuse_option(line, phrase("--%s", elsewhere ? elsewhere : name));
+        return refuse_option(line, phrase("--%s", other_option ? other_option : name));
 }
 
 /* --- options and their values --- */
@@ -258,11 +261,9 @@ int options_take_value(struct command_line *line, const struct command_option *o
                 return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name,
                                  value->expected);
         if (value_parse(value, text, option->is_in_tool ? &line->tool : line->options)) {
-                const char *doubt = is_duration ? duration_doubt(value, text, next) : NULL;
-
-                if (doubt)
-                        line->doubt = doubt;
-                return -1;
+                if (is_duration)
+                        line->doubt = duration_doubt(value, text, next) ?: line->doubt;
+                return OPTIONS_GO_ON;
         }
         if (may_be_for_program(line))
                 return refuse_missing_name(line);
@@ -272,13 +273,11 @@ int options_take_value(struct command_line *line, const struct command_option *o
 
 static int take_option(struct command_line *line, const struct command_option *option, const char *text)
 {
-        /* As in "sh -c" and "df -h". */
+        /* All commands have these letters, but in "sh -c" or "df -h" they are meant for the program. */
         if (may_be_for_program(line) && option->letter && strchr("chVj", option->letter))
                 return refuse_missing_name(line);
-        line->tool.given |= find_bit(line->tool.command, option);
-        if (option->take)
-                return option->take(line, option, text);
-        return options_take_value(line, option, text);
+        line->tool.given |= given_bit_of(line->tool.command, option);
+        return option->take ? option->take(line, option, text) : options_take_value(line, option, text);
 }
 
 static int take_next_word(struct command_line *line, const struct command_option *option)
@@ -288,24 +287,23 @@ static int take_next_word(struct command_line *line, const struct command_option
         if (line->program)
                 return refuse_missing_name(line);
         return tool_fail(EXIT_USAGE, "option %s needs a value: dlockctl %s shows which", line->next[-1],
-                         name_help(line->tool.command));
+                         format_help_arguments(line->tool.command));
 }
 
 /* word: "ttl" or "ttl=5s". */
-static int read_name(struct command_line *line, const char *word)
+static int read_long_option(struct command_line *line, const char *word)
 {
         const char *equals = strchr(word, '='), *name = phrase("%.*s", (int)strcspn(word, "="), word);
-        const struct command_option *option;
         bool is_ambiguous;
+        const struct command_option *option = options_find(line->tool.command, name, &is_ambiguous);
 
-        option = options_find(line->tool.command, name, &is_ambiguous);
         if (line->program && (!option || (equals && !option->word)))
                 return refuse_missing_name(line);
         if (!option && is_ambiguous)
                 return tool_fail(EXIT_USAGE, "ambiguous option --%s: dlockctl %s lists the options", name,
-                                 name_help(line->tool.command));
+                                 format_help_arguments(line->tool.command));
         if (!option)
-                return refuse_name(line, name);
+                return refuse_long_option(line, name);
         if (equals && !option->word)
                 return tool_fail(EXIT_USAGE, "option --%s takes no value", option->value.name);
         if (option->may_precede && (!line->early || !option->is_in_tool))
@@ -316,11 +314,11 @@ static int read_name(struct command_line *line, const char *word)
 }
 
 /* Letters may share a dash, and a value may follow its letter at once. */
-static int read_letters(struct command_line *line, const char *letters)
+static int read_short_options(struct command_line *line, const char *letters)
 {
-        int code = -1;
+        int code = OPTIONS_GO_ON;
 
-        for (; *letters && code < 0; letters++) {
+        for (; *letters && code == OPTIONS_GO_ON; letters++) {
                 const struct command_option *option = options_find_letter(line->tool.command, *letters);
 
                 if (!option && line->program)
@@ -371,7 +369,7 @@ static int read_command(struct command_line *line, const char *name)
                 return refuse_option(line, line->early);
         if (line->tool.command != &status_command)
                 set_defaults(line, line->tool.command);
-        return -1;
+        return OPTIONS_GO_ON;
 }
 
 static int read_operand(struct command_line *line, char *word)
@@ -389,7 +387,7 @@ static int read_operand(struct command_line *line, char *word)
                 return read_command(line, word);
         line->operands[line->count++] = word;
         if (is_file)
-                return -1;
+                return OPTIONS_GO_ON;
         if (line->count == command->name_at) {
                 if (line->only_operands && command->is_misplaced_program &&
                     command->is_misplaced_program(&line->tool, word))
@@ -398,7 +396,7 @@ static int read_operand(struct command_line *line, char *word)
         }
         if (line->count == command->program_at)
                 line->only_operands = true;
-        return -1;
+        return OPTIONS_GO_ON;
 }
 
 static int read_word(struct command_line *line)
@@ -408,19 +406,19 @@ static int read_word(struct command_line *line)
         if (line->only_operands || word[0] != '-' || !word[1])
                 return read_operand(line, word);
         if (word[1] != '-')
-                return read_letters(line, word + 1);
+                return read_short_options(line, word + 1);
         if (word[2])
-                return read_name(line, word + 2);
+                return read_long_option(line, word + 2);
         line->only_operands = true;
-        return -1;
+        return OPTIONS_GO_ON;
 }
 
 static int check_line(struct command_line *line)
 {
         const struct command *command = line->tool.command;
-        int code = command->check ? command->check(line) : -1;
+        int code = command->check ? command->check(line) : OPTIONS_GO_ON;
 
-        if (code >= 0 || (line->count >= command->operands_min && line->count <= command->operands_max))
+        if (code != OPTIONS_GO_ON || (line->count >= command->operands_min && line->count <= command->operands_max))
                 return code;
         if (line->program)
                 return refuse_missing_name(line);
@@ -432,18 +430,18 @@ static int check_line(struct command_line *line)
 int options_read(struct command_line *line, int argc, char **argv)
 {
         const struct command *command;
-        int code = -1;
+        int code = OPTIONS_GO_ON;
 
         *line = (struct command_line){ .operands = alloc_zeroed((size_t)argc + 1, sizeof(*argv)) };
         line->words = line->next = argv + (argc > 0);
         set_defaults(line, &status_command);
-        while (code < 0 && *line->next)
+        while (code == OPTIONS_GO_ON && *line->next)
                 code = read_word(line);
-        if (code < 0 && !line->tool.command)
-                line->tool.command = &status_command;
-        if (code < 0)
+        if (code == OPTIONS_GO_ON) {
+                line->tool.command = line->tool.command ?: &status_command;
                 code = check_line(line);
-        if (code < 0 && line->doubt)
+        }
+        if (code == OPTIONS_GO_ON && line->doubt)
                 tool_warn("%s", line->doubt);
         command = guess_command(line);
         return code == EXIT_USAGE && command && command->usage_status ? command->usage_status : code;

@@ -91,21 +91,21 @@ static void record_host(const struct tool *tool, const struct job_setup *setup)
 /* It reloads and starts even if no file has changed, because an interrupted command may have left that undone. */
 static void set_up_jobs(const struct apply_plan *plan)
 {
-        for (size_t i = 0; i < plan->wanted; i++)
+        for (size_t i = 0; i < plan->wanted_count; i++)
                 if (plan->steps[i].change)
                         write_units(plan, &plan->steps[i]);
-        for (size_t i = 0; i < plan->wanted; i++)
+        for (size_t i = 0; i < plan->wanted_count; i++)
                 enable_job(&plan->steps[i].setup);
         systemctl_sync();
         tool_require(SYSTEMCTL("daemon-reload"));
-        for (size_t next = 0; next < plan->wanted;) {
+        for (size_t next = 0; next < plan->wanted_count;) {
                 const char *words[SYSTEMCTL_WORDS_MAX + 1] = { "start" };
 
-                for (size_t i = 1; i < SYSTEMCTL_WORDS_MAX && next < plan->wanted; i++)
+                for (size_t i = 1; i < SYSTEMCTL_WORDS_MAX && next < plan->wanted_count; i++)
                         words[i] = job_unit(plan->steps[next++].setup.name, "timer");
                 tool_require(systemctl_run(words, NULL));
         }
-        for (size_t i = 0; i < plan->wanted; i++)
+        for (size_t i = 0; i < plan->wanted_count; i++)
                 record_host(plan->tool, &plan->steps[i].setup);
 }
 
@@ -117,21 +117,21 @@ void job_apply(struct tool *tool, char **operands)
 
         apply_make_plan(&plan, operands);
         /* L22: the old name of a job ends before the new one begins. */
-        for (size_t i = plan.wanted; i < plan.count; i++) {
+        for (size_t i = plan.wanted_count; i < plan.count; i++) {
                 if (!tool->changes_nothing)
                         job_remove_applied(tool, plan.steps[i].setup.name);
                 report_change(tool, &plan.steps[i], changes);
         }
         if (!tool->changes_nothing)
                 set_up_jobs(&plan);
-        for (size_t i = 0; i < plan.wanted; i++)
+        for (size_t i = 0; i < plan.wanted_count; i++)
                 if (plan.steps[i].change)
                         report_change(tool, &plan.steps[i], changes);
         has_changed = json_object_array_length(changes) > 0;
         if (tool->json)
                 tool_put_json(JSON_OBJECT(JSON_BOOL("changed", has_changed), { "jobs", json_object_get(changes) }));
         (void)fflush(stdout);
-        if (has_changed && plan.wanted > 0 && !tool->changes_nothing) {
+        if (has_changed && plan.wanted_count > 0 && !tool->changes_nothing) {
                 variables_read(VARIABLES_OF_HOST, true, &(struct job_command){ 0 });
                 job_warn_of_host(tool->dlock);
         }

@@ -20,8 +20,8 @@ struct apply_plan {
         const struct job_options *options;
         struct apply_step *steps;
         size_t count, capacity;
-        size_t wanted;     /* the steps of the files. Those of the jobs that go follow them */
-        const char *comes; /* a job that is new on this host; NULL: none */
+        size_t wanted_count;   /* the steps of the files. Those of the jobs that go follow them */
+        const char *added_job; /* a job that is new on this host; NULL: none */
         bool has_errors;
 };
 

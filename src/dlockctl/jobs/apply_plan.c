@@ -31,10 +31,10 @@ static void add_step(struct apply_plan *plan, const struct apply_step *step)
         plan->steps[plan->count++].variables_path = units_variables_path(step->setup.name);
 }
 
-/* Finds the first job with this file of variables. That also finds dbx2fdump for db/dump, which would share it. */
+/* Two names can lead to one file of variables, such as db/dump and dbx2fdump. So jobs are compared by that file. */
 static const struct apply_step *find_step(const struct apply_plan *plan, const char *variables_path)
 {
-        for (size_t i = 0; i < plan->wanted; i++)
+        for (size_t i = 0; i < plan->wanted_count; i++)
                 if (strcmp(plan->steps[i].variables_path, variables_path) == 0)
                         return &plan->steps[i];
         return NULL;
@@ -64,7 +64,7 @@ static void read_file(struct apply_plan *plan, const char *path)
         /* A pipe is empty if its first command has failed. That must not remove all jobs. */
         if (is_empty)
                 refuse(plan, "%s is empty; if it is to have no jobs, put a comment into it", path);
-        plan->wanted = plan->count;
+        plan->wanted_count = plan->count;
 }
 
 /* --- this host --- */
@@ -75,8 +75,7 @@ void apply_get_command(const struct job_setup *setup, struct job_command *ret_co
         job_command_set_line(ret_command, crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL, setup->line);
 }
 
-/* Also completes the job. */
-static void check_job(struct apply_plan *plan, struct job_setup *setup)
+static void complete_and_check_job(struct apply_plan *plan, struct job_setup *setup)
 {
         struct job_command command;
 
@@ -85,7 +84,7 @@ static void check_job(struct apply_plan *plan, struct job_setup *setup)
         if (!setup->options.servers)
                 setup->options.servers = plan->tool->servers ?: getenv("DLOCK_SERVER");
         setup->options.exact_name |= plan->options->exact_name;
-        plan->has_errors |= !setup->options.exact_name && suggest_check_name(setup->name) > 0;
+        plan->has_errors |= !setup->options.exact_name && suggest_check_name(setup->name) != EXIT_YES;
         variables_read(VARIABLES_OF_HOST, false, &command);
         command.path = crontab_get(&setup->variables, "PATH") ?: command.path;
         variables_read(variables_path(setup->name), false, &command);
@@ -112,13 +111,13 @@ static bool is_same_work(const struct job_setup *old, const struct job_setup *se
                 strcmp(quoted, phrase("%s%s%s", found, *rest ? " " : "", rest)) == 0);
 }
 
-static void compare_units(struct apply_plan *plan, struct apply_step *step)
+static void plan_units(struct apply_plan *plan, struct apply_step *step)
 {
         struct job_setup *setup = &step->setup, old;
 
         if (!job_has_units(setup->name)) {
                 step->change = "added";
-                plan->comes = setup->name;
+                plan->added_job = setup->name;
         } else if (!units_read(job_unit_path(setup->name, "service"), &old) ||
                    (!old.is_applied && !is_same_work(&old, setup))) {
                 refuse(plan,
@@ -139,7 +138,7 @@ static void compare_units(struct apply_plan *plan, struct apply_step *step)
                 refuse(plan, JOB_COMMAND_TOO_LONG);
 }
 
-static void check_step(struct apply_plan *plan, struct apply_step *step)
+static void plan_step(struct apply_plan *plan, struct apply_step *step)
 {
         const struct apply_step *first = find_step(plan, step->variables_path);
 
@@ -147,8 +146,8 @@ static void check_step(struct apply_plan *plan, struct apply_step *step)
         if (first != step) {
                 refuse(plan, "the name %s is taken, by %s", step->setup.name, first->place);
         } else {
-                check_job(plan, &step->setup);
-                compare_units(plan, step);
+                complete_and_check_job(plan, &step->setup);
+                plan_units(plan, step);
         }
         tool_set_place(NULL);
 }
@@ -157,7 +156,7 @@ static void compare_with_cron(const struct job_setup *job, const char *place, vo
 {
         struct apply_plan *plan = data;
 
-        for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted; step++)
+        for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted_count; step++)
                 if (strcmp(step->setup.line, job->line) == 0 && strcmp(step->setup.user, job->user) == 0)
                         refuse(plan, "%s: cron has the same user and command in %s; first delete that line",
                                step->place, place);
@@ -166,7 +165,7 @@ static void compare_with_cron(const struct job_setup *job, const char *place, vo
 /* A job of "job add" stays, even if the file has its work under a new name. */
 static void warn_of_twin(const struct apply_plan *plan, const struct job_setup *old)
 {
-        for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted; step++)
+        for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted_count; step++)
                 if (step->change && is_same_work(old, &step->setup))
                         tool_warn_once(
                                 phrase("warning: %s of job add has the command of a new job, and runs too until "
@@ -174,17 +173,19 @@ static void warn_of_twin(const struct apply_plan *plan, const struct job_setup *
                                        old->name, jobs_quote(old->name)));
 }
 
-static void find_gone(struct apply_plan *plan)
+static void plan_removals(struct apply_plan *plan)
 {
         _cleanup_(globfree) glob_t found = { 0 };
         struct apply_step step = { .change = "removed" };
 
         (void)glob(UNITS_ALL_SERVICES, 0, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++) {
-                bool is_read = units_read(found.gl_pathv[i], &step.setup);
-                const struct apply_step *kept = is_read ? find_step(plan, units_variables_path(step.setup.name)) : NULL;
+                const struct apply_step *kept;
 
-                if (!is_read || (kept && strcmp(kept->setup.name, step.setup.name) == 0))
+                if (!units_read(found.gl_pathv[i], &step.setup))
+                        continue;
+                kept = find_step(plan, units_variables_path(step.setup.name));
+                if (kept && strcmp(kept->setup.name, step.setup.name) == 0)
                         continue;
                 if (!step.setup.is_applied)
                         warn_of_twin(plan, &step.setup);
@@ -227,13 +228,13 @@ static void check_rename(struct apply_plan *plan, const struct job *old)
                 refuse(plan,
                        "%s goes and %s comes. If that is a new name, %s would do the work a second time. "
                        "First: dlockctl job pause %s",
-                       old->name, plan->comes, others, jobs_quote(old->name));
+                       old->name, plan->added_job, others, jobs_quote(old->name));
         else if (old->due.is_running)
-                refuse(plan, "%s comes, but %s still runs on %s; try again when it has ended", plan->comes, old->name,
-                       old->runs->host);
+                refuse(plan, "%s comes, but %s still runs on %s; try again when it has ended", plan->added_job,
+                       old->name, old->runs->host);
 }
 
-static void check_cluster(struct apply_plan *plan)
+static void compare_with_cluster(struct apply_plan *plan)
 {
         static const char *const list_stopped[] = {
                 "list-units", "-al", "--plain", "--state=inactive,failed", (JOB_UNIT_PREFIX "*.timer"), NULL
@@ -250,7 +251,7 @@ static void check_cluster(struct apply_plan *plan)
                 apply_read(plan, step, &declaration);
                 if (!step->change && is_changed(plan, &declaration, stopped))
                         step->change = "changed";
-                if (!step->place && plan->comes)
+                if (!step->place && plan->added_job)
                         check_rename(plan, &declaration.job);
         }
 }
@@ -265,13 +266,13 @@ void apply_make_plan(struct apply_plan *plan, char **paths)
         /* The lock ends with the process. */
         if (!plan->options->print && flock(open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX) < 0)
                 tool_die(EXIT_USAGE, "cannot lock %s", LOCK_FILE);
-        for (size_t i = 0; i < plan->wanted; i++)
-                check_step(plan, &plan->steps[i]);
+        for (size_t i = 0; i < plan->wanted_count; i++)
+                plan_step(plan, &plan->steps[i]);
         cron_visit(compare_with_cron, plan);
         /* The job of a bad line would seem to be gone. */
         if (!plan->has_errors)
-                find_gone(plan);
+                plan_removals(plan);
         stop_after_errors(plan);
-        check_cluster(plan);
+        compare_with_cluster(plan);
         stop_after_errors(plan);
 }

@@ -16,9 +16,10 @@ static int check_word_after_wait(const char *word)
                                  "for a lock of that name",
                                  word, word);
         if (!parse_duration_ms(word, &(uint64_t){ 0 }))
-                return -1;
+                return OPTIONS_GO_ON;
         if (options_has_weeks(word))
-                return tool_fail(-1, "warning: %s is taken as the name of a lock; did you mean --wait=%s?", word, word);
+                return tool_fail(OPTIONS_GO_ON, "warning: %s is taken as the name of a lock; did you mean --wait=%s?",
+                                 word, word);
         return tool_fail(EXIT_USAGE, "--wait %s: expected --wait=%s, or --wait -- %s for a lock of that name", word,
                          word, word);
 }
@@ -28,7 +29,7 @@ int terms_take_wait(struct command_line *line, const struct command_option *opti
 {
         struct terms *terms = line->options;
         bool waits = option->letter == 'w';
-        int code = -1;
+        int code = OPTIONS_GO_ON;
 
         terms->wait_ms = waits ? DLOCK_WAIT_FOREVER : 0;
         if (text)
@@ -39,7 +40,7 @@ int terms_take_wait(struct command_line *line, const struct command_option *opti
         return code;
 }
 
-/* A flag has its number of slots as the minimum of its row. */
+/* --exclusive and --shared take no value, so their rows have the number of slots in value.min. */
 int terms_take_sharing(struct command_line *line, const struct command_option *option, const char *text)
 {
         struct terms *terms = line->options;
@@ -49,16 +50,15 @@ int terms_take_sharing(struct command_line *line, const struct command_option *o
                                  "contradictory options: expected one of --exclusive, --shared and --slots");
         terms->sharing = option;
         terms->slots = (uint32_t)option->value.min;
-        return text ? options_take_value(line, option, text) : -1;
+        return text ? options_take_value(line, option, text) : OPTIONS_GO_ON;
 }
 
 int terms_check_names(const struct terms *terms, const char *first)
 {
-        int code = -1;
-
-        for (size_t i = 0; !terms->exact_name && code < 0 && terms_lock_of(terms, first, i); i++)
-                code = suggest_check_name(terms_lock_of(terms, first, i));
-        return code;
+        for (size_t i = 0; !terms->exact_name && terms_lock_of(terms, first, i); i++)
+                if (suggest_check_name(terms_lock_of(terms, first, i)) != EXIT_YES)
+                        return EXIT_USAGE;
+        return OPTIONS_GO_ON;
 }
 
 bool terms_add_lock(const char *lock, void *terms)

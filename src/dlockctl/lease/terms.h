@@ -64,7 +64,7 @@ struct terms {
                        .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"), \
                 OPTION(TERM_ALSO, .help = "acquire this lock too: all of them or none, up to 8")
 
-/* These three return -1, or the exit status after a message. */
+/* These three return OPTIONS_GO_ON, or the exit status after a message. */
 int terms_take_wait(struct command_line *line, const struct command_option *option, const char *text);
 int terms_take_sharing(struct command_line *line, const struct command_option *option, const char *text);
 /* Refuses a name that is easily mistaken for another one. first may be NULL. */

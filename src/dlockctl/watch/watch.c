@@ -43,25 +43,26 @@ static int command_watch(struct tool *tool, char **operands)
         return follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .tell = report_change });
 }
 
-/* systemd takes a comment after a value as a part of it. After a closing quote, it also drops the space before "#".
- * The first operand of dlock-watch@ is PREFIX, or a word that is left of OPTIONS. */
+/* A line in /etc/dlock/watch.d may end with a comment, which systemd takes as a part of the value. It then arrives in
+ * the first operand, or in the command. After a closing quote, systemd also drops the space before "#". */
 static int check_line(struct command_line *line)
 {
         const struct watch_options *options = line->options;
         const char *first = line->count > 0 ? line->operands[0] : "", *exec = options->exec ? options->exec : "";
-        bool is_in_first = fnmatch("@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", first, FNM_EXTMATCH) == 0;
+        bool first_has_comment = fnmatch("@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", first, FNM_EXTMATCH) == 0;
+        bool exec_has_comment = fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0;
 
-        if (options->state && (is_in_first || fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0))
+        if (options->state && (first_has_comment || exec_has_comment))
                 tool_warn("\"%s\" seems to end with a comment: in /etc/dlock/watch.d, a comment needs its own line",
-                          is_in_first ? first : exec);
+                          first_has_comment ? first : exec);
         /* A prefix such as "issue #5" may be meant, so it gets only the warning. */
-        if (options->state && is_in_first && getenv("COMMAND") && (line->count > 1 || strstr(first, "# ")))
+        if (options->state && first_has_comment && getenv("COMMAND") && (line->count > 1 || strstr(first, "# ")))
                 return EXIT_USAGE;
         if (options->exec && line->count > 1)
                 return tool_fail(EXIT_USAGE,
                                  "too many arguments for watch: expected quotes around the command of "
                                  "--exec and its arguments");
-        return -1;
+        return OPTIONS_GO_ON;
 }
 
 #define IN(member) VALUE_IN(struct watch_options, member)
