@@ -16,9 +16,7 @@ void hold_former_begin(struct hold *hold)
 void hold_former_release(struct hold *hold)
 {
         const struct hold_record *record = &hold->former.record;
-        const struct dlock_request one = { .operation = DLOCK_OP_RELEASE,
-                                           .lock = record->lock,
-                                           .token = record->token };
+        const struct dlock_request one = request_release(record->lock, record->token, (struct run_end){ 0 });
         const struct dlock_request all = { .operation = DLOCK_OP_CLOSE, .session = record->session };
         struct dlock *dlock = hold->former.dlock;
         struct dlock_answer answer;

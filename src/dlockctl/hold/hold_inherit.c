@@ -133,10 +133,9 @@ int hold_inherit(struct hold *hold)
                 /* systemd sees the end only of its own children. */
                 if (fork() != 0)
                         _exit(0);
-                return run_heir(hold, old, to_parent) ? -1 : LEASE_EXIT_UNKNOWN;
+                return run_heir(hold, old, to_parent) ? HOLD_ACQUIRED : LEASE_EXIT_UNKNOWN;
         }
-        cleanup_close(&to_parent);
-        to_parent = -1;
+        (void)close(TAKE_FD(to_parent));
         (void)waitpid(child, NULL, 0);
         return appoint_heir(hold, from_heir);
 }

@@ -7,6 +7,7 @@
 
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "dlockctl/host/host.h"
 #include "format/rule.h"
 #include "hold.h"
 #include "report/services.h"
@@ -24,7 +25,7 @@ static bool make_request(const struct hold *hold, char lock[DLOCK_NAME_MAX + 1],
 
 bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
 {
-        char host[LIMIT_HOST_BYTES + 1] = "";
+        PHRASE_SCOPE;
         bool was_on = hold->stop.is_on;
 
         if (answer->operation != DLOCK_OP_SHOW || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) ||
@@ -32,8 +33,7 @@ bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
                 return false;
         hold->stop.is_on = answer->count > 0 && services_is_stop(answer->rows);
         if (hold->stop.is_on)
-                hold->stop.was_here =
-                        gethostname(host, sizeof(host) - 1) == 0 && strcmp(dlock_answer_state(answer, 0), host) == 0;
+                hold->stop.was_here = strcmp(dlock_answer_state(answer, 0), host_own_name()) == 0;
         else if (was_on && !hold->stop.was_here)
                 hold->stop.until_ms = clock_boottime_ms() + HEAD_START_MS;
         return true;

@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/os/tree.h"
 
 static struct sockaddr_un make_address(pid_t script, uint64_t token)
@@ -20,15 +21,12 @@ static struct sockaddr_un make_address(pid_t script, uint64_t token)
 int unlock_notice_listen(pid_t script, uint64_t token)
 {
         struct sockaddr_un address = make_address(script, token);
-        int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0), on = 1;
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
-        if (fd < 0)
+        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &(int){ 1 }, sizeof(int)) < 0 ||
+            bind(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
                 return -1;
-        if (setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)) == 0 &&
-            bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-                return fd;
-        (void)close(fd);
-        return -1;
+        return TAKE_FD(fd);
 }
 
 bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_notice *ret_notice)
@@ -43,14 +41,14 @@ bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_no
         };
         ssize_t size = recvmsg(fd, &message, MSG_DONTWAIT);
         struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+        bool is_trusted;
 
         if (size < 0)
                 return false;
         if (header && header->cmsg_type == SCM_CREDENTIALS)
                 (void)memcpy(&sender, CMSG_DATA(header), sizeof(sender));
-        if (size == 0 || (sender.uid != 0 && sender.uid != getuid()))
-                size = 1;
-        lock[size - 1] = 0;
+        is_trusted = sender.uid == 0 || sender.uid == getuid();
+        lock[is_trusted && size > 0 ? size - 1 : 0] = 0;
         *ret_notice = notice;
         return true;
 }

@@ -12,7 +12,7 @@
 #include "lease.h"
 
 #define SILENT_MS 1000
-/* The pause between two looks at the holder, which may change, for a person and for the status of a service. */
+/* The holder may change, so it is read again and again: often for a person, and less often for a service. */
 #define LOOK_MS 1500
 #define LOOK_MS_UNWATCHED 5000
 /* Nodes hear from their leader several times a second. */
@@ -36,7 +36,7 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = LOOK_MS };
         struct dlock_answer answer;
-        char text[1024];
+        char text[WAITING_TEXT_BYTES];
 
         if (tool->json || !waiting_is_watched(tool) || dlock_ask(tool->dlock, &request, &answer) < 0 ||
             answer.count == 0)
@@ -46,28 +46,26 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
         tool_warn("%s", text);
 }
 
-bool waiting_is_news(struct waiting *waiting, const char *text)
+bool waiting_update_reason(struct waiting *waiting, const char *text)
 {
-        /* That some time has passed is no news. */
+        /* The time of the hold follows the first comma, and changes at each look. */
         bool is_news = !*waiting->told || strncmp(waiting->told, text, strcspn(text, ",")) != 0;
 
         (void)snprintf(waiting->told, sizeof(waiting->told), "%s", text);
         return is_news;
 }
 
-static void print_reason(struct waiting *waiting, const char *text)
+static void print_if_new(struct waiting *waiting, const char *text)
 {
-        if (waiting_is_news(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->terms))
+        if (waiting_update_reason(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->terms))
                 tool_warn("waiting: %s", text);
 }
 
 static void print_loss(struct waiting *waiting, const struct dlock_row *hold)
 {
-        PHRASE_SCOPE;
-        const char *loss = NULL;
+        bool may_tell = waiting_is_watched(waiting->tool) && waiting->lost_token != hold->token;
+        const char *loss = may_tell ? lost_holder_describe(hold) : NULL;
 
-        if (waiting_is_watched(waiting->tool) && waiting->lost_token != hold->token)
-                loss = lost_holder_describe(hold);
         if (!loss)
                 return;
         waiting->lost_token = hold->token;
@@ -77,9 +75,7 @@ static void print_loss(struct waiting *waiting, const struct dlock_row *hold)
 /* The holder is another run of this job, or this run, whose grant is on its way. */
 static void tell_run(struct waiting *waiting, const struct dlock_row *row)
 {
-        PHRASE_SCOPE;
-
-        if (strcmp(row->owner, dlock_get_client(waiting->dlock)) != 0 && waiting_is_news(waiting, row->owner) &&
+        if (strcmp(row->owner, dlock_get_client(waiting->dlock)) != 0 && waiting_update_reason(waiting, row->owner) &&
             !waiting->tool->quiet)
                 tool_warn("%s: %s runs it for %s; waiting", row->lock, row->host, words_duration(row->held_ms));
 }
@@ -96,27 +92,27 @@ static void ask_for_holder(struct waiting *waiting, size_t number)
                 (void)dlock_process(waiting->dlock);
 }
 
-static void handle_answer(struct waiting *waiting, const struct dlock_answer *answer)
+static void explain_wait(struct waiting *waiting, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE;
         const char *advice = callers_advise_holder(waiting->tool, answer);
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
-        char text[1024], words[80], differ[LEASE_SLOTS_BYTES];
-        /* Without a terminal, a wait is silent. But another number of slots is a mistake, which keeps others waiting.
-         * And a script that waits for its own lock would hang. */
-        bool is_told = waiting_is_watched(waiting->tool) || waiting->tells_at_once ||
-                       (*advice && tree_is_below(getpid(), (pid_t)answer->rows->pid)) ||
-                       (answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, differ));
+        char text[WAITING_TEXT_BYTES], words[80], differ[LEASE_SLOTS_BYTES];
+        bool waits_for_itself = *advice && tree_is_below(getpid(), (pid_t)answer->rows->pid);
+        bool slots_differ =
+                answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, differ);
+        /* Without a terminal, a wait is silent, unless it comes from one of these two mistakes. */
+        bool names_holder =
+                waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_for_itself || slots_differ;
 
-        /* A request ends by itself if no node is there. A node that starts keeps its clients waiting for some seconds.
-         */
+        /* Without any node, the request would have ended. But a starting node lets its clients wait. */
         if (trouble && answer->outcome == DLOCK_UNREACHABLE) {
-                print_reason(waiting, "no node has answered yet, for example because the cluster starts");
+                print_if_new(waiting, "no node has answered yet, for example because the cluster starts");
         } else if (trouble) {
-                print_reason(waiting, trouble);
-        } else if (!waiting->queues || !is_told) {
+                print_if_new(waiting, trouble);
+        } else if (!waiting->queues || !names_holder) {
                 /* A script looks only once for its own lock. */
-                if (!is_told && waiting->terms->slots <= 1)
+                if (!names_holder && waiting->terms->slots <= 1)
                         waiting->look_ms = UINT64_MAX;
         } else if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
@@ -124,26 +120,24 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
                 USER_TEXT_LEND(waiting->dlock);
 
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
-                print_reason(waiting, phrase("%s%s", text, advice));
+                print_if_new(waiting, phrase("%s%s", text, advice));
                 print_loss(waiting, answer->rows);
         } else if (answer->free_in_ms > 0) {
-                (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,
-                               tool_free(answer, words));
-                print_reason(waiting, text);
+                print_if_new(waiting, phrase("%s cannot be acquired yet, %s", answer->lock, tool_free(answer, words)));
         } else {
                 ask_for_holder(waiting, waiting->looked_at + 1);
         }
 }
 
 /* Returns the timeout for poll(2). */
-static int update_wait(struct waiting *waiting)
+static int look_if_due(struct waiting *waiting)
 {
         const char *reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
         uint64_t now_ms = clock_boottime_ms();
         int timeout;
 
         if (*reason)
-                print_reason(waiting, reason);
+                print_if_new(waiting, reason);
         if (now_ms >= waiting->look_ms) {
                 waiting->look_ms = now_ms + (waiting_is_watched(waiting->tool) ? LOOK_MS : LOOK_MS_UNWATCHED);
                 if (!*reason)
@@ -165,7 +159,7 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->looked_at = 0;
         waiting->look_ms = UINT64_MAX;
-        if (waiting_is_watched(waiting->tool) || (waiting->queues && (waiting->runs || waiting->terms->slots > 1)))
+        if (waiting_is_watched(waiting->tool) || (waiting->queues && (waiting->is_run || waiting->terms->slots > 1)))
                 waiting->look_ms = clock_boottime_ms() + SILENT_MS;
         if (waiting->tells_at_once)
                 waiting->look_ms = 0;
@@ -174,12 +168,12 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
                         if (ret_answer->id == waiting->id)
                                 return 0;
                         if (waiting->look_ms != UINT64_MAX && ret_answer->operation == DLOCK_OP_SHOW)
-                                handle_answer(waiting, ret_answer);
+                                explain_wait(waiting, ret_answer);
                 }
                 if (waiting->pause)
-                        r = waiting->pause(waiting, update_wait(waiting));
+                        r = waiting->pause(waiting, look_if_due(waiting));
                 else
-                        (void)poll(&ready, 1, update_wait(waiting));
+                        (void)poll(&ready, 1, look_if_due(waiting));
         }
         return r;
 }

@@ -7,6 +7,9 @@
 
 #include "terms.h"
 
+/* A line that says who holds a lock, or why it was not acquired. */
+#define WAITING_TEXT_BYTES 1024
+
 /* The caller sets the first group of fields, and zeroes the rest once. A reason is not repeated for later requests. */
 struct waiting {
         const struct tool *tool;
@@ -14,16 +17,16 @@ struct waiting {
         struct dlock *dlock;
         const char *lock;   /* the first, of several */
         bool tells_at_once; /* it names the holder without a delay, and also to a service */
-        bool runs;          /* a script is told if it waits for a lock that it has acquired itself */
+        bool is_run;        /* a script is told if it waits for a lock that it has acquired itself */
         /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
         int (*pause)(struct waiting *waiting, int timeout_ms);
         void *data; /* for pause */
 
-        uint64_t id;      /* of the request */
-        bool queues;      /* else the holder of the lock is no reason */
-        size_t looked_at; /* which of the locks */
-        uint64_t look_ms; /* when a node is asked next; UINT64_MAX: never */
-        char told[1024];  /* the last reason */
+        uint64_t id;                   /* of the request */
+        bool queues;                   /* else the holder of the lock is no reason */
+        size_t looked_at;              /* which of the locks */
+        uint64_t look_ms;              /* when a node is asked next; UINT64_MAX: never */
+        char told[WAITING_TEXT_BYTES]; /* the last reason */
 
         uint64_t lost_token; /* of the last hold whose host was said to be gone */
 };
@@ -36,8 +39,8 @@ const char *waiting_find_trouble(const struct dlock_answer *answer);
 /* After a refusal: names the holder on a terminal. The answer has only a client id, which tells people little. */
 void waiting_tell_holder(const struct tool *tool, const char *lock);
 
-/* Notes the reason. False: it is the same as the last one. */
-bool waiting_is_news(struct waiting *waiting, const char *text);
+/* Remembers the reason. Returns true if it differs from the last one. */
+bool waiting_update_reason(struct waiting *waiting, const char *text);
 
 /* As dlock_ask. Returns 0, the -errno of the library, or the result of pause. */
 int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer);

@@ -40,10 +40,8 @@ void relay_open(struct relay *ret_relay)
 
 void relay_close(struct relay *relay)
 {
-        if (relay->command >= 0)
-                (void)close(relay->command);
-        if (relay->systemd >= 0)
-                (void)close(relay->systemd);
+        cleanup_close(&relay->command);
+        cleanup_close(&relay->systemd);
         *relay = (struct relay){ .command = -1, .systemd = -1 };
 }
 
@@ -87,7 +85,7 @@ bool relay_pass_on(const struct relay *relay)
 {
         union {
                 struct cmsghdr header;
-                char capacity[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(FILES_MAX * sizeof(int))];
+                char bytes[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(FILES_MAX * sizeof(int))];
         } control;
         char text[TEXT_BYTES];
         struct iovec data = { .iov_base = text, .iov_len = sizeof(text) };

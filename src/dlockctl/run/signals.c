@@ -21,7 +21,7 @@
 #include "run.h"
 #include "signals.h"
 
-#define NAME "dlock-canary"
+#define PROBE_NAME "dlock-canary"
 /* For the sender to go on to the next process, and for the signal probe to wake up. */
 #define SETTLE_MS 5
 #define SETTLE_HIDDEN_MS 100
@@ -62,14 +62,14 @@ static void change_name(const struct run_plan *plan)
         char *begin = program_invocation_name, *end = begin;
         size_t size;
 
-        (void)prctl(PR_SET_NAME, NAME, 0, 0, 0);
+        (void)prctl(PR_SET_NAME, PROBE_NAME, 0, 0, 0);
         for (char **word = plan->command; *word; word++)
                 end = *word + strlen(*word);
         if (end <= begin)
                 return;
         size = (size_t)(end - begin);
         (void)memset(begin, 0, size);
-        (void)memcpy(begin, NAME, MIN(size, sizeof(NAME)) - 1);
+        (void)memcpy(begin, PROBE_NAME, MIN(size, sizeof(PROBE_NAME)) - 1);
 }
 
 _Noreturn static void run_signal_probe(const struct run_plan *plan)
@@ -154,18 +154,12 @@ static bool ends_by_default(int number)
         return number != SIGURG && number != SIGWINCH;
 }
 
-/* 0: it is for the command; else what to exit with. */
-static int handle_signal(struct signals *signals, const struct signalfd_siginfo *info)
+/* True: the command had not begun, and now never will. */
+static bool withdraw_run(struct run_shared *shared)
 {
         enum run_phase asking = RUN_ASKING;
-        int number = (int)info->ssi_signo;
 
-        if (number == SIGINT && info->ssi_code == SI_KERNEL)
-                signals->interrupted = true;
-        if (number != SIGCHLD && ends_by_default(number) &&
-            atomic_compare_exchange_strong(&signals->plan->shared->phase, &asking, RUN_WITHDRAWN))
-                return 128 + number;
-        return 0;
+        return atomic_compare_exchange_strong(&shared->phase, &asking, RUN_WITHDRAWN);
 }
 
 int signals_take(struct signals *signals)
@@ -174,25 +168,24 @@ int signals_take(struct signals *signals)
         uint32_t counts[SIGNALS_COUNT] = { 0 };
         uint64_t end_ms = clock_boottime_ms() + SETTLE_MS_MAX;
         struct signalfd_siginfo info;
-        bool passes_on = false;
 
         while (read(signals->fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
-                int code;
+                int number = (int)info.ssi_signo;
 
-                if (is_ignored((int)info.ssi_signo))
+                if (is_ignored(number) || number == SIGCHLD)
                         continue;
-                code = handle_signal(signals, &info);
-                if (code)
-                        return code;
-                if (info.ssi_signo == SIGCHLD || signals->guardian < 0 || atomic_load(&shared->phase) < RUN_HELD)
+                if (number == SIGINT && info.ssi_code == SI_KERNEL)
+                        signals->interrupted = true;
+                if (ends_by_default(number) && withdraw_run(shared))
+                        return 128 + number;
+                if (signals->guardian < 0 || atomic_load(&shared->phase) < RUN_HELD)
                         continue;
                 atomic_store(&shared->passing_on, true);
-                passes_on = true;
-                counts[info.ssi_signo]++;
+                counts[number]++;
                 if (clock_boottime_ms() < end_ms)
                         wait_for_sender(signals->plan, (pid_t)info.ssi_pid, end_ms);
         }
-        for (int number = 1; passes_on && number < SIGNALS_COUNT; number++)
+        for (int number = 1; number < SIGNALS_COUNT; number++)
                 if (counts[number] > 0)
                         forward_signal(signals, number, counts[number]);
         atomic_store(&shared->passing_on, false);
