@@ -28,8 +28,6 @@ struct invite_options {
 
 /* Prints the first problems, up to most. */
 void problems_print(const struct problems *problems, size_t most);
-/* As problems_ask, and adds the troubles of this host. They show at once, and also if no node answers. */
-void problems_ask_with_host(struct problems *problems, struct dlock *dlock);
 /* "dlockctl status --problems". Returns the exit status. */
 int problems_show(struct tool *tool);
 
@@ -37,8 +35,8 @@ int problems_show(struct tool *tool);
 void members_print_table(const struct members *members);
 
 /* Names the members that listen on loopback only. Offers to end them, or says how. The locks stay either way.
- * members: the last answer of tool->dlock, which this makes invalid. */
-void trial_offer_end(const struct tool *tool, const struct dlock_answer *members);
+ * It may add their links to the members. */
+void trial_offer_end(const struct tool *tool, struct members *members);
 
 /* Stops and disables all nodes of this host, if a person agrees. Their directories stay. Otherwise it says how to do
  * that, and ends the command. */

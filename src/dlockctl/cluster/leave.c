@@ -42,7 +42,7 @@ static bool has_node_in_use(void)
 }
 
 /* The cluster would refuse the removal too, but only after this host has given up its work. */
-static void find_members(struct leave *leave, const struct members *members)
+static void set_standing_or_refuse(struct leave *leave, const struct members *members)
 {
         int voters = 0, working = 0, servers = 0;
 
@@ -84,12 +84,12 @@ static void find_standing(struct tool *tool, struct leave *leave)
                 if (dlock_status(tool->dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
                         return;
                 leave->node = phrase("%s", answer.status->node);
-                if (strcmp(answer.status->role, "removed") == 0 || strcmp(answer.status->role, "joining") == 0) {
+                if (TEXT_IS_ONE_OF(answer.status->role, "removed", "joining")) {
                         leave->standing = LEAVE_GONE;
                         return;
                 }
                 if (join_has_caught_up(tool->dlock) && (members = members_ask(tool->dlock))) {
-                        find_members(leave, members);
+                        set_standing_or_refuse(leave, members);
                         return;
                 }
                 (void)poll(NULL, 0, LOOK_MS);
@@ -101,7 +101,7 @@ static void find_standing(struct tool *tool, struct leave *leave)
 
 static void show_plan(const struct leave *leave)
 {
-        if (leave->standing >= LEAVE_GUEST)
+        if (leave->standing == LEAVE_GUEST || leave->standing == LEAVE_MEMBER)
                 tool_say("This drains this host, and drops it from its jobs. A job that runs here now is stopped.");
         if (leave->standing == LEAVE_MEMBER)
                 tool_say("It removes %s%s%s from the cluster.", leave->node, *leave->others ? " " : "", leave->others);
@@ -132,7 +132,7 @@ static void give_up_work(struct tool *tool, const struct leave *leave)
 {
         char *no_operands[] = { NULL };
 
-        if (leave->standing < LEAVE_GUEST) {
+        if (leave->standing == LEAVE_GONE || leave->standing == LEAVE_UNHEARD) {
                 disable_units(leave);
                 return;
         }

@@ -20,12 +20,10 @@
 /* The value on this line if it is that of name; NULL: it is not. */
 static const char *value_on(const char *line, const char *name)
 {
-        size_t length = strlen(name);
-
-        line += strspn(line, " \t");
-        if (strncmp(line, name, length) != 0)
+        line = text_after(line + strspn(line, " \t"), name);
+        if (!line)
                 return NULL;
-        line += length + strspn(line + length, " \t");
+        line += strspn(line, " \t");
         return *line == '=' || *line == ':' ? line + 1 + strspn(line + 1, " \t") : NULL;
 }
 

@@ -68,9 +68,9 @@ static bool is_better(const struct rescue_facts *facts, const struct rescue *res
         return is_newer(facts, own) || (!is_newer(own, facts) && facts->node_runs && !own->node_runs);
 }
 
-/* A host that has lost its database keeps the name of its node, because rules have such names.
- * dlockd says why it cannot read a database. */
-static void choose_node(struct rescue *rescue)
+/* Chooses the node with the best database. If none can be read, it chooses the first node that this host has had,
+ * because rules refer to its name. */
+static void choose_node_and_others_to_end(struct rescue *rescue)
 {
         for (struct node_settings node = { 0 }; node_next(&node);) {
                 const char *output;
@@ -150,7 +150,7 @@ static bool has_working_cluster(const struct tool *tool)
         return works;
 }
 
-/* B1 */
+/* B1: a rescue must not make a second cluster beside one that works. */
 static void refuse_living_cluster(const struct rescue_facts *facts)
 {
         if (*facts->works)
@@ -190,7 +190,7 @@ void rescue_make_plan(struct rescue *rescue)
         bool had_node = true;
 
         *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .own = read_facts("") };
-        choose_node(rescue);
+        choose_node_and_others_to_end(rescue);
         if (rescue->backup)
                 had_node = plan_restore(rescue);
         else

@@ -5,8 +5,7 @@
 static int command_transfer(struct tool *tool, char **operands)
 {
         _cleanup_members_ struct members *members = members_ask(tool->dlock);
-        const char *node =
-                members ? host_name_node(members, suggest_host_name(members, operands[0]), true) : operands[0];
+        const char *node = members ? host_name_node(members, suggest_host_name(members, operands[0])) : operands[0];
         const struct member *member = members ? members_find(members, node) : NULL;
         struct dlock_answer answer;
 

@@ -17,17 +17,17 @@ struct options {
 };
 
 /* True if the first server has answered all requests of this round. */
-static bool has_answered(const struct top *top)
+static bool main_server_has_answered(const struct top *top)
 {
-        return top->pending == 0 && top->servers[0].asked_ns == 0 && top->servers[0].counted == 0;
+        return top->pending == 0 && top->servers[0].status_asked_ns == 0 && top->servers[0].metrics_id == 0;
 }
 
 static bool all_have_answered(const struct top *top)
 {
         for (size_t i = 0; i < top->server_count; i++)
-                if (top->servers[i].asked_ns != 0 || top->servers[i].counted != 0)
+                if (top->servers[i].status_asked_ns != 0 || top->servers[i].metrics_id != 0)
                         return false;
-        return has_answered(top);
+        return main_server_has_answered(top);
 }
 
 /* Returns when something has come, or at that time. screen: -1: there is none. */
@@ -60,7 +60,7 @@ static int show_once(struct top *top)
 {
         uint64_t next_ms;
 
-        /* Which nodes there are, and which server reaches which of them. */
+        /* The first two rounds find the nodes, and the server that reaches each of them. */
         run_round(top);
         run_round(top);
         /* Rates need two rounds. */
@@ -94,7 +94,7 @@ static void run_screen(struct top *top, int screen)
                 uint64_t now_ms = clock_boottime_ms();
                 enum top_event event;
 
-                if (now_ms >= next_ms && has_answered(top)) {
+                if (now_ms >= next_ms && main_server_has_answered(top)) {
                         next_ms = now_ms + ROUND_MS;
                         top_ask(top);
                         drawn = false;
@@ -103,9 +103,9 @@ static void run_screen(struct top *top, int screen)
                 event = top_screen_hear();
                 if (event == TOP_END)
                         return;
-                if (event == TOP_NOTHING && (drawn || !has_answered(top)))
+                if (event == TOP_NOTHING && (drawn || !main_server_has_answered(top)))
                         continue;
-                drawn = drawn || has_answered(top);
+                drawn = drawn || main_server_has_answered(top);
                 if (!draw(top))
                         return;
         }

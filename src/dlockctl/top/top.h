@@ -34,7 +34,6 @@ struct top_ranking {
 void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned round);
 /* Drops the holds of this lock, or of all locks (NULL), that were not seen since that round. */
 void top_rank_forget(struct top_ranking *ranking, const char *lock, unsigned round);
-void top_rank_free(struct top_ranking *ranking);
 
 /* --- top_load.c: a node's load since the previous round --- */
 
@@ -64,10 +63,9 @@ void top_load_take(struct top_load *load, const char *text, uint64_t own);
 struct top_server {
         struct dlock *dlock;
         char node[TOP_TEXT_BYTES]; /* which node answered last; "": none yet */
-        uint64_t asked_ns;         /* 0: it has nothing to answer */
-        uint64_t requests;         /* sent to it so far, which is the id of the last one */
-        uint64_t counted;          /* the value of requests at the pending request for metrics; 0: none */
-        unsigned too_old;          /* the round in which it said that it has no metrics; 0: none */
+        uint64_t status_asked_ns;  /* 0: no request for the status is pending */
+        uint64_t metrics_id;       /* of the pending request for metrics, and so a count of requests; 0: none */
+        unsigned too_old_round;    /* the round in which it said that it has no metrics; 0: none */
         struct top_load load;
 };
 
@@ -104,11 +102,11 @@ struct top {
         struct top_ranking waited, oldest;
         char after[DLOCK_NAME_MAX + 1]; /* the list goes on behind this hold */
         uint64_t after_token;
-        uint64_t page_id; /* of the request for the next page */
-        unsigned pages;   /* that may still be read in this round */
-        unsigned pass;    /* the round in which this pass through the list began */
-        uint64_t read;    /* number of holds that it has read */
-        bool passed;      /* all locks were read at least once */
+        uint64_t page_id;    /* of the request for the next page */
+        unsigned pages_left; /* that may still be read in this round */
+        unsigned pass_round; /* the round in which this pass through the list began */
+        uint64_t holds_read; /* number of holds that it has read */
+        bool has_read_all;   /* all locks were read at least once */
 };
 
 /* Opens the servers, or ends the command. */

@@ -70,9 +70,3 @@ void top_rank_forget(struct top_ranking *ranking, const char *lock, unsigned rou
                 if (ranking->holds[i]->round < round && (!lock || strcmp(ranking->holds[i]->row.lock, lock) == 0))
                         drop_hold(ranking, i);
 }
-
-void top_rank_free(struct top_ranking *ranking)
-{
-        while (ranking->count > 0)
-                drop_hold(ranking, ranking->count - 1);
-}

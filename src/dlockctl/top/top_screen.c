@@ -153,10 +153,8 @@ enum top_event top_screen_hear(void)
 void top_screen_end(void)
 {
         restore_terminal();
-        if (screen.signals >= 0)
-                (void)close(screen.signals);
-        if (screen.epoll >= 0)
-                (void)close(screen.epoll);
+        cleanup_close(&screen.signals);
+        cleanup_close(&screen.epoll);
         (void)sigprocmask(SIG_SETMASK, &screen.mask, NULL);
 }
 

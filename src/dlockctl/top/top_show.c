@@ -7,6 +7,11 @@
 #include "top.h"
 
 #define TABLES 3
+/* The lines above all tables, and those that each table needs for its titles and the gap. */
+#define HEAD_LINES 2
+#define FRAME_LINES 2
+#define ROWS_MIN 2
+#define TWO_TABLES_LINES (HEAD_LINES + 2 * (FRAME_LINES + ROWS_MIN))
 /* A narrower terminal shows only the first columns of a table. */
 #define COLUMNS_OF_ALL 76
 #define COLUMNS_OF_MOST 48
@@ -24,10 +29,8 @@ static void print_leader(const struct top *top, int columns)
         tool_print(stdout, top->leader);
         for (const struct top_node *node = top->nodes; node < top->nodes + top->node_count; node++)
                 if (columns >= COLUMNS_OF_ALL && strcmp(node->name, top->leader) == 0 && *node->host_name &&
-                    strcmp(node->host_name, node->name) != 0) {
-                        (void)printf(" on ");
-                        tool_print(stdout, node->host_name);
-                }
+                    strcmp(node->host_name, node->name) != 0)
+                        tool_print(stdout, phrase(" on %s", node->host_name));
 }
 
 static void print_summary(const struct top *top, int columns)
@@ -42,8 +45,8 @@ static void print_summary(const struct top *top, int columns)
                 (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
                              top->locks == 1 ? "" : "s", format_number(top->changes));
         }
-        if (!top->passed && top->read > 0)
-                (void)printf(", %" PRIu64 " read so far", top->read);
+        if (!top->has_read_all && top->holds_read > 0)
+                (void)printf(", %" PRIu64 " read so far", top->holds_read);
         (void)printf("\n");
 }
 
@@ -87,13 +90,16 @@ static void print_nodes(const struct top *top, int columns, size_t most)
 {
         const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
                                  "REQ/S", "SYNC MS", "COMMIT MS", "HOST NAME", NULL };
-        struct table table = { .titles = titles, .whole = 1, .state = 3, .spare = { 8, 7, 6, 5, 4 } };
+        enum { NODE = 1, HOST, STATE, BEHIND, ANSWER, REQUESTS, SYNC, COMMIT };
+        struct table table = { titles, .whole = NODE, .state = STATE,
+                               .spare = { COMMIT, SYNC, REQUESTS, ANSWER, BEHIND } };
         size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
+        /* NULL ends the table after that column. */
         if (columns >= COLUMNS_OF_ALL)
-                titles[8] = NULL;
+                titles[COMMIT] = NULL;
         else if (columns > 0)
-                titles[columns < COLUMNS_OF_MOST ? 3 : 5] = NULL;
+                titles[columns < COLUMNS_OF_MOST ? STATE : ANSWER] = NULL;
         for (size_t i = 0; i < shown; i++) {
                 const struct top_node *node = &top->nodes[i];
                 const char *state = node->linked || node->away ? node->state : "no link";
@@ -106,7 +112,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                                                  format_number(node->load->requests), format_times(&node->load->sync),
                                                  format_times(&node->load->commit), table_or_dash(node->host_text) });
                 if (!node->linked && !*top->trouble)
-                        table_mark_bad(&table, 3);
+                        table_mark_bad(&table, STATE);
         }
         table_print(&table, columns);
         if (shown < top->node_count)
@@ -118,11 +124,12 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
 {
         const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
                                  ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
-        struct table table = { .titles = titles, .whole = 1, .prose = 5, .spare = { 4, 5 } };
+        enum { RANKED_BY = 1, LOCK, HOLDER, OTHER_NUMBER, NOTE };
+        struct table table = { .titles = titles, .whole = RANKED_BY, .prose = NOTE, .spare = { OTHER_NUMBER, NOTE } };
 
         (void)printf("\n");
         if (columns > 0 && columns < COLUMNS_OF_MOST)
-                titles[3] = NULL;
+                titles[HOLDER] = NULL;
         for (size_t i = 0; i < ranking->count && i < most; i++) {
                 const struct dlock_row *row = &ranking->holds[i]->row;
                 const char *waiting = phrase("%" PRIu32, row->waiting), *held = words_duration(row->held_ms);
@@ -136,19 +143,20 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
         table_print(&table, columns);
 }
 
-/* Two lines are around all tables, and each has a title and a line behind it. A lower terminal shows only the first
- * tables, so that each has two rows. The problems get a third of the lines beyond ten. */
+/* A low terminal shows only the first tables. The problems get a third of the lines that two small tables leave. */
 void top_show(const struct top *top, int columns, int lines)
 {
         PHRASE_SCOPE;
         size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited;
-        size_t problems = lines == 0 ? SIZE_MAX : (size_t)MAX(lines - 10, 0) / 3;
+        size_t problems = lines == 0 ? SIZE_MAX : (size_t)MAX(lines - TWO_TABLES_LINES, 0) / 3;
 
         print_summary(top, columns);
         lines -= print_problems(*top->trouble ? NULL : top->problems, columns, problems);
         if (lines > 0) {
-                tables = lines < 10 ? 1 : MIN(tables, ((size_t)lines - 2) / 4);
-                rows = lines > 5 ? (size_t)lines - 2 - 2 * tables : 1;
+                size_t fitting = (size_t)MAX((lines - HEAD_LINES) / (FRAME_LINES + ROWS_MIN), 1);
+
+                tables = MIN(tables, fitting);
+                rows = (size_t)MAX(lines - HEAD_LINES - FRAME_LINES * (int)tables, 1);
         }
         nodes = MIN(top->node_count, tables > 1 ? rows / 2 : rows);
         waited = tables < TABLES ? rows - nodes : MIN(top->waited.count, (rows - nodes) / 2);
@@ -157,7 +165,7 @@ void top_show(const struct top *top, int columns, int lines)
                 print_holds(&top->waited, columns, waited, "No client waits for a lock.");
         if (tables == TABLES)
                 print_holds(&top->oldest, columns, rows - nodes - waited,
-                            top->read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
+                            top->holds_read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
 }
 
 /* --- for programs --- */

@@ -63,8 +63,8 @@ TEST(a_ranking_has_the_first_of_all_rows)
                 }
         expect_first(&waited, by_waiters);
         expect_first(&oldest, by_token);
-        top_rank_free(&waited);
-        top_rank_free(&oldest);
+        top_rank_forget(&waited, NULL, UINT_MAX);
+        top_rank_forget(&oldest, NULL, UINT_MAX);
 }
 
 TEST(a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again)
@@ -92,6 +92,6 @@ TEST(a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again)
         top_rank_forget(&waited, NULL, 2);
         ck_assert_uint_eq(waited.count, 1);
         ck_assert_str_eq(waited.holds[0]->row.lock, "lock-1");
-        top_rank_free(&waited);
+        top_rank_forget(&waited, NULL, UINT_MAX);
         ck_assert_uint_eq(waited.count, 0);
 }
