@@ -34,8 +34,8 @@ void cron_visit(void (*each)(const struct job_setup *job, const char *place, voi
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 const char *path = found.gl_pathv[i], *name = basename(path);
                 struct crontab crontab = { .user = text_after(path, USERS_CRONTABS) };
-                _cleanup_fclose_ FILE *file =
-                        crontab.user || !name[strspn(name, FILE_LETTERS)] ? fopen(path, "re") : NULL;
+                bool cron_reads_it = crontab.user || !name[strspn(name, FILE_LETTERS)];
+                _cleanup_fclose_ FILE *file = cron_reads_it ? fopen(path, "re") : NULL;
                 _cleanup_free_ char *line = NULL;
                 size_t capacity = 0;
 
@@ -43,6 +43,7 @@ void cron_visit(void (*each)(const struct job_setup *job, const char *place, voi
                         PHRASE_SCOPE;
                         struct job_setup job;
 
+                        /* The reader expects a name before each job. */
                         crontab.rest = phrase("cron: %s", line);
                         (void)crontab_read_line(&crontab, crontab_next_line(&crontab), &job);
                         if (job.line && line[strspn(line, " \t")] != '#')

@@ -26,6 +26,7 @@ const char *crontab_get(const struct crontab_variables *variables, const char *n
         return NULL;
 }
 
+/* Keeps the variables sorted: it takes the old item out, and inserts the new one in its place. */
 bool crontab_set(struct crontab_variables *variables, const char *name, const char *value)
 {
         const char *item = phrase("%s=%s", name, value ?: ""), **all = variables->all;
@@ -42,7 +43,7 @@ bool crontab_set(struct crontab_variables *variables, const char *name, const ch
         return true;
 }
 
-/* --- reading --- */
+/* --- reading: a function whose name has "read" returns what is wrong with the text, or NULL --- */
 
 const char *crontab_next_line(struct crontab *file)
 {
@@ -61,10 +62,14 @@ char *crontab_take_word(const char **text)
         char *word = phrase("%s", "");
 
         for (char quote = 0; *at && (quote || !strchr(BLANKS, *at)); at++) {
-                if (quote ? *at == quote : *at == '\'' || *at == '"')
-                        quote = quote ? 0 : *at;
+                bool is_escape = *at == '\\' && at[1] && quote != '\'';
+
+                if (*at == quote)
+                        quote = 0;
+                else if (!quote && strchr("'\"", *at))
+                        quote = *at;
                 else
-                        phrase_add(&word, "%c", *at == '\\' && at[1] && quote != '\'' ? *++at : *at);
+                        phrase_add(&word, "%c", is_escape ? *++at : *at);
         }
         *text = at + strspn(at, BLANKS);
         return word;
@@ -74,10 +79,10 @@ char *crontab_take_word(const char **text)
 static char *trim(const char *text, bool is_command)
 {
         char *copy = phrase("%s", text + strspn(text, BLANKS));
+        size_t size = strlen(copy);
 
-        for (size_t size = strlen(copy); size > 1 && strchr(BLANKS, copy[size - 1]); copy[--size] = 0)
-                if (is_command && copy[size - 2] == '\\')
-                        break;
+        while (size > 1 && strchr(BLANKS, copy[size - 1]) && !(is_command && copy[size - 2] == '\\'))
+                copy[--size] = 0;
         return copy;
 }
 
@@ -121,6 +126,7 @@ static const char *read_variable(struct crontab *file, const char *name, const c
         return phrase("too many variables: expected up to %d", CRONTAB_VARIABLES_MAX);
 }
 
+/* Returns NULL for @reboot. */
 static const char *take_schedule(const struct crontab *file, const char **text)
 {
         const char *zone = file->zone ?: "";
@@ -137,10 +143,13 @@ static const char *take_schedule(const struct crontab *file, const char **text)
 
 const char *crontab_read_options(const char **text, char *take_word(const char **text), struct job_options *options)
 {
-        for (char *value; text_after(*text, "--") && (value = take_word(text) + strlen("--"))[0];) {
+        while (text_after(*text, "--")) {
+                char *value = take_word(text) + strlen("--");
                 const char *name = strsep(&value, "=");
                 const struct command_option *option = options_find(&job_command, name, &(bool){ false });
 
+                if (!*name && !value)
+                        break; /* "--" ends the options */
                 if (!TEXT_IS_ONE_OF(name, "exact-name", "ignore-leftovers", "late-after", "server", "standby", "ttl",
                                     "until-success"))
                         return phrase("unknown option --%.40s: expected one such as --standby or --late-after=3h",
@@ -157,6 +166,11 @@ const char *crontab_read_options(const char **text, char *take_word(const char *
 }
 
 /* As in cron, a backslash escapes only a percent sign and a backslash. */
+static bool is_cron_escape(const char *text)
+{
+        return text[0] == '\\' && (text[1] == '%' || text[1] == '\\');
+}
+
 static const char *read_command(const char *text, struct job_setup *job)
 {
         char *line = trim(text, true), *to = line;
@@ -164,7 +178,7 @@ static const char *read_command(const char *text, struct job_setup *job)
         for (const char *from = line; *from; *to++ = *from++) {
                 if (*from == '%')
                         return "cron would end the command at %: expected \\% for a percent sign, or a pipe";
-                from += *from == '\\' && (from[1] == '%' || from[1] == '\\');
+                from += is_cron_escape(from);
         }
         *to = 0;
         job->line = line;
@@ -230,11 +244,11 @@ const char *crontab_format(const struct crontab_variables *before, const struct 
                 if (!crontab_get(after, before->all[i]))
                         phrase_add(&text, "unset %.*s\n", (int)strcspn(before->all[i], "="), before->all[i]);
         for (size_t i = 0; i < after->count; i++)
-                if (strcmp(crontab_get(before, after->all[i]) ?: "\n", strchr(after->all[i], '=') + 1) != 0)
+                if (!TEXT_IS_ONE_OF(strchr(after->all[i], '=') + 1, crontab_get(before, after->all[i])))
                         phrase_add(&text, "%s", format_variable(after->all[i]));
         phrase_add(&text, "%s: %s %s%s %s", words_quote(job->name), job->calendar.text, words_quote(job->user),
                    job_format_options(&job->options, words_quote), text_after(job->line, "--") ? "-- " : "");
         for (const char *at = job->line; *at; at++)
-                phrase_add(&text, *at == '%' || (*at == '\\' && (at[1] == '%' || at[1] == '\\')) ? "\\%c" : "%c", *at);
+                phrase_add(&text, *at == '%' || is_cron_escape(at) ? "\\%c" : "%c", *at);
         return phrase_add(&text, "\n");
 }

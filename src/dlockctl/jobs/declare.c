@@ -21,9 +21,9 @@ void declare_read(const struct tool *tool, struct declaration *declaration)
                 tool_die(EXIT_FORBIDDEN, "%s", refusal);
 }
 
-/* True: this host keeps its schedule, and another host has given the job a different one. A declaration would count
- * the due times up to now as done. So hosts that repeat theirs in turn would put off each run and each alarm. */
-static bool leaves_schedule(struct dlock *dlock, const struct declaration *declaration)
+/* True if this host only repeats its old schedule, while another host has given the job a new one. It must not declare
+ * the job then. Each declaration counts all earlier due times as done, so two hosts could put off every run in turn. */
+static bool yields_to_other_schedule(struct dlock *dlock, const struct declaration *declaration)
 {
         const struct job *job = &declaration->job;
         const struct job_host *own = job_hosts_find(job, hosts_own_name(dlock, job));
@@ -60,7 +60,7 @@ bool declare_is_needed(struct dlock *dlock, const struct declaration *declaratio
 
         if (hosts_lack_record(dlock, job, &schedule.calendar))
                 return true;
-        return !leaves_schedule(dlock, declaration) &&
+        return !yields_to_other_schedule(dlock, declaration) &&
                (job->removed || !calendar_same_schedule(job->schedule, schedule.calendar.text) ||
                 job->grace_ms != schedule_get_grace_ms(&schedule));
 }
@@ -74,7 +74,7 @@ void declare_job(const struct tool *tool, const struct declaration *declaration)
         struct dlock_due due;
         const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = setup->name, .due = &due };
 
-        if (leaves_schedule(tool->dlock, declaration))
+        if (yields_to_other_schedule(tool->dlock, declaration))
                 return;
         if (!schedule_find_start(&schedule, &start))
                 tool_die(EXIT_USAGE, "no due time is near this host's clock");

@@ -48,7 +48,7 @@ static int export_host(const char *servers)
 {
         _cleanup_(globfree) glob_t found = { 0 };
         _cleanup_free_ struct job_setup *jobs = NULL;
-        const struct crontab_variables *before = &(struct crontab_variables){ 0 };
+        const struct crontab_variables no_variables = { 0 };
         size_t count = 0;
         int code = EXIT_YES;
 
@@ -73,8 +73,8 @@ static int export_host(const char *servers)
         }
         qsort(jobs, count, sizeof(*jobs), compare_jobs);
         (void)puts("# The jobs for \"dlockctl job apply\": see dlock-jobs(7).");
-        for (size_t i = 0; i < count; before = &jobs[i++].variables)
-                (void)fputs(crontab_format(before, &jobs[i]), stdout);
+        for (size_t i = 0; i < count; i++)
+                (void)fputs(crontab_format(i > 0 ? &jobs[i - 1].variables : &no_variables, &jobs[i]), stdout);
         warn_of_other_files();
         return code;
 }
@@ -99,7 +99,7 @@ static const char *suggest_name(const char *line)
 }
 
 /* *taken has a space before and after each name. A suggested name has no dot, so "backup.2" cannot be one. */
-static const char *take_name(const char *name, char **taken)
+static const char *make_name_unique(const char *name, char **taken)
 {
         const char *word = phrase(" %s ", name);
         unsigned number = 1;
@@ -116,7 +116,7 @@ static void export_crontab(const char *path, const char *user)
         char *taken = phrase(" ");
 
         for (const char *line; (line = crontab_next_line(&file));) {
-                const char *command = line, *first = crontab_take_word(&command), *column;
+                const char *command = line, *first = crontab_take_word(&command), *after_user;
 
                 if (!*first || !strchr("0123456789*@", *first) || strchr(first, ':')) {
                         (void)puts(line);
@@ -124,10 +124,10 @@ static void export_crontab(const char *path, const char *user)
                 }
                 for (int field = 1; field < CALENDAR_FIELDS && *first != '@'; field++)
                         (void)crontab_take_word(&command);
-                column = command;
-                if (!user && getpwnam(crontab_take_word(&column)))
-                        command = column;
-                (void)printf("%s: %s\n", take_name(suggest_name(command), &taken), line);
+                after_user = command;
+                if (!user && getpwnam(crontab_take_word(&after_user)))
+                        command = after_user;
+                (void)printf("%s: %s\n", make_name_unique(suggest_name(command), &taken), line);
         }
 }
 

@@ -132,7 +132,8 @@ void units_write(const char *path, const char *text, bool is_private)
 static char *take_word(const char **text)
 {
         const char *at = *text;
-        char end = *at == '"' ? *at++ : ' ', *word = phrase("%.*s", (int)strcspn(at, "\n"), at), *to = word;
+        char end = *at == '"' ? *at++ : ' ';
+        char *word = phrase("%.*s", (int)strcspn(at, "\n"), at), *to = word;
 
         for (; *at && *at != end; at++, to++) {
                 if (text_after(at, "\\x") && strnlen(at, 4) == 4) {
@@ -157,12 +158,12 @@ const char *units_quote_for_shell(const char *start)
         return text;
 }
 
-/* NULL: it does not only give a line to the job's shell. */
-static const char *find_line(const struct job_setup *setup)
+/* If the command is "SHELL -c LINE" with the job's shell, returns LINE. Otherwise NULL. */
+static const char *find_shell_line(const struct job_setup *setup)
 {
         const char *shell = crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL;
-        const char *rest = text_after(setup->start, phrase("%s \"-c\" ", quote_word(shell))),
-                   *line = rest ? take_word(&rest) : NULL;
+        const char *rest = text_after(setup->start, phrase("%s \"-c\" ", quote_word(shell)));
+        const char *line = rest ? take_word(&rest) : NULL;
 
         return line && !*rest ? line : NULL;
 }
@@ -208,6 +209,6 @@ bool units_read(const char *path, struct job_setup *ret_setup)
         if (!ret_setup->start || strcmp(job_unit(ret_setup->name, "service") ?: "", basename(path)) != 0)
                 return false;
         read_variables(ret_setup);
-        ret_setup->line = find_line(ret_setup) ?: units_quote_for_shell(ret_setup->start);
+        ret_setup->line = find_shell_line(ret_setup) ?: units_quote_for_shell(ret_setup->start);
         return true;
 }
