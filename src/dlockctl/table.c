@@ -139,77 +139,85 @@ void table_mark_vital(struct table *table)
         table->vital_width = MAX(table->vital_width, width_of(note->text));
 }
 
-/* A column of width 0 is left out. */
-static int line_width(const int widths[], size_t count, int gap)
-{
-        int sum = -gap;
+struct layout {
+        int widths[TABLE_COLUMNS_MAX]; /* 0: the column is left out */
+        size_t count;
+        int gap;
+        int line_width;
+};
 
-        for (size_t i = 0; i < count; i++)
-                sum += widths[i] > 0 ? widths[i] + gap : 0;
-        return sum;
+/* The width that the columns leave free in a line. It is negative if they do not fit. */
+static int free_width(const struct layout *layout)
+{
+        int left = layout->line_width + layout->gap;
+
+        for (size_t i = 0; i < layout->count; i++)
+                left -= layout->widths[i] > 0 ? layout->widths[i] + layout->gap : 0;
+        return left;
 }
 
 /* Leaves out all spare columns, and then takes back each that fits, beginning with the most important one. */
-static void leave_out_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
+static void leave_out_columns(const struct table *table, struct layout *layout)
 {
-        int wanted[TABLE_COLUMNS_MAX] = { 0 };
+        const struct layout wanted = *layout;
 
-        (void)memcpy(wanted, widths, count * sizeof(*widths));
         for (size_t i = 0; i < TABLE_SPARE_MAX; i++)
                 if (table->spare[i] > 0)
-                        widths[table->spare[i] - 1] = 0;
+                        layout->widths[table->spare[i] - 1] = 0;
         for (size_t i = TABLE_SPARE_MAX; i-- > 0;) {
                 int at = table->spare[i] - 1;
 
-                if (at >= 0 && line_width(widths, count, gap) + gap + wanted[at] <= columns)
-                        widths[at] = wanted[at];
+                if (at >= 0 && layout->gap + wanted.widths[at] <= free_width(layout))
+                        layout->widths[at] = wanted.widths[at];
         }
 }
 
 /* The widest column gives way first, so short columns stay whole. */
-static void cut_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
+static void cut_columns(const struct table *table, struct layout *layout)
 {
-        while (line_width(widths, count, gap) > columns) {
+        while (free_width(layout) < 0) {
                 int *widest = NULL;
 
-                for (int i = 0; i < (int)count; i++)
-                        if (i + 1 != table->whole && i + 1 != table->state && (!widest || widths[i] > *widest))
-                                widest = &widths[i];
+                for (int i = 0; i < (int)layout->count; i++)
+                        if (i + 1 != table->whole && i + 1 != table->state && (!widest || layout->widths[i] > *widest))
+                                widest = &layout->widths[i];
                 if (!widest || *widest <= NARROWEST)
                         return;
                 (*widest)--;
         }
 }
 
-static void narrow_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
+/* The note shrinks first, and in the end gets back what is free. */
+static void narrow_columns(const struct table *table, struct layout *layout)
 {
-        int *prose = table->prose > 0 ? &widths[table->prose - 1] : &(int){ 0 }, wanted = *prose;
+        int *prose = table->prose > 0 ? &layout->widths[table->prose - 1] : &(int){ 0 }, wanted = *prose;
 
         *prose = MIN(wanted, NARROWEST_PROSE);
-        leave_out_columns(table, widths, count, gap, columns);
-        if (table->vital_width > *prose && line_width(widths, count, gap) - *prose + table->vital_width > columns)
-                widths[table->spare[0] - 1] = 0;
-        cut_columns(table, widths, count, gap, columns);
-        while (*prose > 0 && *prose < wanted && line_width(widths, count, gap) < columns)
+        leave_out_columns(table, layout);
+        if (table->vital_width > *prose && table->vital_width - *prose > free_width(layout))
+                layout->widths[table->spare[0] - 1] = 0;
+        cut_columns(table, layout);
+        while (*prose > 0 && *prose < wanted && free_width(layout) > 0)
                 (*prose)++;
 }
 
-/* No line ends with spaces. */
-static void print_row(const struct table_cell cells[], const int widths[], size_t count, int gap)
+/* Spaces are printed only before a text, so that no line ends with them. */
+static void print_row(const struct table_cell cells[], const struct layout *layout)
 {
+        const int *widths = layout->widths;
         const char *below = NULL;
-        int spaces = 0;
+        int owed_spaces = 0;
 
-        for (size_t i = 0; i < count; i++) {
+        for (size_t i = 0; i < layout->count; i++) {
                 if (cells[i].is_vital && width_of(cells[i].text) > widths[i])
                         below = cells[i].text;
                 if (widths[i] == 0 || below == cells[i].text)
                         continue;
                 if (*cells[i].text) {
-                        (void)printf("%*s", spaces, "");
-                        spaces = -print_cell(&cells[i], widths[i]);
+                        (void)printf("%*s", owed_spaces, "");
+                        owed_spaces = -print_cell(&cells[i], widths[i]);
                 }
-                spaces += widths[i] + gap;
+                owed_spaces += widths[i] + layout->gap;
         }
         (void)printf("\n");
         if (below)
@@ -220,21 +228,21 @@ void table_print(struct table *table, int columns)
 {
         size_t count = column_count(table);
         struct table_cell titles[TABLE_COLUMNS_MAX];
-        int widths[TABLE_COLUMNS_MAX] = { 0 }, gap = GAP + table->extra_gap;
+        struct layout layout = { .count = count, .gap = GAP + table->extra_gap, .line_width = columns };
 
         assert(count > 0 && count <= TABLE_COLUMNS_MAX);
         for (size_t i = 0; i < count; i++) {
                 titles[i] = (struct table_cell){ .text = (char *)table->titles[i] };
-                widths[i] = width_of(table->titles[i]);
+                layout.widths[i] = width_of(table->titles[i]);
         }
         for (size_t i = 0; i < table->count; i++)
-                widths[i % count] = MAX(widths[i % count], width_of(table->cells[i].text));
+                layout.widths[i % count] = MAX(layout.widths[i % count], width_of(table->cells[i].text));
         if (columns > 0)
-                narrow_columns(table, widths, count, gap, columns);
+                narrow_columns(table, &layout);
         if (table->count > 0)
-                print_row(titles, widths, count, gap);
+                print_row(titles, &layout);
         for (size_t i = 0; i < table->count; i += count)
-                print_row(&table->cells[i], widths, count, gap);
+                print_row(&table->cells[i], &layout);
         for (size_t i = 0; i < table->count; i++)
                 free(table->cells[i].text);
         free(table->cells);

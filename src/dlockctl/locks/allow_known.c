@@ -17,13 +17,13 @@
 #define PAGES_MAX 100
 
 /* How far a name is from the rule. The values between these are numbers of wrong letters. */
-enum { MISS_PUNCTUATION = 0, MISS_PART = 3, MISS_MORE, MISS_FAR };
+enum { DISTANCE_PUNCTUATION = 0, DISTANCE_RULE_IN_NAME = 3, DISTANCE_NAME_IN_RULE, DISTANCE_FAR };
 
 struct search {
         const char *rule;
         const char *plain; /* of the rule */
         bool is_covered;
-        int miss;
+        int distance;
         char known[DLOCK_NAME_MAX + 1]; /* the lock that is nearest to the rule */
         int meant_size;                 /* so many of its bytes are the name that was probably meant */
 };
@@ -45,7 +45,7 @@ static const char *make_plain(const char *name)
         return plain;
 }
 
-static int measure_miss(const struct search *search, const char *name)
+static int measure_distance(const struct search *search, const char *name)
 {
         struct suggest_guess guess = { .typed = search->plain };
         const char *plain = make_plain(name);
@@ -55,10 +55,10 @@ static int measure_miss(const struct search *search, const char *name)
         if (guess.word && (guess.typos == 0 || strlen(search->plain) > 2))
                 return guess.typos;
         if (strlen(search->plain) <= 2 || strlen(plain) <= 2)
-                return MISS_FAR;
+                return DISTANCE_FAR;
         if (strstr(plain, search->plain))
-                return MISS_PART;
-        return strstr(search->plain, plain) ? MISS_MORE : MISS_FAR;
+                return DISTANCE_RULE_IN_NAME;
+        return strstr(search->plain, plain) ? DISTANCE_NAME_IN_RULE : DISTANCE_FAR;
 }
 
 /* Compares the rule with the name, and with each of its beginnings that ends with "/". */
@@ -70,14 +70,14 @@ static void compare_name(struct search *search, const char *lock)
                 return;
         search->is_covered |= rule_covers(search->rule, lock);
         for (int size = 1; lock[size - 1]; size++) {
-                int miss;
+                int distance;
 
                 if (lock[size] && lock[size - 1] != '/')
                         continue;
-                miss = measure_miss(search, phrase("%.*s", size, lock));
-                if (miss >= search->miss)
+                distance = measure_distance(search, phrase("%.*s", size, lock));
+                if (distance >= search->distance)
                         continue;
-                search->miss = miss;
+                search->distance = distance;
                 search->meant_size = size;
                 (void)snprintf(search->known, sizeof(search->known), "%s", lock);
         }
@@ -167,6 +167,13 @@ static bool look_at_log(struct search *search, struct dlock *dlock)
         return true;
 }
 
+static bool look_everywhere(struct search *search, struct dlock *dlock)
+{
+        return look_at_held(search, dlock, search->rule, 1) && look_at_jobs(search, dlock) &&
+               look_at_services(search, dlock) && look_at_held(search, dlock, NULL, PAGES_MAX) &&
+               (search->is_covered || look_at_log(search, dlock));
+}
+
 /* --- the warning --- */
 
 static bool is_among(const char *word, const char *spaced_words)
@@ -195,28 +202,25 @@ static const char *write_command(const char *name, const char *who)
 
 bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who)
 {
-        struct search search = { .rule = name, .plain = make_plain(name), .miss = MISS_FAR };
+        struct search search = { .rule = name, .plain = make_plain(name), .distance = DISTANCE_FAR };
         const char *verb = strpbrk(who, " @") ? NULL : allow_verb_hint(name);
         const char *meant = NULL;
-        bool is_root = strcmp(name, "/") == 0;
+        bool is_slash = strcmp(name, "/") == 0;
 
         /* The manuals of dlock-redis and dlock-reboot set their rules before the first lock. */
         if (strcmp(name, RULE_ALL) == 0 || strcmp(name, RULE_REDIS) == 0 || strcmp(name, "reboot") == 0)
                 return false;
-        if (!is_root &&
-            (!look_at_held(&search, tool->dlock, name, 1) || !look_at_jobs(&search, tool->dlock) ||
-             !look_at_services(&search, tool->dlock) || !look_at_held(&search, tool->dlock, NULL, PAGES_MAX) ||
-             (!search.is_covered && !look_at_log(&search, tool->dlock)) || search.is_covered))
+        if (!is_slash && (!look_everywhere(&search, tool->dlock) || search.is_covered))
                 return false;
-        if (is_root || is_among(name, " all any everything default . ./ .. // "))
+        if (is_slash || is_among(name, " all any everything default . ./ .. // "))
                 meant = phrase("For all names, run: %s", write_command(RULE_ALL, who));
         else if (verb)
                 meant = phrase("It is no verb here. You may have meant: %s %s", verb, words_quote(who));
-        else if (search.miss < MISS_FAR)
+        else if (search.distance < DISTANCE_FAR)
                 meant = phrase("For the lock %s, run: %s", search.known,
                                write_command(phrase("%.*s", search.meant_size, search.known), who));
         tool_warn("warning: the rule %s covers %s. %s", name,
-                  is_root ? "only names that begin with /" : "no known lock, job or service",
+                  is_slash ? "only names that begin with /" : "no known lock, job or service",
                   meant ? phrase("%s; dlockctl allow --remove %s", meant, jobs_quote(name))
                         : "\"dlockctl list\", \"jobs\" and \"service\" show the names in use");
         return verb != NULL;

@@ -27,6 +27,7 @@ static bool parse_moment(const char *text, time_t now, time_t *ret_time)
                 "%Y-%m-%d",          "%H:%M:%S",          "%H:%M",          "today",
                 "yesterday"
         };
+        bool is_yesterday = strcmp(text, "yesterday") == 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(formats); i++) {
                 struct tm fields;
@@ -39,14 +40,10 @@ static bool parse_moment(const char *text, time_t now, time_t *ret_time)
                 end = strptime(text, formats[i], &fields);
                 if (!end || *end)
                         continue;
-                if (strcmp(text, "yesterday") == 0) {
-                        fields.tm_mday--;
-                        *ret_time = mktime(&fields);
-                        return true;
-                }
                 month = fields.tm_mon;
+                fields.tm_mday -= is_yesterday;
                 *ret_time = mktime(&fields);
-                return fields.tm_mon == month; /* there is no 30th of February */
+                return is_yesterday || fields.tm_mon == month; /* there is no 30th of February */
         }
         return false;
 }

@@ -13,7 +13,8 @@
 static bool ask_newest(const struct tool *tool, const char *lock, uint64_t index, struct dlock_answer *ret_answer)
 {
         for (uint64_t width = NEWEST_ENTRIES;; width *= GROWTH) {
-                uint64_t begin = index > width ? index - width : 0, after = begin, found = UINT64_MAX;
+                uint64_t begin = index - MIN(width, index), after = begin;
+                uint64_t found = UINT64_MAX; /* where the last page with entries begins */
 
                 do {
                         if (dlock_history(tool->dlock, lock, after, 0, ret_answer) < 0 ||
@@ -60,18 +61,14 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
         for (size_t i = 0; i <= at; i++)
                 if (answer.events[i].index == end->token)
                         begin = &answer.events[i];
-        /* An operator breaks a hold, and another client may release a fixed lease. */
+        /* The client of the end need not be the holder: it may have broken the hold, or released a fixed lease. */
         client = strcmp(end->kind, "break") != 0 ? end->client : "";
         if (begin && user_text_is_request(begin))
                 client = begin->client;
         (void)user_text_find(&answer, at + 1, client, &who);
-        *ret_hold = (struct last_hold){
-                .token = end->token,
-                .since_wall_ms = begin && (strcmp(begin->kind, "wait") != 0 || strcmp(end->kind, "expire") != 0)
-                                         ? begin->wall_ms
-                                         : 0,
-                .until_wall_ms = ends_hold(end) ? end->wall_ms : 0,
-        };
+        *ret_hold = (struct last_hold){ .token = end->token, .until_wall_ms = ends_hold(end) ? end->wall_ms : 0 };
+        if (begin && !(strcmp(begin->kind, "wait") == 0 && strcmp(end->kind, "expire") == 0))
+                ret_hold->since_wall_ms = begin->wall_ms;
         (void)snprintf(ret_hold->client, sizeof(ret_hold->client), "%s", client);
         (void)snprintf(ret_hold->user, sizeof(ret_hold->user), "%s", who.user);
         (void)snprintf(ret_hold->host, sizeof(ret_hold->host), "%s", who.host);

@@ -51,7 +51,8 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
 {
         const struct options *options = tool->options;
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
-        struct table table = { .titles = titles, .whole = 3, .prose = 5, .spare = { 4, 5 } };
+        enum { LOCK = 1, HOLDER, SINCE, WAITING, NOTE };
+        struct table table = { .titles = titles, .whole = SINCE, .prose = NOTE, .spare = { WAITING, NOTE } };
 
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
