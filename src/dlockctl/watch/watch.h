@@ -22,14 +22,14 @@ struct watch_state {
         uint64_t after;      /* everything up to this log entry is done; 0: the list of held locks is not */
         /* number of changes behind that entry that are done, too. Without an entry: not 0 if a command has run */
         uint64_t done;
-        bool named; /* the file's directory entry is synced */
-        bool fails; /* the last write failed, and the user was told */
+        bool is_entry_synced;  /* the file's directory entry is synced */
+        bool write_has_failed; /* the last write failed, and the user was told */
 };
 
 /* Opens or creates the file, or ends the command. True: it is from an earlier watch that this one cannot continue. */
 bool watch_state_begin(struct watch_state *state);
-/* False: the progress is not on disk, so no command may run. */
-bool watch_state_is_written(struct watch_state *state);
+/* Repeats a failed write. False: the progress is not on disk, so no command may run. */
+bool watch_state_flush(struct watch_state *state);
 /* The work for this change is done. */
 void watch_state_done(struct watch_state *state, const struct dlock_change *change);
 /* The work for all changes up to this log entry is done. */

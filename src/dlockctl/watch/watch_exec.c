@@ -22,9 +22,9 @@ struct hook {
         const struct tool *tool;
         sigset_t mask; /* for the command */
         struct watch_state state;
-        uint64_t skipped; /* number of changes that an earlier watch has done */
-        bool anew;        /* the command must be told first that changes are lost */
-        bool failed;      /* for at least one change */
+        uint64_t left_to_skip; /* number of changes that an earlier watch has done */
+        bool must_tell_loss;   /* the command must be told first that changes are lost */
+        bool failed;           /* for at least one change */
 };
 
 /* --- the environment --- */
@@ -85,8 +85,8 @@ static bool run_with_retries(const struct hook *hook, int *ret_status)
         return r == 0;
 }
 
-/* False: the change is not done. A signal can end both the command and this program, and then the command may also exit
- * by itself. */
+/* Returns true if the change is done, even by a command that failed. But if a signal is ending this program, that may
+ * have caused the failure, so the next watch must repeat the change. */
 static bool run_hook(struct hook *hook, const struct dlock_change *change)
 {
         PHRASE_SCOPE;
@@ -106,40 +106,41 @@ static bool run_hook(struct hook *hook, const struct dlock_change *change)
         return !follow_must_end();
 }
 
+/* Returns true if the change counts for --count. */
 static bool handle_change(_unused_ const struct tool *tool, const struct dlock_change *change, void *data)
 {
+        static const struct dlock_change lost_changes = {
+                .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = ""
+        };
         struct hook *hook = data;
 
-        if (hook->anew && change->kind != DLOCK_CHANGE_ANEW &&
-            !run_hook(hook,
-                      &(struct dlock_change){
-                              .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "" }))
+        if (hook->must_tell_loss && change->kind != DLOCK_CHANGE_ANEW && !run_hook(hook, &lost_changes))
                 return false;
-        hook->anew = false;
-        if (hook->skipped > 0 && change->kind < DLOCK_CHANGE_LISTED) {
-                hook->skipped--;
+        hook->must_tell_loss = false;
+        if (hook->left_to_skip > 0 && change->kind < DLOCK_CHANGE_LISTED) {
+                hook->left_to_skip--;
                 /* The node may tell of an entry in between. */
                 hook->state.after = change->after;
                 return false;
         }
-        hook->skipped = 0;
+        hook->left_to_skip = 0;
         if (run_hook(hook, change) && hook->state.path)
                 watch_state_done(&hook->state, change);
         return change->kind < DLOCK_CHANGE_LISTED;
 }
 
-static bool is_ready(void *data)
+static bool flush_state(void *data)
 {
         struct hook *hook = data;
 
-        return !hook->state.path || watch_state_is_written(&hook->state);
+        return !hook->state.path || watch_state_flush(&hook->state);
 }
 
 static void on_passed(uint64_t index, void *data)
 {
         struct hook *hook = data;
 
-        if (hook->state.path && hook->skipped == 0)
+        if (hook->state.path && hook->left_to_skip == 0)
                 watch_state_passed(&hook->state, index);
 }
 
@@ -157,17 +158,17 @@ int watch_exec(struct tool *tool, const char *prefix)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
         if (options->state) {
                 hook.state = (struct watch_state){ .path = options->state, .prefix = prefix, .dlock = tool->dlock };
-                hook.anew = watch_state_begin(&hook.state);
+                hook.must_tell_loss = watch_state_begin(&hook.state);
                 limits.after_index = hook.state.after;
         }
-        hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
+        hook.left_to_skip = hook.state.after > 0 ? hook.state.done : 0;
         /* An ignored SIGCHLD is inherited, and would lose the exit status of each command. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
         code = follow(tool, &(struct follow){ .limits = limits,
                                               .lock = prefix,
                                               .silent = true,
-                                              .ready = is_ready,
+                                              .ready = flush_state,
                                               .tell = handle_change,
                                               .passed = on_passed,
                                               .state = &hook });

@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/id128.h"
 #include "base/os/file.h"
 #include "watch.h"
 
@@ -31,7 +32,7 @@
 /* Returns the size. The cluster and the prefix follow the numbers, and must match in the next watch. */
 static size_t format_state(const struct watch_state *state, char line[LINE_BYTES])
 {
-        char cluster[37], pair[PAIR_BYTES + 1];
+        char cluster[ID128_TEXT_BYTES], pair[PAIR_BYTES + 1];
 
         if (dlock_get_cluster(state->dlock, cluster, sizeof(cluster)) < 0)
                 (void)strcpy(cluster, "-");
@@ -42,9 +43,9 @@ static size_t format_state(const struct watch_state *state, char line[LINE_BYTES
 
 static void report_write_error(struct watch_state *state)
 {
-        if (!state->fails)
+        if (!state->write_has_failed)
                 tool_warn("cannot write %s: %s; no command runs until this works", state->path, strerror(errno));
-        state->fails = true;
+        state->write_has_failed = true;
 }
 
 static void write_state(struct watch_state *state)
@@ -59,22 +60,22 @@ static void write_state(struct watch_state *state)
                fdatasync(state->fd) == 0;
 
         /* A power cut could remove a new file. */
-        if (done && !state->named)
-                done = state->named = file_sync_directory_of(state->path) == 0;
+        if (done && !state->is_entry_synced)
+                done = state->is_entry_synced = file_sync_directory_of(state->path) == 0;
         if (!done)
                 report_write_error(state);
-        else if (state->fails)
+        else if (state->write_has_failed)
                 tool_warn("%s can be written again", state->path);
-        state->fails = !done;
+        state->write_has_failed = !done;
 }
 
 /* Also accepts a partial line or zeros, which a crash of the host can leave. The watch then begins anew. */
-static bool is_state(const char *line, size_t size)
+static bool looks_like_state(const char *line, size_t size)
 {
         return *line == 0 || strspn(line, "0123456789 ") >= (size < NUMBERS_BYTES ? size : NUMBERS_BYTES);
 }
 
-static bool is_whole(const char *line, const char *own)
+static bool is_intact_and_ours(const char *line, const char *own)
 {
         return strlen(line) > NUMBERS_BYTES && memcmp(line, line + PAIR_BYTES, PAIR_BYTES) == 0 &&
                strcmp(line + NUMBERS_BYTES, own + NUMBERS_BYTES) == 0;
@@ -106,7 +107,7 @@ bool watch_state_begin(struct watch_state *state)
 {
         char line[LINE_BYTES] = "", own[LINE_BYTES], *rest;
         ssize_t size;
-        bool is_anew;
+        bool has_lost_changes;
 
         open_file(state);
         if (flock(state->fd, LOCK_EX | LOCK_NB) < 0)
@@ -114,38 +115,40 @@ bool watch_state_begin(struct watch_state *state)
         size = pread(state->fd, line, sizeof(line) - 1, 0);
         if (size < 0)
                 tool_die(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
-        if (!is_state(line, (size_t)size))
+        if (!looks_like_state(line, (size_t)size))
                 tool_die(EXIT_USAGE, "%s is not a state of dlockctl watch: expected another file", state->path);
         /* The state belongs to one cluster, and at a new address only an answer tells which one is there. */
         if (size > 0)
                 (void)dlock_ask(state->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, NULL);
         (void)format_state(state, own);
-        if (is_whole(line, own)) {
+        if (is_intact_and_ours(line, own)) {
                 state->after = strtoull(line, &rest, 10);
                 state->done = strtoull(rest, NULL, 10);
         }
-        is_anew = size > 0 && state->after == 0 && !is_unused(line);
+        has_lost_changes = size > 0 && state->after == 0 && !is_unused(line);
         if (state->after == 0)
-                state->done = is_anew;
+                state->done = has_lost_changes ? 1 : 0;
         write_state(state);
-        return is_anew;
+        return has_lost_changes;
 }
 
-bool watch_state_is_written(struct watch_state *state)
+bool watch_state_flush(struct watch_state *state)
 {
-        if (state->fails)
+        if (state->write_has_failed)
                 write_state(state);
-        return !state->fails;
+        return !state->write_has_failed;
 }
 
 void watch_state_done(struct watch_state *state, const struct dlock_change *change)
 {
-        bool is_covered = change->index <= change->after;
+        bool completes_entry = change->index <= change->after;
 
-        if (is_covered || change->after != state->after)
+        if (completes_entry || change->after != state->after)
                 state->done = 0;
         state->after = change->after;
-        state->done += !is_covered || change->after == 0;
+        /* During the first list there is no entry yet. Then done only records that a command has run. */
+        if (!completes_entry || change->after == 0)
+                state->done++;
         write_state(state);
 }
 
