@@ -9,7 +9,7 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- in a container -->     by root, in namespaces of its own: tests/cluster/project/test_container.py, tests/tarball.sh
     <!-- by a programmer -->    by any user, without a cluster: tests/cluster/project/test_programming.py
 
-A "text" block is the whole output of the example before it, as a reader sees it: see prints().
+A "text" block is the whole output of the example before it, as a terminal shows it: see prints().
 Nobody runs a "mail" or a "picture" block.
 
 A reference to a page of dlock links to its file: [dlock-locks(7)](dlock-locks.7.md), [dlockctl(1)](dlockctl.1).
@@ -23,7 +23,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 HERE, BACKGROUND, HOSTS, CONTAINER = "", "in the background", "booted hosts", "in a container"
 PROGRAMMER = "by a programmer"
 BLOCK = re.compile(r"^(?:<!-- (?P<where>[^\n]*) -->\n)?```(?P<language>\w*)\n(?P<text>.*?)^```$|^#+ (?P<heading>[^\n]*)$", re.M | re.S)
-RANDOM_ID = re.compile(r"\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{16})\b")
+RANDOM_ID = re.compile(r"\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{16}|[0-9a-f]{64})\b")
+DURATION = re.compile(r"\b[\d.]+ (?:ms|s|min)(?: \d+ s)?\b")
 
 
 class Example(NamedTuple):
@@ -89,13 +90,13 @@ def readme(heading):
 
 
 def prints(expected, output):
-    """Whether the output is as expected. Numbers and random ids may differ, and web1 or web2 stands for any host.
+    """Whether the output is as expected. Numbers, durations and random ids may differ, and web1 or web2 stands for any host.
     The user in ann@web1 stands for any user.
 
     A test may put ... into the expected text, which stands for anything. A page may not.
     """
     def plain(text):
-        return re.sub(r"\d+", "0", RANDOM_ID.sub("ID", " ".join(text.split())))
+        return re.sub(r"\d+", "0", DURATION.sub("TIME", RANDOM_ID.sub("ID", " ".join(text.split()))))
     pattern = ".*".join(re.escape(part.strip()) for part in plain(expected).split("..."))
     pattern = re.sub(r"\bann@", r"[\\w.:-]+@", pattern)
     return re.fullmatch(re.sub(r"\bweb0\b", r"[\\w.-]+", pattern), plain(output)) is not None

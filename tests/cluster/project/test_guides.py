@@ -2,6 +2,7 @@
 import contextlib
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -33,7 +34,7 @@ class Reader:
         for name, lines in PROGRAMS.items():
             (programs / name).write_text(f'#!/bin/sh\necho "{name} $*" >>"$CALLS"\n{lines}\n')
             (programs / name).chmod(0o755)
-        self.environment = environment_of(cluster, CALLS=str(self.home / "calls"))
+        self.environment = environment_of(cluster, CALLS=str(self.home / "calls"), SHELL="/bin/sh", NO_COLOR="1")
         self.environment["PATH"] = f"{programs}:{self.environment['PATH']}"
 
     def calls(self, name):
@@ -46,8 +47,11 @@ class Reader:
         text = example.text.replace("1234", self.token)
         self.count += 1
         command, more = ([sys.executable, "-c"], FOR_PYTHON) if example.language == "python" else (["sh", "-ec"], {})
+        command.append(text)
+        if example.output and example.where != BACKGROUND:
+            command = ["script", "-qec", f"stty cols 100; {shlex.join(command)}", "/dev/null"]
         with open(self.home / f"output-{self.count}", "w", encoding="utf-8") as file:
-            process = subprocess.Popen([*command, text], cwd=self.home, env=self.environment | more, stdin=subprocess.DEVNULL, stdout=file,
+            process = subprocess.Popen(command, cwd=self.home, env=self.environment | more, stdin=subprocess.DEVNULL, stdout=file,
                                        stderr=subprocess.STDOUT, start_new_session=True)
             if example.where == BACKGROUND:
                 self.stack.callback(self.end, process, text)
