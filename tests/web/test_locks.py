@@ -260,11 +260,14 @@ def test_the_examples_of_the_manual_work():
     """1234 stands for the token."""
     text = (ROOT / "packaging/man/dlock-web.8.md").read_text(encoding="utf-8").partition("\n## LOCKS\n")[2].partition("\n## ")[0]
     examples = re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S)
+    shown = json.loads(re.search(r"^```text\n(.*)", text, re.M)[1])
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         token, tokens = "1234", []
         for example in examples:
             command = example.replace(":7480", f":{web.port}").replace("1234", token)
             done = subprocess.run(["sh", "-ec", command], capture_output=True, text=True, timeout=PATIENCE, check=True)
+            if "PUT" in example:
+                assert list(json.loads(done.stdout)) == list(shown), done.stdout
             token = str(json.loads(done.stdout)["token"]) if done.stdout else token
             tokens.append(token)
         assert len(tokens) == 3 and len(set(tokens)) == 1 and tokens[0] != "1234", tokens
