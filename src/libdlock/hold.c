@@ -423,14 +423,15 @@ int dlock_hold_bind(struct dlock_hold *hold)
 {
         if (is_alone(hold))
                 return -ECHILD;
-        if (hold->bound)
+        if (hold->bound || hold->lost)
                 return 0;
         hold->bound = true;
         if (hold->news)
                 request_drop(hold->dlock, hold->news);
         hold->news = NULL;
-        hold->next_news = 0;
+        hear_of_end(hold, clock_boottime_ms());
         hold_plan(hold, clock_boottime_ms());
+        link_send(hold->dlock, clock_boottime_ms());
         return 0;
 }
 

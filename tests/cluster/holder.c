@@ -1,10 +1,12 @@
 /* Takes a lease and holds it, as a program would: "holder SERVERS LOCK TTL_MS STOP_MS [bound [LOCK_DELAY_MS]]". On standard output, a line for each:
  * "granted TOKEN DEADLINE", "bound", "renewed DEADLINE", "at-risk NOW REASON", "held NOW", "lost NOW REASON"; times are of CLOCK_BOOTTIME. Ends
- * with standard input, and gives nothing back. */
+ * with standard input, and gives nothing back. With "idle" in place of "bound", the bind is its last call of the library. */
 #include <inttypes.h>
 #include <poll.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -77,10 +79,14 @@ int main(int argc, char **argv)
         if (dlock_hold_new(&hold, dlock, &answer, (uint32_t)strtoul(argv[4], NULL, 10), on_state, NULL) < 0)
                 return fail("hold", dlock_get_error(dlock));
         if (argc > 5) {
-                /* Both go out together. */
-                if (dlock_hold_bind(hold) < 0 || dlock_check(dlock, argv[2], &answer) < 0)
+                bool idles = strcmp(argv[5], "idle") == 0;
+
+                /* The answer to the check shows that the node has the binding. */
+                if (dlock_hold_bind(hold) < 0 || (!idles && dlock_check(dlock, argv[2], &answer) < 0))
                         return fail("bind", dlock_get_error(dlock));
                 (void)printf("bound\n");
+                if (idles)
+                        (void)getchar();
         }
         r = hold_on(dlock, hold);
         (void)dlock_hold_free(hold);

@@ -128,6 +128,12 @@ def test_what_is_bound_to_a_process_ends_with_it_however_long_its_lease():
         assert [owner_of(cluster.leader, lock) for lock in ("alone", "delayed", "far")] == [("holder", one.token) for one in last]
 
 
+def test_a_bind_needs_no_further_call():
+    with Cluster(followers=0) as cluster, Holder(cluster, "a", [cluster.leader], ttl_ms=3600 * 1000, bound=("idle",)) as holder:
+        holder.die()
+        wait_until(lambda: owner_of(cluster.leader, "a") == ("", 0), "it is free")
+
+
 def test_what_a_process_was_granted_elsewhere_is_left_to_its_time_to_live_when_it_ends():
     """It changed connections while it waited: the node was not asked to tell it by the one that it left, and does not know what it has heard."""
     with Cluster(followers=0) as cluster, cluster.leader.client("first") as first:

@@ -359,3 +359,14 @@ TEST(lease_is_not_renewed_in_another_cluster)
         run_ms(10000);
         ck_assert_int_eq(told.state, DLOCK_LOST);
 }
+
+TEST(bind_reaches_the_node_without_another_call)
+{
+        struct dlock_hold *hold = held(1, 9000, 1000);
+        char byte;
+
+        ck_assert_int_eq(recv(nodes[0].fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT), -1);
+        ck_assert_int_eq(dlock_hold_bind(hold), 0);
+        ck_assert_int_eq(recv(nodes[0].fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT), 1);
+        ck_assert(node_expect(0, WIRE_AWAIT).bound);
+}
