@@ -278,3 +278,34 @@ class crontab(celery.schedules.schedule):
         wait_until(lambda: len(said("the period ends in", *workers)) >= 4 and all(said("succeeded", worker) for worker in workers), logs, 300)
         periods = [int(time // 10) for time in said("sending the hourly report", *workers)]
         assert len(periods) >= 3 and periods == list(range(periods[0], periods[-1] + 1)), logs()
+
+
+def test_a_refusal_between_a_grant_and_its_begin_tells_the_period():
+    with Cluster(settings=STEADY) as cluster:
+        run(cluster, """
+            import asyncio, dlock
+
+            async def work(name, once_per, meeting):
+                try:
+                    async with dlock.lock(name, once_per=once_per):
+                        await meeting.wait()
+                except dlock.Held as error:
+                    await meeting.wait()
+                    return error
+
+            # The winner is slow: it needs more requests until its begin than a refusal needs for one look.
+            def begin_late(hold, preempt, begin=dlock.Hold._begin_period):
+                for _ in range(6):
+                    yield dlock._library.Request(operation=dlock._library.SHOW, lock=preempt.lock, consistent=True)
+                return (yield from begin(hold, preempt))
+
+            async def period_left(name, *periods):
+                meeting = asyncio.Barrier(2)
+                _, error = await asyncio.gather(*(work(name, period, meeting) for period in periods))
+                return error.period_left
+
+            dlock.Hold._begin_period = begin_late
+            for number, periods in enumerate([(600, 600), (600, 3600), (3600, 600)]):
+                assert 500 < asyncio.run(period_left(str(number), *periods)) <= 600
+            assert asyncio.run(period_left("plain", None, 600)) is None
+        """)

@@ -24,6 +24,7 @@ class Held(Error):
     All three are empty if the holder was gone before it was looked up.
 
     With `once_per`, `period_left` is the number of seconds until the period of the last grant ends. Otherwise it is None, and also if no node told of it.
+    A new holder begins its period just after its grant, so the refusal waits up to half a second for that.
     """
 
     cause: str | None = "held"
