@@ -166,3 +166,63 @@ def test_a_hold_notices_a_fork_and_closed_descriptors_at_any_call():
         os.wait()
         print(held.lost)
     """) == ["True"] * 3
+
+
+def test_no_task_waits_for_itself():
+    assert run_alone("""
+        import asyncio, contextlib, dlock
+        lock = dlock.lock("a", wait=True)
+
+        async def is_refused(*names, **options):
+            try:
+                async with dlock.lock(*names, wait=True, **options):
+                    return False
+            except dlock.Held as error:
+                assert "would wait for itself" in str(error) or "your own caller" in str(error), error
+                return True
+
+        async def rows():
+            async with lock:
+                yield
+
+        @lock
+        async def recursive():
+            await recursive()
+
+        async def main():
+            assert await is_refused("above")
+            with contextlib.ExitStack() as exits:
+                exits.callback(lock.acquire().release)
+                assert await is_refused("a")
+            async for _ in rows():
+                assert await is_refused("a")
+                break
+            assert not await is_refused("a")
+
+            for manager in lock, contextlib.asynccontextmanager(rows)():
+                async with manager:
+                    other = asyncio.create_task(is_refused("a"))
+                    assert await is_refused("a") and await is_refused("b", "a") and await is_refused("a", shared=True)
+                assert not await other
+            bystander = asyncio.create_task(asyncio.sleep(3600))
+            with lock:
+                assert await is_refused("a")
+            async with contextlib.AsyncExitStack() as exits:
+                for is_full in False, True:
+                    await exits.enter_async_context(dlock.lock("a", slots=2))
+                    assert await is_refused("a", slots=2) == is_full
+            async with dlock.lock("a", shared=True):
+                assert not await is_refused("a", shared=True) and await is_refused("a")
+
+            async def close_for_waiter(generator):
+                while not dlock.check("a").waiting:
+                    await asyncio.sleep(0.01)
+                await generator.aclose()
+
+            await anext(handed := rows())
+            closer = asyncio.create_task(close_for_waiter(handed))
+            assert not await is_refused("a")
+            print(*await asyncio.gather(recursive(), return_exceptions=True))
+
+        asyncio.run(main())
+    """, command=(DLOCKCTL, "run", "above", "--", sys.executable, "-c")) == ["a: this task holds a, and would wait for itself"]

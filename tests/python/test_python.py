@@ -609,13 +609,16 @@ def test_asyncio():
     with Cluster(settings=STEADY) as cluster, Program(cluster, """
             import asyncio, dlock
 
+            async def wait_briefly():
+                async with asyncio.timeout(0.1), dlock.lock("a", wait=True):
+                    raise AssertionError("granted twice")
+
             async def main():
                 async with dlock.lock("a") as held:
                     assert not held.lost
                     # A wait that is cancelled.
                     try:
-                        async with asyncio.timeout(0.1), dlock.lock("a", wait=True):
-                            raise AssertionError("granted twice")
+                        await asyncio.create_task(wait_briefly())
                     except TimeoutError:
                         print("cancelled")
                     while (await asyncio.to_thread(dlock.check, "a")).waiting:

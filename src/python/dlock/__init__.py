@@ -14,8 +14,10 @@ After fork(2), locks belong to the parent. In the child, `held.lost` is true, an
 The child can acquire its own locks. Python 3.12 and later warn about a fork while there are threads; `multiprocessing`
 with the start method `spawn` or `forkserver` avoids this.
 
-The module works in uWSGI, and with eventlet and gevent. If the program closes all descriptors, as daemons do, its locks
-are lost, and it can acquire new ones.
+The module works in uWSGI, and with eventlet and gevent. Under those two, the thread that renews is a green thread. So a
+call that blocks the whole process also stops the renewals: choose a `ttl` well above the longest such call.
+
+If the program closes all descriptors, as daemons do, its locks are lost, and it can acquire new ones.
 """
 from ._engine import Hold, use
 from ._errors import Cancelled, Error, Held, Lost, Refused, Unknown, Unreachable

@@ -1,25 +1,31 @@
 """What `async with` and `async for` need. Importing asyncio takes longer than all else, so programs without them do not load this."""
 import asyncio
+import threading
 from functools import partial
 from typing import TypeVar
 
-from ._engine import Hold, abandon
+from ._engine import END_S, Engine, Hold, abandon
 from ._errors import Lost
 from ._future import Future
+from ._own import is_stuck
 
 T = TypeVar("T")
 
 
-async def wait_for(future: Future[T]) -> T:
+async def wait_for(future: Future[T], engine: Engine | None = None) -> T:
+    """With an engine, the task is silent if the program ends meanwhile, like a thread in Engine.silence_daemon()."""
     loop, is_done = asyncio.get_running_loop(), asyncio.Event()
     future.add_done_callback(lambda _: loop.is_closed() or loop.call_soon_threadsafe(is_done.set))
     await is_done.wait()
+    if engine and engine.ends:
+        await asyncio.sleep(5 * END_S)
+        raise asyncio.CancelledError
     return future.result()
 
 
-async def result_of(future: Future[T]) -> T:
+async def result_of(future: Future[T], engine: Engine | None = None) -> T:
     try:
-        return await wait_for(future)
+        return await wait_for(future, engine)
     except BaseException:
         abandon(future)
         raise
@@ -29,6 +35,14 @@ def current_task() -> asyncio.Task[object]:
     task = asyncio.current_task()
     assert task
     return task
+
+
+async def find_stuck(holds: list[Hold]) -> set[Hold]:
+    """Returns the holds whose release needs this task. Another task could finish a suspended generator, or close an exit stack."""
+    blocks = current_task(), threading.current_thread()
+    if own := [hold for hold in holds if hold._block in blocks]:
+        await asyncio.sleep(0)                              # the loop starts a task that closes a forgotten generator
+    return {hold for hold in own if is_stuck(hold) and ((hold._call and hold._call.goes_on()) or len(asyncio.all_tasks()) == 1)}
 
 
 class Guard:

@@ -27,9 +27,9 @@ class Call(NamedTuple):
 
 
 def is_context_manager(frame: FrameType) -> bool:
-    if frame.f_code.co_flags & inspect.CO_GENERATOR and frame.f_back:
+    if frame.f_code.co_flags & (inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR) and frame.f_back:
         frame = frame.f_back
-    return frame.f_code.co_name in ("__enter__", "enter_context")
+    return frame.f_code.co_name in ("__enter__", "enter_context", "__aenter__", "enter_async_context")
 
 
 def find_statement(frame: FrameType | None) -> Call | None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ._engine import THREAD_NAME, Hold, get_engine
+from ._engine import ENGINES, THREAD_NAME, Hold
 from ._errors import Error, Held
 from ._reports import Holder, locks
 
@@ -65,13 +65,15 @@ def is_of_caller(name: str) -> bool:
         return False
 
 
-def refuse_own(names: tuple[str, ...], slots: int) -> None:
-    """Before this thread waits."""
+def find_holds(names: tuple[str, ...]) -> list[Hold]:
+    return [hold for engine in ENGINES[:1] for name in names for hold in list(engine.holds_by_name.get(name, ()))]
+
+
+def refuse_own(names: tuple[str, ...], slots: int, own: set[Hold], waiter: str) -> None:
+    """Before a wait. waiter is "thread" or "task", and own has the holds that only this waiter can release."""
     label = ", ".join(names)
-    by_name = get_engine().holds_by_name
-    own = {hold for name in names for hold in list(by_name.get(name, ())) if is_stuck(hold)}
     for hold in own:
         if hold._slots != slots or len(own) >= slots:
-            raise Held(f"{label}: this thread holds {hold.lock}, and would wait for itself")
-    if slots == 0 and (name := next(filter(is_of_caller, names), None)):
+            raise Held(f"{label}: this {waiter} holds {hold.lock}, and would wait for itself")
+    if slots <= 1 and (name := next(filter(is_of_caller, names), None)):
         raise Held(f"{label}: your own caller holds {name}, a dlockctl run: it releases it only after this program")
