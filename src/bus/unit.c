@@ -94,6 +94,9 @@ void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
 {
         struct unit_end *end = &signals->coming;
 
+        /* systemd 257 resets the result while the unit still waits for its restart. */
+        if (phase == signals->phase)
+                return;
         if (phase == UNIT_STARTING || phase == UNIT_ACTIVE) {
                 *end = (struct unit_end){ 0 };
         } else if (signals->phase == UNIT_ACTIVE) {

@@ -106,6 +106,9 @@ static void step_systemd(struct host *host)
                 end_stop(host);
         if (has_lasted(host, UNIT_CRASHED, world.behaviour->pause_ms)) {
                 host->restarts++;
+                /* As in the state "auto-restart-queued" of systemd 257. */
+                (void)strcpy(host->app.result, "success");
+                enter_phase(host, UNIT_CRASHED);
                 enter_phase(host, UNIT_ACTIVE);
         }
 }
