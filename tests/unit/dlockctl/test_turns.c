@@ -111,3 +111,14 @@ TEST_LOOP(each_host_of_a_failing_job_gets_a_turn_before_any_gets_a_second, 1, HO
         for (unsigned roles = 0; roles < choices; roles++)
                 play((size_t)_i, roles);
 }
+
+/* So it also gets its turn if it is slow, or if the others have version 1.6.0 and wait only seven seconds. */
+TEST(when_all_hosts_have_failed_the_next_one_asks_at_once)
+{
+        struct job job = { .knows_hosts = true, .host_count = 2, .hosts = { { .name = "a" }, { .name = "b" } } };
+
+        record_run(&job, 1, true);
+        record_run(&job, 0, true);
+        asking = "b";
+        ck_assert_uint_eq(hosts_delay_ms(NULL, &job, false), 0);
+}
