@@ -16,13 +16,16 @@ static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
 
 static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
 {
-        uint64_t now_ms = clock_wall_ms();
-        uint64_t ms = time_between(MAX(outage->last_wall_ms, now_ms - OUTAGE_WINDOW_MS), MIN(until_wall_ms, now_ms));
+        uint64_t from_ms = outage->last_wall_ms, end_ms = clock_wall_ms(), before_ms = outage->sums_ms[0];
 
-        if (ms > 0 && outage->present_ms == 0 && ++outage->count == 1)
+        for (size_t i = 0; i < ARRAY_SIZE(outage->sums_ms); i++, end_ms -= OUTAGE_STEP_MS) {
+                outage->sums_ms[i] += time_between(MAX(from_ms, end_ms - OUTAGE_WINDOW_MS), MIN(until_wall_ms, end_ms));
+                if (from_ms < end_ms && end_ms < until_wall_ms + OUTAGE_STEP_MS)
+                        outage->worst_ms = MAX(outage->worst_ms, outage->sums_ms[i]);
+        }
+        if (outage->sums_ms[0] > before_ms && outage->present_ms == 0 && ++outage->count == 1)
                 outage->first_wall_ms = outage->since_wall_ms;
-        outage->sum_ms += ms;
-        outage->present_ms += ms;
+        outage->present_ms += outage->sums_ms[0] - before_ms;
         outage->longest_ms = MAX(outage->longest_ms, outage->present_ms);
 }
 
@@ -64,9 +67,6 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
         service_state_parse(event->detail, &state);
-        /* A busy cluster may have dropped the entry with which a long stop began. */
-        if (is_state && outage->since_wall_ms == 0)
-                note_change(outage, &state, event->token, time_between(60000 * state.awaited_minutes, event->wall_ms));
         note_change(outage, is_state ? &state : NULL, event->token, event->wall_ms);
         if (is_state && state.crashes >= OUTAGE_LOOP_CRASHES) {
                 outage->crashed = state;
@@ -78,19 +78,20 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
 {
         uint64_t now_ms = clock_wall_ms(), begin_ms = MAX(holder->since_wall_ms, outage->last_wall_ms);
 
-        /* Without any history, only the state says since when the holder has been stopping. */
-        if (holder->state.pace != PACE_UNKNOWN)
-                begin_ms = MAX(begin_ms, time_between(60000 * holder->state.awaited_minutes, now_ms));
-        if (holder->token != outage->token || !(outage->serves || outage->is_down))
+        if (holder->state.pace != PACE_TIMELY &&
+            (holder->token != outage->token || !(outage->serves || outage->is_down)))
                 note_change(outage, &holder->state, holder->token, begin_ms);
         note_change(outage, &holder->state, holder->token, now_ms);
+        /* A stop tells its own length, because a busy cluster may have dropped the entry with which it began. */
+        outage->phase_ms = MAX(outage->phase_ms, 60000 * holder->state.awaited_minutes);
+        outage->since_wall_ms = MIN(outage->since_wall_ms, time_between(outage->phase_ms, now_ms));
 }
 
 /* O16: a problem is not over while it is likely to return. That is so if one more outage would fill the five minutes,
  * or if the service has only just come back from one of several outages. */
 bool outage_is_over(const struct service_outage *outage)
 {
-        if (outage->sum_ms + outage->longest_ms >= LIMIT_AWAY_MS)
+        if (outage->sums_ms[0] + outage->longest_ms >= LIMIT_AWAY_MS)
                 return outage->run_ms >= LIMIT_AWAY_MS;
         return outage->count <= 1 || outage->run_ms >= MIN(outage->longest_ms, OUTAGE_RESTART_MS);
 }

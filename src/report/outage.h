@@ -7,6 +7,8 @@
 
 /* A service needs a person if it was down for LIMIT_AWAY_MS within this time. */
 #define OUTAGE_WINDOW_MS UINT64_C(600000)
+/* The alarm looks only every five minutes. So the windows that have ended in that time count too, in these steps. */
+#define OUTAGE_STEP_MS UINT64_C(10000)
 /* An ordinary restart takes less. */
 #define OUTAGE_RESTART_MS UINT64_C(60000)
 /* So many crashes are a loop. The service moves then, so the alarm waits for one more. */
@@ -23,8 +25,10 @@ struct service_outage {
         enum service_phase phase;
         uint64_t phase_ms; /* for how long the service has been down in that phase */
 
-        /* The outages within OUTAGE_WINDOW_MS: their number, their sum, the longest one, and the present one. */
-        uint64_t count, sum_ms, longest_ms, present_ms;
+        /* The time down in each window, newest first, and the most in any window that has ended during an outage. */
+        uint64_t sums_ms[LIMIT_AWAY_MS / OUTAGE_STEP_MS], worst_ms;
+        /* The outages in the newest window: their number, the longest one, and the present one. */
+        uint64_t count, longest_ms, present_ms;
         uint64_t first_wall_ms; /* when the first of them began */
 
         uint64_t crashed_wall_ms;     /* of the last state that told of a crash loop; 0: none */

@@ -492,6 +492,19 @@ TEST(a_repaired_outage_leaves_the_list_at_once_but_the_alarm_still_tells_it)
         ck_assert_str_eq(describe_history("state:stopped@100 state:running@1", "running", true), "well");
 }
 
+TEST(outages_that_added_up_between_two_looks_are_told)
+{
+        PHRASE_SCOPE;
+
+        for (unsigned ago = 0; ago < 600; ago += 7) {
+                const char *history = phrase("state:starting@%u state:running@%u state:starting@%u state:running@%u",
+                                             ago + 580, ago + 400, ago + 180, ago);
+
+                ck_assert_str_eq(describe_history(history, "running", true),
+                                 ago < 300 ? "mailed: journalctl -n 50 -u app.service" : "well");
+        }
+}
+
 TEST(a_failed_start_is_told_at_once_but_a_first_restart_is_not)
 {
         PHRASE_SCOPE;
@@ -531,7 +544,7 @@ TEST_LOOP(a_slow_stop_is_listed_and_then_mailed_however_short_the_log_is, 0, 3)
         ck_assert_str_eq(describe_stop("db.service", 290, kept_s), "listed: systemctl status db.service");
         ck_assert_str_eq(describe_stop("db.service", 300, kept_s), "mailed: systemctl status db.service");
         ck_assert_str_eq(describe_stop("srv.mount", 10, kept_s), "not listed");
-        ck_assert_str_eq(describe_stop("srv.mount", 11, kept_s), "listed: dlockctl service");
+        ck_assert_str_eq(describe_stop("srv.mount", 11, 9000), "listed: dlockctl service");
 }
 
 TEST(busy_mounts_that_take_turns_are_overdue)
