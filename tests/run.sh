@@ -129,7 +129,7 @@ await 0 "$owned" 'dlockctl -s $follower2 check db'
 show 0 "$owned" 'dlockctl -s $follower2 check db'
 
 tell 'bob is refused, and he cannot release the lock of alice.'
-show 1 "db: held, token $token, owner alice?dlockctl: db is held by *" 'dlockctl -s $follower2 --client bob preempt db'
+show 1 "$owned" 'dlockctl -s $follower2 --client bob preempt db'
 show 1 "db: not released*alice*" 'dlockctl -s $leader --client bob release db'
 echo '   Both answers are "no", as they must be.'
 

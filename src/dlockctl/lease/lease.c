@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <signal.h>
+#include <string.h>
 #include <sys/timerfd.h>
 #include <syslog.h>
 #include <time.h>
@@ -11,6 +13,7 @@
 #include "base/os/random.h"
 #include "base/sanitize.h"
 #include "base/text.h"
+#include "dlockctl/host/host.h"
 #include "dlockctl/user_text.h"
 
 #define TTL_MS 30000
@@ -111,15 +114,6 @@ void lease_log_quietly(const struct tool *tool, char *text)
 
 /* --- who holds it --- */
 
-/* A client that could share the lock with its holders is refused because others wait for it already. */
-static const char *who_waits(const struct dlock_row *row, char buffer[48])
-{
-        buffer[0] = 0;
-        if (row->slots != 0 && row->waiting > 0)
-                (void)snprintf(buffer, 48, "; %" PRIu32 " client%s for it", row->waiting, row->waiting > 1 ? "s wait" : " waits");
-        return buffer;
-}
-
 const char *lease_compare_slots(uint32_t asked, uint32_t held, char text[LEASE_SLOTS_BYTES])
 {
         text[0] = 0;
@@ -134,17 +128,27 @@ const char *lease_compare_slots(uint32_t asked, uint32_t held, char text[LEASE_S
         return text_add(text, LEASE_SLOTS_BYTES, ". All holders must give the same");
 }
 
+/* A lock can outlast the process that acquired it, and only the host of that process can see whether it still runs. */
+static bool is_running_here(const struct dlock_row *row)
+{
+        return strcmp(row->host, host_own_name()) == 0 && (kill((pid_t)row->pid, 0) == 0 || errno == EPERM);
+}
+
 void lease_tell_holder(const char *lock, const struct dlock_row *row, uint32_t slots, char *text, size_t size)
 {
-        char held[48], process[32] = "", mode[24], others[32], waiters[48], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
-        bool together = row->holders > 1;
-        char differ[LEASE_SLOTS_BYTES];
+        char held[48], mode[24], others[32], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE], differ[LEASE_SLOTS_BYTES];
+        bool together = row->holders > 1, on_terminal = isatty(STDOUT_FILENO) && isatty(STDERR_FILENO);
 
-        if (row->pid != 0)
-                (void)snprintf(process, sizeof(process), ", process %" PRIu32, row->pid);
-        (void)snprintf(text, size, "%s is held%s by %s%s%s%s%s%s, %sfor %s%s%s%s", lock, tool_mode(row->slots, mode), 
-                       user_text_format(*row->user ? row->user : row->owner, user_text_host(row->host, row->host_verified, host), who), *row->unit ? ", unit " : "", row->unit, process, together ? "," : "", tool_others(row->holders, others), together ? "the first " : "",
-                       tool_duration(row->held_ms, held), who_waits(row, waiters), *row->note ? ": " : "", row->note);
+        (void)snprintf(text, size, "%s is held%s by %s%s%s", lock, tool_mode(row->slots, mode),
+                       user_text_format(*row->user ? row->user : row->owner, user_text_host(row->host, row->host_verified, host), who), *row->unit ? ", unit " : "", row->unit);
+        if (row->pid != 0 && (!on_terminal || is_running_here(row)))
+                text_add(text, size, ", process %" PRIu32, row->pid);
+        text_add(text, size, "%s%s, %sfor %s", together ? "," : "", tool_others(row->holders, others), together ? "the first " : "", tool_duration(row->held_ms, held));
+        /* A client that could share the lock with its holders is refused because others wait for it already. */
+        if (row->slots != 0 && row->waiting > 0)
+                text_add(text, size, "; %" PRIu32 " client%s for it", row->waiting, row->waiting > 1 ? "s wait" : " waits");
+        if (*row->note)
+                text_add(text, size, ": %s", row->note);
         if (*lease_compare_slots(slots, row->slots, differ))
                 text_add(text, size, "; %s", differ);
 }
