@@ -22,9 +22,10 @@ static const char exit_help[] =
         "Exit status:\n"
         "  0  yes, or done\n"
         "  1  no: the lock is held, not yours, or expired; for check and show, it is free\n"
-        "  2  wrong usage, or refused\n"
+        "  2  wrong usage, or the node rejects the request\n"
         "  3  unknown: the request may or may not have taken effect\n"
-        "  4  no server could be reached, and nothing has changed\n";
+        "  4  no server could be reached, and nothing has changed\n"
+        "125  a rule does not let you acquire the lock: see dlockctl allow\n";
 
 /* A short screen has at most 23 lines, so that the prompt fits below it on a terminal of 24. */
 static const char first_screen[] =
@@ -135,6 +136,10 @@ void help_print(const struct command *command, bool all)
                 print_command(command);
         else
                 print_all_commands();
+        if (command && !all && isatty(STDOUT_FILENO)) {
+                (void)printf("\nCommon options, times and exit statuses: dlockctl help --all %s\n", command->name);
+                return;
+        }
         (void)puts("\nOptions of all commands:");
         for (size_t i = 0; options_at(NULL, i); i++)
                 print_option(options_at(NULL, i));
