@@ -204,10 +204,11 @@ void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BY
 {
         struct dirent **items = NULL;
         int count = scandir(servers->state_directory ? servers->state_directory : SERVERS_STATE_DIRECTORY, &items, is_node_name, versionsort);
+        /* The first start of a node makes that directory. */
+        bool is_just_installed = count < 0 && access(servers->node_settings ? servers->node_settings : "/etc/dlock/leader.ini", F_OK) == 0;
 
-        /* Only a host with the package has that directory. */
-        (void)snprintf(advice, SERVERS_ADVICE_BYTES, "for a node here, %srun \"dlockctl create ADDRESS\" for a new cluster, "
-                       "or \"dlockctl join ADDRESS CODE\" for an existing one", count < 0 ? "install dlock-server, and " : "");
+        (void)snprintf(advice, SERVERS_ADVICE_BYTES, "for a node here, %srun \"dlockctl create ADDRESS\" for a new cluster, or \"dlockctl join ADDRESS CODE\" for an existing one%s",
+                       count < 0 && !is_just_installed ? "install dlock-server, and " : "", is_just_installed ? "; to try dlock on this host alone: systemctl start dlock-leader" : "");
         if (count > 0)
                 (void)snprintf(advice, SERVERS_ADVICE_BYTES, "to start the nodes of this host: systemctl start");
         for (int i = 0; i < count; i++) {

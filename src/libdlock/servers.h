@@ -21,6 +21,7 @@ struct servers {
         size_t found_count, found_capacity;
         const char *directory;               /* where local sockets are */
         const char *state_directory;         /* where local nodes have their databases */
+        const char *node_settings;           /* exists if the node is installed */
         const char *systemd_directory;       /* exists if systemd runs */
 };
 

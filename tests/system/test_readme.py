@@ -58,7 +58,7 @@ def follow_one_host(host):
         output = type_in(host, command, status=1 if "bob" in command else 0)
         assert prints(expected, output), f"{command}\n{output}\nis not\n{expected}"
     shown = type_in(host, f"stty cols 100; {ONE_HOST[2]}")
-    assert re.search(r"The voter leader .*is stopped", shown) and re.search(r"follower-\d .* leads", shown), shown
+    assert re.search(r'The voter named "leader" .*is stopped', shown) and re.search(r"follower-\d .* leads", shown), shown
     for verb in ("stop", "restart"):
         type_in(host, f"systemctl {verb} dlock-leader && dlockctl status --check")
 
@@ -120,6 +120,15 @@ def test_one_host(labs):
     (host,) = labs.boot("web1").hosts
     install(host)
     follow_one_host(host)
+
+
+def test_just_after_the_install_dlockctl_says_how_to_start_a_node(labs):
+    (host,) = labs.boot("web1").hosts
+    install(host)
+    said = type_in(host, "dlockctl", status=4)
+    assert "install" not in said and "dlockctl create" in said, said
+    type_in(host, re.search("systemctl start .*", said)[0])
+    assert "db: granted" in type_in(host, "dlockctl lock db")
 
 
 @layer.needs("readme")

@@ -308,6 +308,11 @@ TEST(host_without_a_node_says_what_to_do)
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_ptr_nonnull(strstr(answer.reason, "for a node here, run \"dlockctl create ADDRESS\""));
         dlock->servers.state_directory = "/nonexistent";
+        dlock->servers.node_settings = directory;
+        ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
+        ck_assert_ptr_null(strstr(answer.reason, "install"));
+        ck_assert_pstr_eq(strrchr(answer.reason, ';'), "; to try dlock on this host alone: systemctl start dlock-leader");
+        dlock->servers.node_settings = "/nonexistent";
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini; "
