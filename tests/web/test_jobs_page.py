@@ -21,10 +21,10 @@ def test_the_card_has_each_result_and_the_headline_is_the_problem():
     with opened(change, width=360) as (web, page):
         page.wait_for("#verdict[data-level=bad] h1", "certificates failed on web1: status 1")
         page.wait_for("#jobs", "certificates")
-        assert names(page) == ["certificates", HOSTILE[0], "backup/database", "cleanup", "import", "report/weekly", "x" * 255]
+        assert names(page) == ["certificates", "cleanup", "import", HOSTILE[0], "backup/database", "report/weekly", "x" * 255]
         assert page.text("#jobs .result").splitlines() == [
-            "failed, status 1", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
-        assert page.run("[...document.querySelectorAll('#jobs svg')].map((bars) => bars.children.length)") == [12, 1, 30, 3, 21, 5, 1]
+            "failed, status 1", "stopped, by uid:1000", "lost", "ok", "ok", "runs, usually for 9 min", "ok"]
+        assert page.run("[...document.querySelectorAll('#jobs svg')].map((bars) => bars.children.length)") == [12, 3, 21, 1, 30, 5, 1]
         assert page.text("#jobs h2") == "Jobs 7, 3 failed"
         assert page.run("document.documentElement.scrollWidth") <= 360
         web.majority = False

@@ -1,7 +1,12 @@
 """What people stumbled over on the dashboard."""
+from browser import Browser
+from commands import tool
 from dashboard import OVERPRINTS, opened
 from kinds import needs_browser
+from nodes import Cluster
+from serving import Web
 from stand_in import hold, invent_jobs, problem, waiter
+from stand_in_holds import ask_as_hold, set_state
 
 # For each "user@host" on the page: how many lines it takes.
 LINES = """[...document.querySelectorAll('main bdi')].filter((each) => each.textContent.includes('@')).map((each) => {
@@ -67,16 +72,17 @@ def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_n
 
 
 @needs_browser
-def test_a_laptop_shows_locks_without_scrolling_and_nothing_overprints():
+def test_without_jobs_a_laptop_shows_locks_without_scrolling_and_nothing_overprints():
     def change(web):
-        invent_jobs(web)
-        web.jobs[0]["host"] = "database-primary-01.example.org"
         web.problems = [problem("job-failed", f"job-{number}", f"job-{number} failed on web1: status 1") for number in range(10)]
 
-    with opened(change, width=1366, height=768) as (_, page):
-        page.wait_for("#jobs", "certificates")
+    with opened(change, width=1366, height=768) as (web, page):
         page.wait_for("#locks", "backup/database")
         assert page.run("document.querySelectorAll('#locks tbody tr')[2].getBoundingClientRect().bottom") < 768
+        invent_jobs(web)
+        web.jobs[0]["host"] = "database-primary-01.example.org"
+        page.run("document.dispatchEvent(new Event('visibilitychange'))")
+        page.wait_for("#jobs", "certificates")
         for width in (1366, 1280, 1180, 1024, 820, 790, 390):
             page.resize(width)
             assert page.run(OVERPRINTS) == [], (width, page.run(OVERPRINTS))
@@ -92,3 +98,30 @@ def test_standbys_are_no_waiters_and_hide_none():
     with opened(change) as (_, page):
         page.wait_for("#blocked", "wanted by uid:1000@laptop")
         assert page.text("#blocked h3").split() == ["app8", "taken"] and "more" not in page.text("#blocked").lower()
+
+
+@needs_browser
+def test_with_40_jobs_and_6_services_the_first_screen_shows_what_matters_and_the_counts_agree():
+    def on_first_screen(selector):
+        return page.run(f"[...document.querySelectorAll('{selector}')].filter((each) => each.getBoundingClientRect().bottom <= innerHeight).length")
+
+    with Cluster(followers=0) as cluster, Web(cluster) as web, Browser(width=1366, height=768) as page:
+        for number in range(40):
+            fails = number % 10 == 9
+            assert tool(cluster, "run", "--every=7d", f"job{number:02}", "--", "false" if fails else "true")[0] == fails
+        for name in "grafana", "haproxy", "mailer", "nginx", "postgresql", "worker":
+            for client in "first", "second", "third":
+                ask_as_hold(cluster.leader, f"{client}-{name}", name, f"dlock-hold@{name}.service")
+            set_state(cluster, f"first-{name}", name, "running")
+        for name in "dlock/alarm/mail/job/job09", "db":
+            assert tool(cluster, "lock", name)[0] == 0
+        page.open(f"http://127.0.0.1:{web.port}/")
+        page.wait_for("#jobs h2", "Jobs 40, 4 failed")
+        page.wait_for("#locks-table", "2\nstandbys")
+        page.wait_for("#blocked", "Only the standbys")
+        assert [on_first_screen(rows) for rows in ("#problems li", "#services tbody tr", "#jobs tr:has(.bad)")] == [4, 6, 4]
+        assert page.text("#held") == "7 held" and len(page.text("#locks-table a").split()) == 7
+        assert page.text("#jobs-page") == "Page 1 of 4" and 'the node named "leader"' in page.text("footer")
+        for width in (1366, 1024, 360):
+            page.resize(width)
+            assert page.run(OVERPRINTS) == [], (width, page.run(OVERPRINTS))

@@ -67,11 +67,12 @@ def test_status_top_and_the_dashboard_name_the_same_jobs_and_locks():
         page.wait_for("h1", "5 problems")
         page.wait_for("#jobs h2", "Jobs 12, 5 in trouble")
         assert all(each["text"] in page.text("#problems") for each in listed)
-        assert red_jobs(page) == ["job01", "job02", "job03", "job04"] and "ok; see the problems" in page.text("#jobs")
-        assert page.text("#jobs-note") == "Other pages have 1 more job in trouble."
+        page.wait_for("#jobs", "job11")
+        red = ["job01", "job02", "job03", "job04", "job11"]
+        assert red_jobs(page) == red and "ok; see the problems" in page.text("#jobs") and page.text("#jobs-note") == ""
         page.run("document.querySelector('#jobs-next').click()")
-        page.wait_for("#jobs-note", "4 more jobs")
-        assert red_jobs(page) == ["job11"] and page.text("#jobs h2") == "Jobs 12, 5 in trouble"
+        page.wait_for("#jobs", "job10")
+        assert sorted(red_jobs(page)) == red and page.text("#jobs h2") == "Jobs 12, 5 in trouble"
         page.wait_for("#locks-table", "db")
         assert page.text("#locks-table a").split() == [hold["lock"] for hold in top["longest_held"]] == ["db"]
 
@@ -83,9 +84,8 @@ def test_each_red_job_is_counted_also_beyond_the_problems_of_the_headline():
         web.problems = [problem("job-failed", each["job"], f"{each['job']} failed") for each in web.jobs if each["failing"]]
 
     with opened(change) as (_, page):
-        page.wait_for("#jobs h2", "Jobs 30, 13 in trouble")
-        assert (page.text("h1"), len(red_jobs(page))) == ("13 problems", 3)
-        assert page.text("#jobs-note") == "Other pages have 10 more jobs in trouble."
+        page.wait_for("#jobs-note", "Other pages have 1 more job in trouble.")
+        assert (page.text("h1"), page.text("#jobs h2"), len(red_jobs(page))) == ("13 problems", "Jobs 30, 13 in trouble", 12)
 
 
 @needs_browser

@@ -116,7 +116,7 @@ def service(name, holders, waiters=(), **more):
 
 @needs_browser
 def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go():
-    with opened() as (web, page):
+    with opened(width=790) as (web, page):
         wait_until(lambda: sum("services" in path for path in web.asked), "the page asks")
         assert page.run("document.querySelector('#services').hidden")
         web.services["services"] = [service("my-app", ["web1"], ["web2", "web3"]), service("mail", [], blocked=True),
@@ -133,6 +133,6 @@ def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go(
         page.wait_for("#services", "host3 and 5 more")
         page.wait_for("#services", f"web4 is drained for 3 days: {HOSTILE[0]}")
         assert page.run("document.querySelector('#services a').hash") == "#my%2Fapp"
-        for width in (820, 390, 360):
+        for width in (1280, 820, 390, 360):
             page.resize(width)
             assert page.run(OVERPRINTS) == [] and page.run("document.documentElement.scrollWidth") <= width, width

@@ -47,15 +47,13 @@ function linkTo(name) {
 
 /** @type {(row: Api.Row, at: number) => HTMLElement} */
 function lockRow(row, at) {
-    const name = rowTitle(linkTo(row.lock));
-    const holder = element('td', element('span.who', foreign(who(row))));
-    const held = Object.assign(element('td.number', lasting(row.held_ms, at)), { title: `since ${clock(row.since_wall_ms)}` });
     const further = [principal(row), mode(row), row.broken && `told to stop, free ${freeIn(row, at)}`].filter(Boolean).join(', ');
-    if (row.note)
-        name.append(element('span.small.short', foreign(row.note)));
-    if (further)
-        holder.append(element('span.small', further));
-    return keyed(`${row.token} ${row.lock}`, element('tr', name, holder, held, element('td.number', row.waiting ? count(row.waiting) : '')));
+    const standbys = hasOnlyStandbys(row) ? element('span.small', row.waiting === 1 ? 'standby' : 'standbys') : null;
+    return keyed(`${row.token} ${row.lock}`, element('tr',
+        rowTitle(linkTo(row.lock), row.note ? element('span.small.short', foreign(row.note)) : null),
+        element('td', element('span.who', foreign(who(row))), further && element('span.small', further)),
+        Object.assign(element('td.number', lasting(row.held_ms, at)), { title: `since ${clock(row.since_wall_ms)}` }),
+        element('td.number', ...row.waiting ? [count(row.waiting), standbys] : [])));
 }
 
 function firstLock() {
@@ -87,17 +85,18 @@ function found() {
 function showLocks() {
     const isFirst = before.length === 0;
     show(by('found'), found());
-    show(by('held'), cluster?.locks ? `${count(cluster.locks)} held` : '');
     if (!locks)
         return;
     const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && !locks.internal && isFirst;
+    const isWhole = isFirst && !locks.next && !locks.search;
+    show(by('held'), locks.rows.length ? `${count(locks.rows.length)} ${isWhole ? 'held' : 'shown'}` : '');
     show(by('locks-table').tBodies[0], ...locks.rows.map((row) => lockRow(row, locks.at)));
     show(by('locks-hint'), ...isEmpty ? firstLock() : []);
     by('locks-table').hidden = !locks.rows.length;
     by('pages').hidden = isFirst && !locks.next;
     by('previous').ariaDisabled = String(isFirst);
     by('next').ariaDisabled = String(!locks.next);
-    show(by('page'), `Page ${before.length + 1}${locks.search || !cluster ? '' : `, ${plural(cluster.locks, 'lock')} in all`}`);
+    show(by('page'), `Page ${before.length + 1}${locks.search || !cluster ? '' : `, ${plural(cluster.locks, 'lock')} in all, counting any hidden ones`}`);
 }
 
 /** @type {(place: string) => void} */
