@@ -112,6 +112,18 @@ TEST(a_voter_that_is_away_is_not_well_even_before_it_is_a_problem)
         ck_assert_int_eq(judge_voter(false, 300000), VERDICT_LASTS);
 }
 
+TEST_LOOP(only_a_terminal_is_told_that_leader_is_a_name, 0, 2)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        const struct member member = { .name = "leader", .voter = true, .link.absent_ms = LIMIT_AWAY_MS };
+
+        problems->for_terminal = _i;
+        problems->members = (struct members *)&members_none;
+        ck_assert(problems_find_voter(problems, &member));
+        problems->members = NULL;
+        ck_assert(strstr(problems->all->sentence, _i ? "The voter named \"leader\" has" : "The voter leader has"));
+}
+
 static enum problem_verdict judge_learner(bool linked, struct member_link link)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
