@@ -45,8 +45,6 @@ static void note_change(struct service_outage *outage, const struct service_stat
         /* A history that begins with a state follows a long run. */
         if (outage->serves || (state && outage->since_wall_ms == 0))
                 outage->run_ms = time_between(outage->since_wall_ms, wall_ms);
-        if (phase == SERVICE_FAILING || (phase == SERVICE_STOPPED && outage->phase == SERVICE_STARTING))
-                outage->run_ms = 0;
         if (outage->serves != service_phase_serves(phase) || (!outage->serves && !was_down && passed_ms >= MOVE_MS)) {
                 outage->since_wall_ms = wall_ms;
                 outage->present_ms = 0;
@@ -61,13 +59,15 @@ static void note_change(struct service_outage *outage, const struct service_stat
 
 void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
 {
-        bool is_state = strcmp(event->kind, "state") == 0;
+        bool is_state = strcmp(event->kind, "state") == 0, was_starting = outage->phase == SERVICE_STARTING;
         struct service_state state;
 
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
         service_state_parse(event->detail, &state);
         note_change(outage, is_state ? &state : NULL, event->token, event->wall_ms);
+        if (outage->phase == SERVICE_FAILING || (outage->phase == SERVICE_STOPPED && was_starting))
+                outage->run_ms = 0;
         if (is_state && state.crashes >= OUTAGE_LOOP_CRASHES) {
                 outage->crashed = state;
                 outage->crashed_wall_ms = event->wall_ms;

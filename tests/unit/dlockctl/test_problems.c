@@ -523,6 +523,9 @@ TEST(a_failed_start_is_told_at_once_but_a_first_restart_is_not)
 
         ck_assert_str_eq(describe_history("state:running@900 state:stopped@3", "stopped", true),
                          "listed: dlockctl service");
+        /* The history is read after the state, so it may have the restart already. */
+        ck_assert_str_eq(describe_history("state:running@900 state:stopped@5 state:starting@0", "stopped", true),
+                         "listed: dlockctl service");
         ck_assert_str_eq(describe_history("state:running@900 state:starting@2 state:stopped@1", "stopped", true),
                          "mailed: dlockctl service");
 }
