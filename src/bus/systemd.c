@@ -41,7 +41,8 @@ void systemd_done(struct systemd *systemd)
 
 void systemd_retry(struct systemd *systemd)
 {
-        if (systemd->error)
+        /* A slow systemd still sends its signals, and a new connection would miss them. */
+        if (systemd->error && !(systemd->followed && systemd->error == -ETIMEDOUT))
                 systemd_done(systemd);
         systemd->error = 0;
 }

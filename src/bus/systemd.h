@@ -61,7 +61,7 @@ struct unit_signals {
 };
 
 /* Clears the error, so that calls work again. If there was an error, it also closes the connection, and the next call
- * opens a new one. */
+ * opens a new one. A connection that follows units stays open after a timeout. */
 void systemd_retry(struct systemd *systemd);
 void systemd_done(struct systemd *systemd);
 

@@ -230,6 +230,9 @@ TEST(an_umbrella_does_not_run_without_its_part)
         change(PART, UNIT_STOPPING);
         ck_assert_str_eq(look_after(60000), "stopping; stop=timely; unit=" PART "; reason=it waits for " PART);
         change(PART, UNIT_FAILED);
+        /* Only a signal tells whether somebody has asked for the end. */
+        ck_assert_str_eq(look_after(100), "stopped; reason=" PART " has failed");
+        fake_end.ended_ms = facts.now_ms;
         ck_assert_str_eq(look_after(100), "stopped; crashes=1; since=0; reason=" PART " has failed");
         /* A oneshot may end. */
         fake_set(PART, "Service.Type", "oneshot");
