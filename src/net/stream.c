@@ -11,6 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <linux/in6.h> /* after netinet/in.h */
+
 #include "base/cleanup.h"
 
 /* One read(2): a batch of client requests, a piece of an append. */
@@ -181,6 +183,9 @@ static int connect_to(int family, const struct sockaddr *socket_address, socklen
 
         if (fd < 0)
                 return -errno;
+        /* A node that joins will listen on the address that it connects from. A temporary address (RFC 8981) would expire. */
+        if (family == AF_INET6)
+                (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &(int){ IPV6_PREFER_SRC_PUBLIC }, sizeof(int));
         if (connect(fd, socket_address, size) < 0 && errno != EINPROGRESS)
                 return -errno;
         *ret_fd = TAKE_FD(fd);

@@ -162,3 +162,19 @@ def test_the_trial_of_the_first_host_and_a_host_that_is_installed_anew(labs):
     c.run("rm -r /var/lib/dlock/* /etc/dlock/follower-*.ini /etc/systemd/system/*.wants/dlock-*")
     assert "is removed from the cluster" in say_yes(c, invite(a, ADD))
     reboot_all(lab, lab.hosts, token)
+
+
+def test_a_host_with_a_temporary_address_joins_with_its_stable_one(labs):
+    lab = labs.boot("a", "b")
+    a, b = lab.hosts
+    lab.each(install)
+    for host in lab.hosts:
+        host.run("systemctl stop systemd-networkd.socket systemd-networkd &&"
+                 "sysctl net.ipv6.conf.host0.disable_ipv6=0 net.ipv6.conf.host0.use_tempaddr=2 &&"
+                 f"ip address add fd00:77::{host.name}/64 dev host0 mngtmpaddr")
+    wait_until(lambda: not any(host.out("ip -6 address show tentative") for host in lab.hosts), "the addresses to be usable")
+    assert "src fd00:77::b " not in b.out("ip route get fd00:77::a"), "the kernel must prefer the temporary address"
+    join = invite(a, "dlockctl create fd00:77::a")
+    assert "listens on [fd00:77::b]:7402" in b.out(join)
+    assert [member["address"] for member in members(a)] == ["[fd00:77::a]:7402", "[fd00:77::b]:7402"]
+    assert all("in the cluster already" in host.out(join) for host in lab.hosts)
