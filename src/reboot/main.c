@@ -77,7 +77,7 @@ static void serve_reboots(void)
         while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
                 PHRASE_SCOPE;
 
-                turns_report(0, phrase("reboots are stopped: %s", error));
+                turns_report(0, phrase("reboots are stopped: %s", error), NULL);
                 (void)sd_notifyf(0, "STATUS=%s", error);
                 if (strcmp(said, error) != 0)
                         (void)print_failure(error);

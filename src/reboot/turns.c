@@ -70,7 +70,8 @@ struct turns {
         /* why this host was not healthy after its reboot; "": it was, or has not looked yet. It becomes a note */
         char problem[DLOCK_NOTE_MAX + 1];
         int64_t needed_since; /* the wall time in seconds from which a reboot is needed; 0: it has not looked yet */
-        bool is_blocked;      /* the reboot is overdue, and waits for more than its window, its jobs or its turn */
+        bool is_blocked;      /* an obstacle was reported. The window, jobs and the queue are no obstacles */
+        bool apt_failed;      /* the last look has found an unfinished package */
         uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
@@ -122,19 +123,17 @@ static const char *report_obstacle(struct turns *turns, const char *reason, uint
 {
         turns->is_blocked = is_overdue(turns) && reason;
         if (turns->is_blocked)
-                turns_report(least_ms, phrase("a reboot has been needed for more than a day: %s", reason));
+                turns_report(least_ms, phrase("a reboot has been needed for more than a day: %s", reason), NULL);
         else
                 trouble_end(TURNS_TROUBLE);
         return reason;
 }
 
-void turns_report(uint64_t after_ms, const char *text)
+void turns_report(uint64_t after_ms, const char *text, const char *repair)
 {
-        trouble_report((struct trouble_report){ .key = TURNS_TROUBLE,
-                                                .kind = "reboots-stopped",
-                                                .command = "systemctl status dlock-reboot",
-                                                .after_ms = after_ms },
-                       "%s", text);
+        const char *command = repair ?: "systemctl status dlock-reboot";
+
+        trouble_report((struct trouble_report){ TURNS_TROUBLE, command, "reboots-stopped", after_ms }, "%s", text);
 }
 
 /* True: there is an answer. Otherwise the reason was told. */
@@ -428,9 +427,17 @@ static const char *wait_for_jobs(struct turns *turns)
 /* Why this host itself is not ready for a reboot. NULL: it is. */
 static const char *find_own_obstacle(struct turns *turns)
 {
-        const char *reason = reboot_find_activity();
+        /* Packages are unfinished during each upgrade. But another attempt of apt does not end the problem. */
+        const char *reason = turns->apt_failed || !reboot_find_installer() ? reboot_find_unfinished_package() : NULL;
 
-        if (reason)
+        turns->apt_failed = reason;
+        /* O19: this does not pass by itself, so it is a problem even before the reboot is overdue. */
+        if (reason) {
+                turns->is_blocked = true;
+                turns_report(turns->settings->patience_ms, phrase("the reboot %s", reason), REBOOT_DPKG_REPAIR);
+                return reason;
+        }
+        if ((reason = reboot_find_activity()))
                 return report_obstacle(turns, reason, turns->settings->patience_ms);
         if ((reason = reboot_find_fault(CHECKS_DIRECTORY)))
                 return report_obstacle(turns, reason, FAULT_MS);
@@ -446,7 +453,7 @@ static const char *find_obstacle(struct turns *turns, uint64_t token)
         struct holds holds;
 
         if (reason) {
-                turns_report(0, "reboots are stopped, because it needs another one after each boot");
+                turns_report(0, "reboots are stopped, because it needs another one after each boot", NULL);
                 return reason;
         }
         if (!window_is_open(turns->settings)) {

@@ -16,5 +16,6 @@
 int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR_BYTES]);
 
 #define TURNS_TROUBLE "reboot"
-/* Reports why this host does not reboot, under the key TURNS_TROUBLE (trouble/report.h). */
-void turns_report(uint64_t after_ms, const char *text);
+/* Reports why this host does not reboot, under the key TURNS_TROUBLE (trouble/report.h).
+ * repair: a command that removes the cause; NULL: none is known. */
+void turns_report(uint64_t after_ms, const char *text, const char *repair);

@@ -164,6 +164,37 @@ def test_unattended_upgrades_installs_a_kernel_and_the_hosts_reboot_one_at_a_tim
     wait_until(lambda: is_free(hosts[0]), "the end of all turns", PATIENCE)
 
 
+def test_a_host_on_which_apt_has_failed_waits_for_its_repair_and_blocks_nobody(labs):
+    _, (a, b, c) = three_hosts(labs)
+    for host in (a, b):
+        install(host)
+
+    def problems() -> list[dict]:
+        listed = json.loads(c.run("dlockctl --json status --problems", check=False).stdout)["problems"]
+        return [problem for problem in listed if "linux-image-lab" in problem["text"]]
+
+    a.write("/etc/dlock/reboot.ini", "[reboot]\npatience = 5s\n")
+    a.write("/etc/kernel/postinst.d/initrd", "#!/bin/sh\ntouch /run/reboot-required\nhead -c 2M /dev/zero >/boot/initrd.img\n", 0o755)
+    a.run("systemctl try-restart dlock-reboot && mount -t tmpfs -o size=1M none /boot")
+    with tempfile.TemporaryDirectory() as directory:
+        a.push(package(pathlib.Path(directory), "1"), "/var/tmp/kernel.deb")
+    failed = a.run("apt-get -q -y install /var/tmp/kernel.deb 2>&1", check=False, bound=300)
+    assert failed.returncode != 0 and "No space left" in failed.stdout, failed
+    wait_until(lambda: is_down(a) or problems(), "the problem", PATIENCE)
+    assert not is_down(a) and is_free(c)
+
+    require(b)
+    come_back(b)
+    wait_until(lambda: is_free(c), "the end of b's turn", PATIENCE)
+    (problem,) = wait_until(problems, "the problem to last", PATIENCE)
+    assert problem["kind"] == "reboots-stopped" and not is_down(a), problem
+
+    a.run(f"umount /boot; {problem['command']}", bound=300)
+    come_back(a)
+    assert a.out("dpkg --audit") == ""
+    wait_until(lambda: is_free(c) and not problems(), "the end of the problem", PATIENCE)
+
+
 def test_two_hosts_reboot_in_turns(labs):
     """Each of their nodes goes on alone meanwhile."""
     lab = labs.boot("a", "b")

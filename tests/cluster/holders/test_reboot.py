@@ -95,6 +95,15 @@ def test_a_host_does_not_reboot_while_packages_are_installed_or_somebody_inhibit
 
 
 @needs_root
+def test_a_host_with_a_half_configured_package_takes_no_turn():
+    with Cluster(followers=0) as cluster:
+        (cluster.directory / "status").write_text("Package: kernel\nVersion: 1\nArchitecture: all\nStatus: install ok half-configured\n")
+        with Host(cluster, prefix=("env", f"DPKG_ADMINDIR={cluster.directory}"), needs_reboot=True) as host:
+            wait_until(lambda: "\n" in host.log(), host.log)
+            assert "unfinished package kernel" in host.log() and tool(cluster, "check", "reboot")[0] == 1, host.log()
+
+
+@needs_root
 def test_a_host_waits_for_another_one_with_the_same_machine_id():
     with Cluster(followers=0) as cluster:
         assert tool(cluster, "--client", client_of(MACHINE), "lock", "reboot")[0] == 0

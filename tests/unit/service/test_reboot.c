@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "base/os/child.h"
+#include "base/phrase.h"
+#include "reboot/health.h"
 #include "reboot/record.h"
 #include "reboot/settings.h"
 
@@ -144,4 +146,36 @@ TEST(a_need_after_an_hour_begins_a_new_row)
         ck_assert_uint_eq(record_futile_reboots(&record, 1003600), 0);
         record = record_add_reboot(record, 1003600, 1003610);
         ck_assert_uint_eq(record_futile_reboots(&record, 1003620), 0);
+}
+
+/* Debian's dpkg-query reads a database with one package in this state. "": the host need not wait. */
+static const char *wait_for_package(const char *state)
+{
+        char directory[] = "/tmp/dpkg-XXXXXX";
+        const char *path = phrase("%s/status", mkdtemp(directory)), *reason;
+        FILE *file = fopen(path, "we");
+
+        ck_assert_ptr_nonnull(file);
+        (void)fprintf(file, "Package: kernel\nVersion: 1\nArchitecture: all\nStatus: install ok %s\n", state);
+        ck_assert_int_eq(fclose(file), 0);
+        ck_assert_int_eq(setenv("DPKG_ADMINDIR", directory, 1), 0);
+        reason = reboot_find_unfinished_package();
+        (void)unlink(path);
+        (void)rmdir(directory);
+        return reason ? reason : "";
+}
+
+TEST(a_host_waits_unless_dpkg_has_finished_each_package)
+{
+        static const char *const states[] = { "half-installed", "unpacked", "half-configured",
+                                              "triggers-pending\nTriggers-Pending: initrd" };
+        PHRASE_SCOPE;
+
+        if (access("/usr/bin/dpkg-query", X_OK) < 0)
+                SKIP("this system has no dpkg");
+        for (size_t i = 0; i < ARRAY_SIZE(states); i++)
+                ck_assert_ptr_nonnull(strstr(wait_for_package(states[i]), "unfinished package kernel:"));
+        ck_assert_ptr_nonnull(strstr(wait_for_package("damaged"), "cannot list the packages"));
+        ck_assert_str_eq(wait_for_package("installed"), "");
+        ck_assert_str_eq(wait_for_package("config-files"), "");
 }
