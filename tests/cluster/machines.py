@@ -121,6 +121,19 @@ def make_cluster(first, *others):
         host.tool(*first.invite())
 
 
+def open_trial(host):
+    """A test cluster whose leader listens for other hosts."""
+    host.lead()
+    (host.config / "follower.ini").write_text(f"[cluster]\njoin = {address(host.number)}:7402\n")
+    host.systemctl("enable", "--now", "dlock-follower@1", "dlock-follower@2")
+    host.wait_for_voters("leader", "follower-1", "follower-2")
+
+
+def copy_disk(source, target):
+    for part in ("etc", "state"):
+        shutil.copytree(source.top / part, target.top / part, dirs_exist_ok=True)
+
+
 class Machines:
     """A context manager that gives the hosts 1 to count."""
 

@@ -1,6 +1,10 @@
 """Hosts that are clones of an image with all packages."""
+import subprocess
+
 import layer
-from dlock import BUILD, LEADER, wait_for_voters
+from dlock import BUILD, LEADER, ask, install, wait_for_voters
+from lab import Host, wait_until
+from test_guides import create, invite
 
 REBOOT_UNITS = {"dlock-reboot.path", "dlock-reboot.service"}
 # Their packages do nothing without them.
@@ -50,6 +54,38 @@ def test_a_first_boot_and_an_upgrade_keep_what_was_enabled(labs):
     boot_as_clone(a, "rm /etc/machine-id")
     assert enabled(a) == before, enabled(a)
     wait_for_voters(a, None, 1)
+
+
+def clone_disk(original: Host, copy: Host, *own_files: str) -> None:
+    """The original is off. The copy keeps only its address and these files."""
+    for file in ("etc/systemd/network/10-host0.network", *own_files):
+        copy._seed(file, copy.read(f"/{file}"))
+    copy.poweroff()
+    subprocess.run(["cp", "--sparse=always", original.directory / "disk.img", copy.directory], check=True)
+
+
+def test_clones_of_the_first_host_join_its_cluster(labs):
+    lab = labs.boot("a", "b", "c")
+    a, b, c = lab.hosts
+    install(a)
+    first_join = create(a)
+    a.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
+    a.run("systemctl enable app && dlockctl service add app")
+    a.poweroff()
+    clone_disk(a, b, "etc/machine-id", "etc/hostname")
+    clone_disk(a, c)
+    lab.boot()
+    assert c.out("hostname") == "a"
+    wait_until(lambda: all(host.is_active("app") for host in lab.hosts), "three clusters to run the service")
+    for host, join in (b, first_join), (c, invite(a, "dlockctl invite")):
+        assert 'a clone, run "dlockctl join"' in host.run("dlockctl status").stderr
+        assert "has joined" in host.out(join, bound=180)
+    wait_until(lambda: [host.is_active("app") for host in lab.hosts] == [True, False, False], "the clones to stop the service")
+    c.reboot()
+    for host in lab.hosts:
+        wait_for_voters(host, None, 3)
+        assert "in the cluster already" in host.out(first_join)
+    assert [ask(host, "lock", "deploy")[0] for host in lab.hosts] == [0, 1, 1]
 
 
 # systemd syncs all file systems before it stores a new machine id. All hosts share one kernel, so that sync would wait

@@ -82,7 +82,7 @@ void node_warn_of_lost_address(const char *text)
                 (void)fflush(stdout);
                 tool_warn(
                         "warning: other hosts cannot reach %s at %s, because this host has %s: set peers in %s, "
-                        "as in CHANGE ADDRESSES of dlock-cluster(7)",
+                        "as in CHANGE ADDRESSES of dlock-cluster(7); on a clone, run \"dlockctl join\" instead",
                         units_of(number).service, address.host, *choices ? choices : "no address",
                         units_settings_file(number));
         }

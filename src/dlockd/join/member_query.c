@@ -129,17 +129,6 @@ static bool is_named_by_code(const struct node *node)
         return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
 }
 
-/* Returns true if this host has the given IP address. It finds that out by trying to bind a socket. Only EADDRNOTAVAIL
- * means no. Another error, such as a port that is in use, counts as yes. */
-static bool is_of_this_host(const struct address *address)
-{
-        struct listen_sockets sockets = { 0 };
-        int r = listen_bind(address, &sockets);
-
-        listen_close(&sockets);
-        return r != -EADDRNOTAVAIL;
-}
-
 /* Returns true if a node at this address proves that it has the same key as this node. That other node is then the
  * original, and this host is a clone of its host. Usually nobody answers there. That is no error, so stderr is silenced
  * during the attempt. */
@@ -148,13 +137,9 @@ static bool has_original(const struct node *node, const struct address *address)
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
         struct with_code_answer answer = { .address = "" };
         struct with_code question = node->question;
-        const struct id128 stranger = { { 1 } };
         bool answers;
 
         question.address = *address;
-        /* An incarnation is the id of a node's database, so a clone has the same one as its original. A node refuses a
-         * connection that comes with its own incarnation, so use a made-up one. */
-        question.incarnation = &stranger;
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
         answers = with_code_join(&question, &answer) == WITH_CODE_DONE;
@@ -177,7 +162,7 @@ static bool is_copy(const struct node *node)
 
         if ((node->runs && node->config.has_advertise) || !address_parse(node->answer.reply.address, 0, &address))
                 address = node->config.peers;
-        return address.kind == ADDRESS_TCP && !is_of_this_host(&address) && has_original(node, &address);
+        return listen_lacks_address(&address) && has_original(node, &address);
 }
 
 /* Returns true if a join was interrupted before it wrote the settings. The sign is that the node has joined a cluster
@@ -213,9 +198,7 @@ static const char *judge_member(struct node *node)
                 return "joined";
         if (is_named_by_code(node) || (!is_whole && !node->runs))
                 return "replaced";
-        if (node->runs)
-                return "member";
-        if (is_of_this_host(&node->peers) && !lacks_settings(node))
+        if (node->runs || (!listen_lacks_address(&node->peers) && !lacks_settings(node)))
                 return "member";
         (void)snprintf(node->peers.host, sizeof(node->peers.host), "%s", node->answer.local_host);
         return "moved";

@@ -325,11 +325,10 @@ static int start_attempt(struct attempt *attempt)
         /* The hello is the first message of a connection, and carries the sender's incarnation. A node refuses a hello
          * with its own incarnation.
          *
-         * That matters with only_asks, where the question is about the key of an existing node. That node may be
-         * running, and may be the very node that is dialled. The incarnation that was derived from its key would then
-         * be refused. So the hello gets a random one, unless the caller has given an incarnation. */
-        const bool may_run = attempt->options->only_asks && !attempt->options->incarnation;
-        const struct peer_hello self = { .incarnation = may_run ? id128_random() : attempt->answer->incarnation,
+         * That matters with only_asks, where the question is about an existing node. The dialled node may be that very
+         * node, or the original of which this host is a clone. So the hello gets a random incarnation. */
+        const bool only_asks = attempt->options->only_asks;
+        const struct peer_hello self = { .incarnation = only_asks ? id128_random() : attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,
                                          .name = "new-node" };
         struct listen_sockets none = { 0 };

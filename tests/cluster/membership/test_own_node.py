@@ -6,7 +6,7 @@ import socket
 import threading
 
 from kinds import needs_root, takes_long
-from machines import Machines, make_cluster
+from machines import Machines, copy_disk, make_cluster, open_trial
 from network import address
 from nodes import wait_until
 from sites import keep_status
@@ -20,11 +20,6 @@ def start_trial(host):
     host.lead(is_trial=True)
     host.systemctl("enable", "--now", FOLLOWER_1, "dlock-follower@2")
     host.wait_for_voters(*THREE)
-
-
-def copy_disk(source, target):
-    for part in ("etc", "state"):
-        shutil.copytree(source.top / part, target.top / part, dirs_exist_ok=True)
 
 
 # --- a host that the cluster knows ---
@@ -199,14 +194,6 @@ def test_a_new_installation_at_another_address_is_known_by_its_turn_to_reboot():
 
 
 # --- the trial of the first host ---
-
-
-def open_trial(host):
-    """Its leader listens for other hosts."""
-    host.lead()
-    (host.config / "follower.ini").write_text(f"[cluster]\njoin = {address(host.number)}:7402\n")
-    host.systemctl("enable", "--now", FOLLOWER_1, "dlock-follower@2")
-    host.wait_for_voters(*THREE)
 
 
 @needs_root
