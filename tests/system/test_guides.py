@@ -27,7 +27,10 @@ from lab import wait_until
 
 sys.path.append(str(ROOT / "tests"))
 from capture import Capture, packets
-from guides import HOSTS, examples, names, prints, section
+from guides import HOSTS, examples, names, prints, readme, section
+
+# Starts the test cluster of README.md, and uses it at once.
+TRIAL = readme("One host with systemd")[0].splitlines()[-1] + "\ndlockctl status\ndlockctl run backup -- echo working\n"
 
 
 def type_in(host, text, **options):
@@ -54,8 +57,7 @@ def edit(host, file, block):
 def test_one_host(labs):
     (a,) = labs.boot("a").hosts
     install(a)
-    (commands,) = section("dlock-cluster", "ONE HOST")
-    assert type_in(a, commands).splitlines()[-1] == "working"
+    assert type_in(a, TRIAL).splitlines()[-1] == "working"
     a.reboot()
     assert a.is_active(*NODES, *ALL_SOCKETS)
     for node in NODES:
@@ -212,11 +214,11 @@ def lose(host, *nodes):
 def test_operations(labs):
     a = one_host(labs)
     held = preempt(a, "held", client="owner")
-    check, metrics = section("dlock-operations", "MONITOR")
+    check = "dlockctl status --check"
     type_in(a, check)
     (query,) = re.findall(r"^\.Dl (sqlite3 .*)", (ROOT / "packaging/man/dlockd.8").read_text(), re.M)
     assert f"|preempt|held|owner|{held}" in type_in(a, "cd /var/lib/dlock/leader\n" + query.replace(r"\(aq", "'"))
-    assert "dlock_has_leader" in type_in(a, metrics)
+    assert "dlock_has_leader" in type_in(a, "dlockctl metrics")
     (transfer,) = section("dlock-operations", "WORK ON A HOST")
     type_in(a, transfer)
     wait_until(lambda: ask(a, "status")[1].get("leader") == "follower-1", "the other to lead")
@@ -240,7 +242,7 @@ def test_operations(labs):
     assert owner(a, "held") == "owner"
 
 
-DURATION = re.compile(r"\b[\d.]+ (?:ms|s|min)(?: \d+ s)?\b")
+DAY = re.compile(r"\b(?:yesterday|today|tomorrow|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b")
 QUESTION = "[y/N] "
 
 
@@ -257,15 +259,16 @@ def read_terminal(host, command):
     return shown
 
 
-def compare_output(host, text, *, may_lag=False):
-    """Types an example. Its output is the one that the guide shows, apart from codes and durations.
-    With may_lag, the command changes nothing, and is repeated until the node has heard the news."""
+def compare_output(host, text, *, typed=None, may_lag=False):
+    """Types an example. Its output is the one that the guide shows, apart from codes and days.
+    With may_lag, the command changes nothing, and is repeated until the node has heard the news.
+    typed is the command with the reader's own values."""
     def plain(output):
-        return DURATION.sub("TIME", CODE.sub("CODE", output))
+        return DAY.sub("DAY", CODE.sub("CODE", output))
 
     expected = next(each.output for name in names() for each in examples(name, HOSTS) if each.text == text and each.output)
     deadline = time.monotonic() + (PATIENCE if may_lag else 0)
-    while not prints(plain(expected), plain(shown := read_terminal(host, here(text)))):
+    while not prints(plain(expected), plain(shown := read_terminal(host, typed or here(text)))):
         assert time.monotonic() < deadline, f"{text}{shown}\nis not\n{expected}"
     return shown
 
@@ -274,16 +277,20 @@ def test_the_guides_show_what_the_commands_print(labs):
     lab = labs.boot("web1", "web2", "web3")
     web1, web2, web3 = lab.hosts
     lab.each(install)
-    status, members, problems = section("dlock-operations", "LOOK AT THE CLUSTER")
+    (status,) = section("dlock-operations", "LOOK AT THE CLUSTER")
+    (problems,) = section("dlock-troubleshooting", "BEGIN HERE")
+    add_job, list_jobs = section("dlock-jobs", "ADD A JOB")
     add_service, list_services = section("dlock-services", "SET UP A SERVICE")
     drain, _ = section("dlock-services", "MOVE IT AWAY")
     (recover,) = section("dlock-operations", "A majority is lost")
 
     join = compare_output(web1, first_steps()[2]).splitlines()[-1]
     for host in (web2, web3):
-        type_in(host, join)
+        compare_output(host, first_steps()[3], typed=join)
     wait_for_voters(web1, AT[LEADER], 3)
     compare_output(web1, status, may_lag=True)
+    for heading in ("MONITOR", "Compare keys"):
+        compare_output(web1, *section("dlock-operations", heading))
 
     for host in lab.hosts:
         host.write("/etc/systemd/system/redis-server.service", "[Service]\nExecStart=sleep infinity\n")
@@ -291,12 +298,24 @@ def test_the_guides_show_what_the_commands_print(labs):
     compare_output(web1, list_services, may_lag=True)
     compare_output(web1, drain)
 
-    web2.run("dlockctl job add backup '30 2 * * *' -- 'exit 3'")
+    for host in lab.hosts:
+        host.write("/usr/local/sbin/backup.sh", "#!/bin/sh\n", 0o755)
+    compare_output(web1, add_job)
+    for host in (web2, web3):
+        type_in(host, add_job)
+    compare_output(web2, section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB")[0])
+    compare_output(web1, list_jobs, may_lag=True)
+
+    program, test_alarm = section("dlock-alarms", "YOUR OWN PROGRAM")
+    web1.write("/etc/dlock/alarm.d/syslog", program)
+    compare_output(web1, test_alarm)
+    compare_output(web1, *section("dlock-jobs", "ALL JOBS IN ONE FILE"))
+
+    web2.write("/usr/local/sbin/backup.sh", "#!/bin/sh\nexit 3\n", 0o755)
     assert not web2.ok("dlockctl job run backup")
     compare_output(web1, problems, may_lag=True)
 
     lose(web3, FOLLOWER_2)
-    compare_output(web1, members, may_lag=True)
     lose(web1, LEADER)
     wait_until(lambda: not web2.ok("dlockctl status --check"), "the majority to be lost")
     compare_output(web2, recover)
