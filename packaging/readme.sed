@@ -13,7 +13,7 @@ s/^From here on, be root .* Then start/As root, start/
 /^    cd build/d
 s/ Copy the packages from .*/ Install the packages on each./
 /^!\[/d
-s/^Each row names .*/Each command needs the packages in parentheses./
+s/^The last column names .*/Each command needs the packages in parentheses./
 # A table would break its commands into several lines.
 /^| for |/,/^|-/d
 s/^| \([A-Za-z]*\) | `\([^`]*\)` | \(.*\) | \(.*\) |$/**\u\1** (\4): \3.\n\n    \2\n/

@@ -5,10 +5,10 @@ import sys
 import layer
 from dlock import AT, NODES, ROOT, debs, install, wait_for_voters
 from lab import wait_until
-from test_guides import CODE, first_steps, here
+from test_guides import CODE, DAY, first_steps, here
 
 sys.path.append(str(ROOT / "tests"))
-from guides import prints, readme
+from guides import prints, readme, text_of
 
 TEXT = (ROOT / "README.md").read_text(encoding="utf-8")
 ONE_HOST, THREE_HOSTS = readme("One host with systemd"), readme("Three hosts")
@@ -78,11 +78,17 @@ def follow_table(host):
     assert "not enabled" not in said.pop("jobs") + said.pop("services")
     assert host.is_active("app.service", "dlock-job-backup.timer") and host.ok("dlockctl check app")
     assert said.pop("problems") == "No problems.\n"
-    assert host.out(["python3", "-c", WITH_REDIS]) == "True"
-    assert set(said) == {"alarms", "Redis", "monitoring"}, f"nobody looks at {said}"
+    assert set(said) == {"alarms", "monitoring"}, f"nobody looks at {said}"
     wait_until(lambda: host.ok("grep 'Test of the alarm on web1' /var/mail/alice"), "the mail")
     for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"app"')):
         assert words in host.out(f"wget -qO- http://127.0.0.1:7480/{path}")
+
+
+def follow_redis(host):
+    """The README leaves these commands to dlock-redis(8)."""
+    quick_start = re.search(r"```sh\n(.*?)```", text_of("dlock-redis"), re.S)[1]
+    type_in(host, f"set -e; cd build/deb\n{quick_start}")
+    assert host.out(["python3", "-c", WITH_REDIS]) == "True"
 
 
 def count_runs(lab):
@@ -109,7 +115,9 @@ def follow_three_hosts(lab):
     lab.each(lambda host: host.run("systemctl start dlock-job-backup"))
     assert count_runs(lab) == before + 1
     ((command, table),) = PROMPT.findall(THREE_HOSTS[2])
-    wait_until_it_reads(first, command, table.replace("12 ms", "...").replace("tomorrow", "..."))
+    if first.out("hostname") != first.name:  # long names are only counted
+        table = table.replace("web1,web2,web3", "3 hosts")
+    wait_until(lambda: prints(DAY.sub("...", table), type_in(first, f"stty cols 200; {command}")), f"{command} to print\n{table}")
 
 
 def lock_as_alice(host):
@@ -142,6 +150,7 @@ def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
         lock_as_alice(first)
         follow_table(first)
         follow_table(first)
+        follow_redis(first)
         follow_three_hosts(lab)
 
         # All that knew the trial goes on in the new cluster.
@@ -149,6 +158,7 @@ def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
         type_in(first, "dlockctl job add --user alice her-job '0 3 * * *' -- true && dlockctl job run her-job")
         wait_until(lambda: first.ok("dlockctl check app") and first.is_active("app.service"), "the service")
         follow_table(first)
+        follow_redis(first)
         lab.each(lambda host: host.run("dlockctl status --check", user="alice"))
         lab.each(lambda host: type_in(host, PURGE))
         assert not first.ok("test -e /etc/dlock || test -e /var/lib/dlock")

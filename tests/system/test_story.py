@@ -117,8 +117,7 @@ def follow_readme(story):
     for host in others:
         type_in(host, f"cd /root; {INSTALL_ON_OTHERS}")
     readme.follow_three_hosts(story.lab)
-    assert "Repeat it in each new cluster" in readme.TEXT
-    type_in(first, readme.TABLE["Redis"])
+    readme.follow_redis(first)
 
     story.checks["three hosts vote"] = lambda: all(
         [status.get("voters") for status in rows(host, "status")] == [3] for host in story.hosts)

@@ -68,7 +68,7 @@ def test_it_prints_what_the_readme_shows_also_into_a_pipe():
     *outputs, jobs = re.findall(r"^    \$ .*\n((?:    [^$].*\n)+)", readme, re.M)
     with story_on_a_terminal() as told:
         assert len(outputs) == 5 and "\r" not in told and "\033" not in told, told
-        for output in (*outputs, jobs.splitlines()[0]):
+        for output in (*outputs, jobs.partition("HOSTS")[0]):  # its table lacks that column
             assert f" {shape(output)} " in shape(told), f"{output}\nis not in\n{told}"
 
 

@@ -49,8 +49,8 @@ def test_examples_have_no_wildcards_and_hide_no_failures():
             assert not re.search(r"\.\.\.|\|\| *(true|:|echo)(\s|$)", block), f"{path.name}:\n{block}"
 
 
-def test_the_index_lists_each_page():
-    listed = {target for _, target in LINK.findall(prose(MAN / "README.md"))}
+def test_the_readme_lists_each_page():
+    listed = {target.removeprefix("packaging/man/") for _, target in LINK.findall(prose(ROOT / "README.md"))}
     pages = {path.name for path in MAN.glob("*.[1-8]*") if not path.read_text(encoding="utf-8").startswith(".so ")}
     assert pages <= listed, pages - listed
 
