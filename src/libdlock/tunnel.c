@@ -81,6 +81,7 @@ static void compose_command(const struct destination *to, bool may_share, const 
                                                "-oRemoteCommand=none",
                                                "-oSessionType=default",
                                                "-oStdinNull=no" };
+        const char *const ending[] = { "--", to->address.host, "dlockctl", "relay", NULL };
 
         *words++ = "/usr/bin/env";
         *words++ = "SSH_ASKPASS_REQUIRE=never";
@@ -88,11 +89,15 @@ static void compose_command(const struct destination *to, bool may_share, const 
         words = mempcpy(words, options, sizeof(options));
         if (!may_share)
                 *words++ = "-oControlPath=none";
-        if (*to->user)
-                words = mempcpy(words, (const char *[]){ "-l", to->user }, 2 * sizeof(*words));
-        if (to->port)
-                words = mempcpy(words, (const char *[]){ "-p", to->port }, 2 * sizeof(*words));
-        (void)memcpy(words, (const char *[]){ "--", to->address.host, "dlockctl", "relay", NULL }, 5 * sizeof(*words));
+        if (*to->user) {
+                *words++ = "-l";
+                *words++ = to->user;
+        }
+        if (to->port) {
+                *words++ = "-p";
+                *words++ = to->port;
+        }
+        (void)memcpy(words, ending, sizeof(ending));
 }
 
 /* --- the child processes, which end with the connection or the program (Y2) ---
