@@ -56,9 +56,9 @@ static uint64_t find_end_us(const struct systemd *systemd, uint64_t now_us)
 }
 
 /* Creates the message for a call, and first connects to the bus if necessary. The caller appends the arguments, and
- * sends the message with end_call. If unit is NULL, the call goes to systemd's manager object. Returns the sticky error
- * if there is one. */
-static int begin_call(struct systemd *systemd, const char *unit, const char *method, sd_bus_message **ret_call)
+ * sends the message with send_call. If unit is NULL, the call goes to systemd's manager object. Returns the sticky
+ * error if there is one. */
+static int new_call(struct systemd *systemd, const char *unit, const char *method, sd_bus_message **ret_call)
 {
         _cleanup_free_ char *path = NULL;
         int r = systemd->error;
@@ -116,8 +116,8 @@ static int call_and_work(struct systemd *systemd, sd_bus_message *call, uint64_t
         return r;
 }
 
-/* Sends a message from begin_call, and waits for the reply. ret_reply may be NULL. */
-static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
+/* Sends a message from new_call, and waits for the reply. ret_reply may be NULL. */
+static int send_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
 {
         uint64_t now_us = bus_now_us(), end_us = find_end_us(systemd, now_us);
 
@@ -202,7 +202,7 @@ static int subscribe(struct systemd *systemd, const char *name)
         _cleanup_message_ sd_bus_message *call = NULL;
         _cleanup_free_ char *path = NULL;
         struct followed_unit *unit;
-        int r = begin_call(systemd, NULL, "Subscribe", &call);
+        int r = new_call(systemd, NULL, "Subscribe", &call);
 
         if (r >= 0)
                 r = libsystemd.sd_bus_path_encode(ROOT "/unit", name, &path);
@@ -216,7 +216,7 @@ static int subscribe(struct systemd *systemd, const char *name)
         systemd->followed = unit;
         r = libsystemd.sd_bus_match_signal_async(systemd->bus, NULL, BUS_SYSTEMD, path, NULL, "PropertiesChanged",
                                                  take_changes, NULL, unit);
-        return r >= 0 && end_call(systemd, call, NULL) == -ETIMEDOUT ? -ETIMEDOUT : r;
+        return r >= 0 && send_call(systemd, call, NULL) == -ETIMEDOUT ? -ETIMEDOUT : r;
 }
 
 struct unit_end systemd_follow(struct systemd *systemd, const char *unit)
@@ -311,14 +311,14 @@ char *systemd_get(struct systemd *systemd, const char *unit, const char *propert
         char *text = NULL, interface[64] = BUS_SYSTEMD ".Unit";
         size_t size;
         FILE *file = open_memstream(&text, &size);
-        int r = file ? begin_call(systemd, unit, "Get", &call) : -ENOMEM;
+        int r = file ? new_call(systemd, unit, "Get", &call) : -ENOMEM;
 
         if (dot)
                 (void)snprintf(interface, sizeof(interface), BUS_SYSTEMD ".%.*s", (int)(dot - property), property);
         if (r >= 0)
                 r = libsystemd.sd_bus_message_append(call, "ss", interface, dot ? dot + 1 : property);
         if (r >= 0)
-                r = end_call(systemd, call, &reply);
+                r = send_call(systemd, call, &reply);
         if (r >= 0)
                 r = libsystemd.sd_bus_message_peek_type(reply, NULL, &type);
         if (r >= 0)
@@ -353,7 +353,7 @@ static int read_unit(sd_bus_message *reply, struct unit *unit, const char **ret_
 void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count)
 {
         _cleanup_message_ sd_bus_message *call = NULL, *reply = NULL;
-        int r = begin_call(systemd, NULL, "ListUnitsByNames", &call);
+        int r = new_call(systemd, NULL, "ListUnitsByNames", &call);
 
         /* Handle the queued signals here too. On a host where the service does not run, nothing else reads them, so
          * they would pile up. */
@@ -365,7 +365,7 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
         if (r >= 0)
                 r = libsystemd.sd_bus_message_close_container(call);
         if (r >= 0)
-                r = end_call(systemd, call, &reply);
+                r = send_call(systemd, call, &reply);
         if (r >= 0)
                 r = libsystemd.sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
         for (size_t i = 0; r >= 0 && i < count; i++)
@@ -377,7 +377,7 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct unit **ret_units)
 {
         _cleanup_message_ sd_bus_message *call = NULL, *reply = NULL;
-        int r = begin_call(systemd, NULL, "ListUnitsByPatterns", &call);
+        int r = new_call(systemd, NULL, "ListUnitsByPatterns", &call);
         struct unit *units = NULL, unit;
         size_t count = 0, capacity = 0;
         const char *name;
@@ -385,7 +385,7 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
         if (r >= 0)
                 r = libsystemd.sd_bus_message_append(call, "asas", 2, "loaded", "bad-setting", 1, pattern);
         if (r >= 0)
-                r = end_call(systemd, call, &reply);
+                r = send_call(systemd, call, &reply);
         if (r >= 0)
                 r = libsystemd.sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
         while (r >= 0 && read_unit(reply, &unit, &name) == 0) {
@@ -409,13 +409,13 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
 static void call_manager(struct systemd *systemd, const char *method, const char *unit, const char *mode, uint32_t job)
 {
         _cleanup_message_ sd_bus_message *call = NULL;
-        int r = begin_call(systemd, NULL, method, &call);
+        int r = new_call(systemd, NULL, method, &call);
 
         if (r >= 0 && unit)
                 r = libsystemd.sd_bus_message_append(call, mode ? "ss" : "s", unit, mode);
         else if (r >= 0)
                 r = libsystemd.sd_bus_message_append(call, "u", job);
-        if (r >= 0 && end_call(systemd, call, NULL) == -ETIMEDOUT)
+        if (r >= 0 && send_call(systemd, call, NULL) == -ETIMEDOUT)
                 r = -ETIMEDOUT;
         if (r < 0)
                 systemd->error = r;

@@ -39,6 +39,6 @@ void hold_unit_doubt(char unit[HOLD_UNIT_BYTES])
         size_t size = strnlen(unit, LIMIT_UNIT_BYTES - 1);
 
         while ((unit[size] & 0xc0) == 0x80)
-                size--; /* no half letter remains */
+                size--; /* do not cut a UTF-8 character in two */
         (void)strcpy(unit + size, "?");
 }

@@ -26,6 +26,7 @@ struct mark mark_parse(const char *text)
                 mark.kind = MARK_KIND_DOWN;
         else if (strstr(text, endings[MARK_KIND_PART]))
                 mark.kind = MARK_KIND_PART;
+        /* The reason ends before the first line break, or before any other byte that is no clean text. */
         while (size > 0 && !name_is_clean_utf8(text, size))
                 size--;
         memcpy(mark.reason, text, size);

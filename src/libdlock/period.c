@@ -10,11 +10,11 @@
 
 #include "libdlock/internal.h"
 
-#define KINDS (DLOCK_RUN_EVERY | DLOCK_RUN_UNTIL_SUCCESS | DLOCK_RUN_ONCE_FOR)
+#define RUN_KIND_FLAGS (DLOCK_RUN_EVERY | DLOCK_RUN_UNTIL_SUCCESS | DLOCK_RUN_ONCE_FOR)
 
 /* Translates the DLOCK_RUN_ flags of a begin into the RUN_ flags of the protocol. DLOCK_RUN_ONCE_FOR implies
  * RUN_UNTIL_SUCCESS. */
-static uint16_t kind_of(uint64_t bits)
+static uint16_t decode_run_kind(uint64_t bits)
 {
         return (uint16_t)((bits & DLOCK_RUN_EVERY ? RUN_EVERY : 0) |
                           (bits & DLOCK_RUN_UNTIL_SUCCESS ? RUN_UNTIL_SUCCESS : 0) |
@@ -23,7 +23,7 @@ static uint16_t kind_of(uint64_t bits)
 
 /* In a release, period_ms says how the run has ended. This function decodes it. An unknown value is no error and gives
  * 0, because older programs may leave any period in that field. */
-static uint16_t end_of(const struct dlock_request *asked)
+static uint16_t decode_run_end(const struct dlock_request *asked)
 {
         int details = (asked->signaled ? RUN_SIGNALED : 0) | (asked->killed_processes ? RUN_KILLED_PROCESSES : 0);
         uint64_t value = asked->period_ms;
@@ -40,10 +40,10 @@ static uint16_t end_of(const struct dlock_request *asked)
 int request_set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         bool begins = asked->operation == DLOCK_OP_BEGIN;
-        uint64_t period_ms = asked->period_ms & ~(begins ? KINDS : DLOCK_PERIOD_AT_BEGIN);
+        uint64_t period_ms = asked->period_ms & ~(begins ? RUN_KIND_FLAGS : DLOCK_PERIOD_AT_BEGIN);
 
         if (asked->operation == DLOCK_OP_RELEASE)
-                request->run = end_of(asked);
+                request->run = decode_run_end(asked);
         /* A begin must have a period, and a preempt may have one. No other operation has a period. */
         if (!begins && (asked->operation != DLOCK_OP_PREEMPT || asked->period_ms == 0))
                 return 0;
@@ -52,7 +52,7 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
         /* A preempt sends its flag as a part of period_ms. A begin sends its flags in the field "run". */
         request->period_ms = begins ? period_ms : asked->period_ms;
         if (begins)
-                request->run = kind_of(asked->period_ms) | (asked->unrecorded ? RUN_UNRECORDED : 0);
+                request->run = decode_run_kind(asked->period_ms) | (asked->unrecorded ? RUN_UNRECORDED : 0);
         return 0;
 }
 

@@ -35,7 +35,7 @@ int search_program_in(const char *directories, const char *file, char ret_path[P
         /* Without a PATH it is as in execvp(3). */
         for (const char *directory = directories ? directories : "/bin:/usr/bin"; *file; directory = end + 1) {
                 end = strchrnul(directory, ':');
-                /* An empty one is this directory. */
+                /* An empty entry stands for the working directory. */
                 if (snprintf(ret_path, PATH_MAX, "%.*s%s%s", (int)(end - directory), directory,
                              end > directory ? "/" : "", file) < PATH_MAX) {
                         int r = check_executable(ret_path, true);

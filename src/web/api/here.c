@@ -21,7 +21,7 @@ struct question {
         char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
 };
 
-/* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */
+/* No reason means "here". Other hosts may read this answer, so it does not name the holder. */
 static void send_answer(struct question *question, const char *reason)
 {
         server_json(question->request, reason ? 503 : 200,
@@ -74,7 +74,7 @@ static void query_lock(struct question *question, const char *lock, cluster_hand
         }
 }
 
-/* The service my-app has the lock my/app. If that is free, the name may be the name of a lock. */
+/* NAME is first taken for a service, so "my-app" asks for the lock my/app. If that is free, NAME itself is tried. */
 static void on_holders(const struct dlock_answer *answer, void *context)
 {
         struct question *question = context;
