@@ -20,7 +20,7 @@ from dlock import ROOT, debs, wait_for_voters
 from lab import wait_until
 from services import REDIS_PACKAGES, UNITS
 from shared_disk import is_in_use, shared_disk
-from test_guides import edit, here
+from test_guides import compare_output, edit, here
 from test_reboot import come_back
 
 sys.path.append(str(ROOT / "tests"))
@@ -186,7 +186,7 @@ def follow_alarms(story):
     first.write("/etc/nginx/sites-enabled/chat", "server { listen 127.0.0.1:8065; access_log /run/chat.log; return 200; }")
     type_in(first, "systemctl reload nginx; echo http://127.0.0.1:8065/hook >url.txt; echo http://127.0.0.1:8065/ntfy >ntfy-url.txt")
     type_in(first, *section("dlock-alarms", "CHAT AND PHONE"))
-    type_in(first, *section("dlock-alarms", "TEST OR REMOVE AN ALARM"))
+    compare_output(first, *section("dlock-alarms", "TEST OR REMOVE AN ALARM"))
     story.checks["the alarm reaches the chat"] = lambda: first.ok(": >/run/chat.log && dlockctl alarm test webhook && grep /hook /run/chat.log")
     program, set_up = section("dlock-alarms", "YOUR OWN PROGRAM")
     write(first, "/etc/dlock/alarm.d/syslog", program)
