@@ -48,7 +48,8 @@ function linkTo(name) {
 /** @type {(row: Api.Row, at: number) => HTMLElement} */
 function lockRow(row, at) {
     const further = [principal(row), mode(row), row.broken && `told to stop, free ${freeIn(row, at)}`].filter(Boolean).join(', ');
-    const standbys = hasOnlyStandbys(row) ? element('span.small', row.waiting === 1 ? 'standby' : 'standbys') : null;
+    const word = row.waiting === 1 ? 'standby' : 'standbys';
+    const standbys = hasOnlyStandbys(row) ? element('span.small', word) : null;
     return keyed(`${row.token} ${row.lock}`, element('tr',
         rowTitle(linkTo(row.lock), row.note ? element('span.small.short', foreign(row.note)) : null),
         element('td', element('span.who', foreign(who(row))), further && element('span.small', further)),
@@ -88,8 +89,8 @@ function showLocks() {
     if (!locks)
         return;
     const isEmpty = !locks.rows.length && !locks.search && !locks.skipped && !locks.internal && isFirst;
-    const isWhole = isFirst && !locks.next && !locks.search;
-    show(by('held'), locks.rows.length ? `${count(locks.rows.length)} ${isWhole ? 'held' : 'shown'}` : '');
+    const verb = isFirst && !locks.next && !locks.search ? 'held' : 'shown';
+    show(by('held'), locks.rows.length ? `${count(locks.rows.length)} ${verb}` : '');
     show(by('locks-table').tBodies[0], ...locks.rows.map((row) => lockRow(row, locks.at)));
     show(by('locks-hint'), ...isEmpty ? firstLock() : []);
     by('locks-table').hidden = !locks.rows.length;
