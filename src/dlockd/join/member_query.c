@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/path.h"
 #include "config/reader.h"
 #include "config/settings.h"
 #include "dlockd/daemon.h"
@@ -46,10 +47,7 @@ struct node {
 
 static bool has_file(const char *directory, const char *name)
 {
-        char path[CONFIG_PATH_BYTES + 16];
-
-        (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
-        return access(path, F_OK) == 0;
+        return access(PATH_IN(directory, name), F_OK) == 0;
 }
 
 /* Reads the node's settings. Invalid settings are an error only if the node has a database, because they do not matter
@@ -66,10 +64,9 @@ static int read_settings(const struct join *join, unsigned number, struct config
 /* Reads the node's key and database. The process first switches from root to the user who owns the directory, because
  * SQLite creates files there, and those must not belong to root. If that owner is root, the process switches to the
  * user "dlock" at the end, so that it does not use the network as root. */
-static int read_files(struct node *node)
+static int drop_root_and_read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
-        char path[CONFIG_PATH_BYTES + 16];
         struct neighbour found;
         enum neighbour_kind kind;
         struct stat status;
@@ -79,8 +76,7 @@ static int read_files(struct node *node)
                 return EXIT_SUCCESS;
         if (join_become_owner(node->config.directory, &status) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
-        (void)snprintf(path, sizeof(path), "%s/node.key", node->config.directory);
-        if (tls_key_load(path, &node->key) < 0)
+        if (tls_key_load(PATH_IN(node->config.directory, "node.key"), &node->key) < 0)
                 node->key = NULL;
         kind = neighbour_look(&node->config, &found);
         if (kind == NEIGHBOUR_MEMBER)
@@ -132,7 +128,7 @@ static bool is_named_by_code(const struct node *node)
 /* Returns true if a node at this address proves that it has the same key as this node. That other node is then the
  * original, and this host is a clone of its host. Usually nobody answers there. That is no error, so stderr is silenced
  * during the attempt. */
-static bool has_original(const struct node *node, const struct address *address)
+static bool ask_for_original(const struct node *node, const struct address *address)
 {
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
         struct with_code_answer answer = { .address = "" };
@@ -162,7 +158,7 @@ static bool is_copy(const struct node *node)
 
         if ((node->runs && node->config.has_advertise) || !address_parse(node->answer.reply.address, 0, &address))
                 address = node->config.peers;
-        return listen_lacks_address(&address) && has_original(node, &address);
+        return listen_lacks_address(&address) && ask_for_original(node, &address);
 }
 
 /* Returns true if a join was interrupted before it wrote the settings. The sign is that the node has joined a cluster
@@ -188,15 +184,15 @@ static bool lacks_settings(const struct node *node)
  * For "moved", this function also sets node->peers to the new address. */
 static const char *judge_member(struct node *node)
 {
-        /* is_whole: the node is stopped, and has both the key and the database that the cluster knows for this member.
+        /* is_intact: the node is stopped, and has both the key and the database that the cluster knows for this member.
          * The database of a running node cannot be read. */
-        bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
+        bool is_intact = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
 
         if (is_copy(node))
                 return "copy";
-        if (node->has_used_code && is_whole)
+        if (node->has_used_code && is_intact)
                 return "joined";
-        if (is_named_by_code(node) || (!is_whole && !node->runs))
+        if (is_named_by_code(node) || (!is_intact && !node->runs))
                 return "replaced";
         if (node->runs || (!listen_lacks_address(&node->peers) && !lacks_settings(node)))
                 return "member";
@@ -254,7 +250,7 @@ int member_query_run(const struct join *join, unsigned number)
         if (r == EXIT_SUCCESS)
                 r = read_settings(join, number, &node.config);
         if (r == EXIT_SUCCESS)
-                r = read_files(&node);
+                r = drop_root_and_read_files(&node);
         if (r == EXIT_SUCCESS && node.key)
                 r = query_cluster(join, &node);
         if (r == EXIT_SUCCESS)

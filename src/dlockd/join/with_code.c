@@ -26,9 +26,8 @@
 /* If attempts keep failing, the reason is printed only after this time. So a short delay prints nothing. */
 #define QUIET_MS 1000
 
-/* The state of one call of with_code_join, through all its connections and retries. So an "attempt" in this file is the
- * whole join, while in joining.h it is a single connection. */
-struct attempt {
+/* The state of one call of with_code_join, through all its connections and retries. */
+struct exchange {
         const struct with_code *options;
         struct with_code_answer *answer;
         struct loop *loop;
@@ -37,18 +36,18 @@ struct attempt {
         struct joining joining;
         struct node_message request;
         uint64_t begin;
-        bool met;                    /* a node has answered */
-        char waits_for[ERROR_BYTES]; /* the last reason that was printed */
+        bool has_answer; /* a node has answered */
+        char printed_reason[ERROR_BYTES];
         enum with_code_outcome outcome;
 };
 
-static void end_attempt(struct attempt *attempt, enum with_code_outcome outcome)
+static void end_exchange(struct exchange *exchange, enum with_code_outcome outcome)
 {
-        attempt->outcome = outcome;
-        loop_exit(attempt->loop, 0);
+        exchange->outcome = outcome;
+        loop_exit(exchange->loop, 0);
 }
 
-#define fail(attempt, ...) (warnx(__VA_ARGS__), end_attempt(attempt, WITH_CODE_FAILED))
+#define fail(exchange, ...) (warnx(__VA_ARGS__), end_exchange(exchange, WITH_CODE_FAILED))
 
 /* --- one node after the other --- */
 
@@ -57,19 +56,19 @@ static void end_attempt(struct attempt *attempt, enum with_code_outcome outcome)
  * member's public key. */
 static bool choose_code_node(void *context)
 {
-        struct attempt *attempt = context;
+        struct exchange *exchange = context;
 
-        (void)address_format(&attempt->options->address, attempt->joining.at);
-        attempt->joining.pin.size = INVITE_KEY_BYTES;
-        memcpy(attempt->joining.pin.bytes, attempt->options->code.key, INVITE_KEY_BYTES);
+        (void)address_format(&exchange->options->address, exchange->joining.at);
+        exchange->joining.pin.size = INVITE_KEY_BYTES;
+        memcpy(exchange->joining.pin.bytes, exchange->options->code.key, INVITE_KEY_BYTES);
         return true;
 }
 
-static struct address dialled_address(const struct attempt *attempt)
+static struct address dialled_address(const struct exchange *exchange)
 {
-        struct address address = attempt->options->address;
+        struct address address = exchange->options->address;
 
-        (void)address_parse(attempt->joining.at, 0, &address);
+        (void)address_parse(exchange->joining.at, 0, &address);
         return address;
 }
 
@@ -84,13 +83,13 @@ static bool is_silence(int error, const char *reason)
  * code, if only a person can remove the cause, or if the time is up. Otherwise joining.c tries again. */
 static void on_failed(void *context, const char *reason, bool is_permanent)
 {
-        struct attempt *attempt = context;
-        uint64_t spent_ms = attempt->joining.now - attempt->begin;
-        uint64_t patience_ms = attempt->met ? PATIENCE_MS : SILENCE_MS;
-        const struct address at = dialled_address(attempt);
-        char text[sizeof(attempt->waits_for)];
+        struct exchange *exchange = context;
+        uint64_t spent_ms = exchange->joining.now - exchange->begin;
+        uint64_t patience_ms = exchange->has_answer ? PATIENCE_MS : SILENCE_MS;
+        const struct address at = dialled_address(exchange);
+        char text[sizeof(exchange->printed_reason)];
 
-        if (is_silence(peer_hub_join_error(attempt->hub), reason))
+        if (is_silence(peer_hub_join_error(exchange->hub), reason))
                 (void)snprintf(text, sizeof(text),
                                "%s does not answer on port %u; "
                                "check that its node runs and its firewall allows the port",
@@ -100,49 +99,49 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
         /* A wrong key ends the join at once only if the first member has it, and not if the leader has it. The size of
          * the pin tells which of the two was dialled. The pin of the first member comes from the code, and has only
          * INVITE_KEY_BYTES. The pin of the leader is a whole hash. */
-        if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
-                fail(attempt,
+        if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && exchange->joining.pin.size == INVITE_KEY_BYTES) {
+                fail(exchange,
                      "%s is not the node that made this code; "
                      "use the address that \"dlockctl invite\" printed",
                      at.host);
         } else if (is_permanent || spent_ms >= patience_ms) {
-                fail(attempt, "%s", is_permanent ? reason : text);
-        } else if (spent_ms >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
+                fail(exchange, "%s", is_permanent ? reason : text);
+        } else if (spent_ms >= QUIET_MS && strcmp(text, exchange->printed_reason) != 0) {
                 warnx("%s; trying again for up to %d s", text, (int)(patience_ms / 1000));
-                memcpy(attempt->waits_for, text, sizeof(text));
+                memcpy(exchange->printed_reason, text, sizeof(text));
         }
 }
 
 static void on_timer(void *context, _unused_ uint32_t events)
 {
-        struct attempt *attempt = context;
+        struct exchange *exchange = context;
         uint64_t now = clock_monotonic_ms();
 
-        peer_hub_tick(attempt->hub, now);
-        joining_tick(&attempt->joining, attempt->hub, now);
-        peer_hub_flush(attempt->hub);
-        loop_timer_set(attempt->timer, now + TICK_MS);
+        peer_hub_tick(exchange->hub, now);
+        joining_tick(&exchange->joining, exchange->hub, now);
+        peer_hub_flush(exchange->hub);
+        loop_timer_set(exchange->timer, now + TICK_MS);
 }
 
 /* --- what comes back --- */
 
 /* Chooses the address on which the new node will listen: the local address of the connection to the member. If the
  * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit.
- * With only_asks, the address stays empty too, because no node joins. Returns false, and ends the attempt, if the
+ * With only_asks, the address stays empty too, because no node joins. Returns false, and ends the exchange, if the
  * address is in use. */
-static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
+static bool choose_address(struct exchange *exchange, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
-        struct with_code_answer *answer = attempt->answer;
+        struct with_code_answer *answer = exchange->answer;
 
         answer->address[0] = 0;
         (void)snprintf(answer->local_host, sizeof(answer->local_host), "%s", local_host);
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
-        if (attempt->options->only_asks || proof->is_local || address_is_local(&address))
+        if (exchange->options->only_asks || proof->is_local || address_is_local(&address))
                 return true;
-        if (neighbour_is_there(attempt->options->join->config_directory, &address, &answer->neighbour,
+        if (neighbour_is_there(exchange->options->join->config_directory, &address, &answer->neighbour,
                                answer->problem)) {
-                end_attempt(attempt, WITH_CODE_NO_ADDRESS);
+                end_exchange(exchange, WITH_CODE_NO_ADDRESS);
                 return false;
         }
         (void)address_format(&address, answer->address);
@@ -172,21 +171,21 @@ static uint64_t hash_host(const char *local_host)
 static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
                        const struct link_proof *proof)
 {
-        struct attempt *attempt = context;
-        const struct with_code *options = attempt->options;
-        struct node_message *request = &attempt->request;
+        struct exchange *exchange = context;
+        const struct with_code *options = exchange->options;
+        struct node_message *request = &exchange->request;
 
-        attempt->met = true;
+        exchange->has_answer = true;
         if (welcome->level < LEVEL_KEYS) {
-                fail(attempt, "%s runs an older dlock, which has no invites; upgrade it",
-                     dialled_address(attempt).host);
+                fail(exchange, "%s runs an older dlock, which has no invites; upgrade it",
+                     dialled_address(exchange).host);
                 return;
         }
-        if (!joining_is_up(&attempt->joining, welcome) || !choose_address(attempt, local_host, proof))
+        if (!joining_is_up(&exchange->joining, welcome) || !choose_address(exchange, local_host, proof))
                 return;
-        memcpy(attempt->answer->member, welcome->name, sizeof(welcome->name));
+        memcpy(exchange->answer->member, welcome->name, sizeof(welcome->name));
         *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(options->key) };
-        request->incarnation = attempt->answer->incarnation;
+        request->incarnation = exchange->answer->incarnation;
         memcpy(request->secret, options->code.secret, sizeof(request->secret));
         if (!options->only_asks)
                 neighbour_followers(options->join, welcome->cluster, request->followers);
@@ -204,8 +203,8 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                         tls_vouch(options->former, welcome->cluster, 0, &request->key, &request->voucher);
         }
         (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES,
-                       attempt->answer->address);
-        joining_ask(attempt->hub, request);
+                       exchange->answer->address);
+        joining_ask(exchange->hub, request);
 }
 
 /* The member has redirected this node to the leader. joining_read has already chosen the leader's address for the next
@@ -216,15 +215,15 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
  *
  * Second, the leader must be reachable. If it listens only on the loopback address of another host, the join fails. A
  * non-empty answer->address shows that the member is on another host (choose_address). */
-static void check_leader(struct attempt *attempt, const struct address *member)
+static void check_leader(struct exchange *exchange, const struct address *member)
 {
-        struct address leader = dialled_address(attempt);
+        struct address leader = dialled_address(exchange);
 
-        if (attempt->joining.pin.size == 0) {
-                attempt->joining.is_chosen = false;
-                joining_fail(&attempt->joining, "the key of the leader is not known yet", false);
-        } else if (address_is_local(&leader) && attempt->answer->address[0]) {
-                fail(attempt,
+        if (exchange->joining.pin.size == 0) {
+                exchange->joining.is_chosen = false;
+                joining_fail(&exchange->joining, "the key of the leader is not known yet", false);
+        } else if (address_is_local(&leader) && exchange->answer->address[0]) {
+                fail(exchange,
                      "the leader listens on %s only; "
                      "set \"peers = %s\" in its leader.ini and restart its sockets",
                      leader.host, member->host);
@@ -233,77 +232,77 @@ static void check_leader(struct attempt *attempt, const struct address *member)
 
 /* Copies the reply into the caller's answer. The configuration needs a copy of its own, because it points into the
  * received message. */
-static void take_answer(struct attempt *attempt, const struct node_message *reply)
+static void take_answer(struct exchange *exchange, const struct node_message *reply)
 {
-        struct with_code_answer *answer = attempt->answer;
+        struct with_code_answer *answer = exchange->answer;
 
         bytes_clear(&answer->members);
         bytes_put(&answer->members, reply->configuration, reply->configuration_size);
         answer->reply = *reply;
         answer->reply.configuration = NULL;
-        memcpy(answer->join, attempt->joining.at, sizeof(answer->join));
+        memcpy(answer->join, exchange->joining.at, sizeof(answer->join));
 }
 
 /* Handles the leader's offer (with_code.h). If the callback accepts() agrees, the request is sent again, this time to
  * be admitted. */
-static void take_offer(struct attempt *attempt)
+static void take_offer(struct exchange *exchange)
 {
-        struct node_message *request = &attempt->request;
+        struct node_message *request = &exchange->request;
 
         /* If the offer has another name than this host has asked for, stop asking for that name. */
-        if (strcmp(request->name, attempt->answer->reply.name) != 0)
+        if (strcmp(request->name, exchange->answer->reply.name) != 0)
                 request->name[0] = 0;
         if (!request->wants_offer) {
-                joining_fail(&attempt->joining, "it has made an offer that was not asked for", false);
-        } else if (!attempt->options->accepts(attempt->options->join, attempt->answer, request->name)) {
-                end_attempt(attempt, WITH_CODE_FAILED);
+                joining_fail(&exchange->joining, "it has made an offer that was not asked for", false);
+        } else if (!exchange->options->accepts(exchange->options->join, exchange->answer, request->name)) {
+                end_exchange(exchange, WITH_CODE_FAILED);
         } else {
                 request->wants_offer = false;
                 request->wants_name = request->name[0];
-                joining_ask(attempt->hub, request);
+                joining_ask(exchange->hub, request);
         }
 }
 
 static void on_join_message(void *context, const void *data, size_t size)
 {
-        struct attempt *attempt = context;
-        const struct address member = dialled_address(attempt);
+        struct exchange *exchange = context;
+        const struct address member = dialled_address(exchange);
         struct node_message reply;
 
-        if (!joining_read(&attempt->joining, data, size, &reply)) {
+        if (!joining_read(&exchange->joining, data, size, &reply)) {
                 /* joining_read sets is_chosen if the reply is a redirect to the leader. */
-                if (attempt->joining.is_chosen)
-                        check_leader(attempt, &member);
-        } else if (reply.join == JOIN_WELCOME || attempt->options->only_asks) {
-                take_answer(attempt, &reply);
-                end_attempt(attempt, WITH_CODE_DONE);
+                if (exchange->joining.is_chosen)
+                        check_leader(exchange, &member);
+        } else if (reply.join == JOIN_WELCOME || exchange->options->only_asks) {
+                take_answer(exchange, &reply);
+                end_exchange(exchange, WITH_CODE_DONE);
         } else if (reply.join == JOIN_OFFER) {
-                take_answer(attempt, &reply);
-                take_offer(attempt);
-        } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0] && attempt->request.wants_offer) {
+                take_answer(exchange, &reply);
+                take_offer(exchange);
+        } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0] && exchange->request.wants_offer) {
                 /* This host has asked for its old name, but another host has it by now. Ask again for any name. */
-                attempt->request.wants_name = false;
-                attempt->request.name[0] = 0;
-                joining_ask(attempt->hub, &attempt->request);
-        } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
+                exchange->request.wants_name = false;
+                exchange->request.name[0] = 0;
+                joining_ask(exchange->hub, &exchange->request);
+        } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0]) {
                 /* Another node has taken the name after this host accepted the offer. The callback accepts() has
                  * checked this host only for that name, so do not ask for another one. */
-                fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
+                fail(exchange, "a member is called %s already; set another [node] name", exchange->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
-                end_attempt(attempt, WITH_CODE_NEW_KEY);
+                end_exchange(exchange, WITH_CODE_NEW_KEY);
         } else {
-                joining_refused(&attempt->joining, &reply, true);
+                joining_refused(&exchange->joining, &reply, true);
         }
 }
 
 static void on_join_down(void *context, const char *reason)
 {
-        struct attempt *attempt = context;
+        struct exchange *exchange = context;
 
-        joining_is_down(&attempt->joining, reason);
+        joining_is_down(&exchange->joining, reason);
 }
 
-/* --- starting and running an attempt --- */
+/* --- starting and running an exchange --- */
 
 /* Derives the node's incarnation, the id of its database, from its key. A repeated attempt has the same key, so the
  * cluster recognizes it as the same node. */
@@ -317,48 +316,48 @@ static struct id128 incarnation_of(const struct tls_key *key)
         return incarnation;
 }
 
-static int start_attempt(struct attempt *attempt)
+static int start_exchange(struct exchange *exchange)
 {
         const struct peer_handler handler = {
-                .context = attempt, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
+                .context = exchange, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down
         };
         /* The hello is the first message of a connection, and carries the sender's incarnation. A node refuses a hello
          * with its own incarnation.
          *
          * That matters with only_asks, where the question is about an existing node. The dialled node may be that very
          * node, or the original of which this host is a clone. So the hello gets a random incarnation. */
-        const bool only_asks = attempt->options->only_asks;
-        const struct peer_hello self = { .incarnation = only_asks ? id128_random() : attempt->answer->incarnation,
+        const bool only_asks = exchange->options->only_asks;
+        const struct peer_hello self = { .incarnation = only_asks ? id128_random() : exchange->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,
                                          .name = "new-node" };
         struct listen_sockets none = { 0 };
-        int r = loop_new(&attempt->loop);
+        int r = loop_new(&exchange->loop);
 
         if (r >= 0)
-                r = loop_add_timer(attempt->loop, on_timer, attempt, &attempt->timer);
+                r = loop_add_timer(exchange->loop, on_timer, exchange, &exchange->timer);
         if (r >= 0)
-                r = peer_hub_new(attempt->loop, &handler, &self, attempt->options->key, &none, &attempt->hub);
+                r = peer_hub_new(exchange->loop, &handler, &self, exchange->options->key, &none, &exchange->hub);
         return r;
 }
 
 enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer)
 {
-        struct attempt attempt = {
+        struct exchange exchange = {
                 .options = options, .answer = ret_answer, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
         };
         int r;
 
         ret_answer->incarnation = options->incarnation ? *options->incarnation : incarnation_of(options->key);
-        attempt.joining = (struct joining){ .context = &attempt, .choose = choose_code_node, .failed = on_failed };
-        r = start_attempt(&attempt);
+        exchange.joining = (struct joining){ .context = &exchange, .choose = choose_code_node, .failed = on_failed };
+        r = start_exchange(&exchange);
         if (r >= 0) {
-                on_timer(&attempt, 0);
-                r = loop_run(attempt.loop);
+                on_timer(&exchange, 0);
+                r = loop_run(exchange.loop);
         }
         if (r < 0)
                 warnx("cannot join: %s", strerror(-r));
-        (void)peer_hub_free(attempt.hub);
-        (void)loop_source_free(attempt.timer);
-        (void)loop_free(attempt.loop);
-        return attempt.outcome;
+        (void)peer_hub_free(exchange.hub);
+        (void)loop_source_free(exchange.timer);
+        (void)loop_free(exchange.loop);
+        return exchange.outcome;
 }
