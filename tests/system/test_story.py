@@ -283,20 +283,25 @@ def follow_addresses(story):
         for host in story.hosts for holder in story.hosts_that_run("app"))
 
 
+def with_user_of_job(text):
+    """A job of dlock-jobs(7) runs as www-data, so the reader adds that user to the rule, as dlock-remote(7) says."""
+    return text.replace("allow '*' dlock-hold", "allow '*' dlock-hold www-data")
+
+
 def follow_remote(story):
     """Alice on the last host is the machine outside."""
     first, second, last = story.hosts
     on_member, on_client = section("dlock-remote", "SSH")
     key = last.out("ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && cat ~/.ssh/id_ed25519.pub", user="alice")
     for host in (first, second):
-        type_in(host, f"KEY='{key}'\n{on_member}")
+        type_in(host, f"KEY='{key}'\n{with_user_of_job(on_member)}")
     (pipeline,) = section("dlock-remote", "Lock in one job, and unlock in another")
     story.checks["a runner can lock through ssh"] = lambda: last.ok(["sh", "-ec", f"PIPELINE=1\n{on_client}{pipeline}"], user="alice")
 
     server, set_up, on_runner = section("dlock-remote", "HTTPS")
     type_in(first, "cd /etc/nginx; cp shop.crt dlock.crt; cp shop.key dlock.key")
     write(first, "/etc/nginx/conf.d/dlock.conf", server)
-    password = type_in(first, set_up).split()[-1]
+    password = type_in(first, with_user_of_job(set_up)).split()[-1]
     lived_in.open_port(first, re.search(r"listen (\d+)", server)[1])
     last.write("/home/alice/web1.crt", first.read("/etc/nginx/dlock.crt"))
 
