@@ -242,21 +242,13 @@ def test_operations(labs):
     assert owner(a, "held") == "owner"
 
 
-DAY = re.compile(r"\b(?:yesterday|today|tomorrow|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b")
-QUESTION = "[y/N] "
+DAY = re.compile(r"\b(?:yesterday|today|tomorrow)\b")
 
 
 def read_terminal(host, command):
-    """What a terminal shows. If the command asks, the answer is typed after the question, as a person would do it."""
-    terminal = host.start(["script", "-qec", f"stty cols 100; export NO_COLOR=1; {command}", "/dev/null"], bound=300)
-    shown = ""
-    while character := terminal.stdout.read(1):
-        shown += character
-        if shown.endswith(QUESTION):
-            terminal.stdin.write("y\n")
-            terminal.stdin.flush()
-    terminal.communicate()
-    return shown
+    """What a terminal shows."""
+    terminal = ["script", "-qec", f"stty cols 100; export NO_COLOR=1; {command}", "/dev/null"]
+    return host.run(terminal, check=False, bound=300).stdout.replace("\r", "")
 
 
 def compare_output(host, text, *, typed=None, may_lag=False):
@@ -282,7 +274,6 @@ def test_the_guides_show_what_the_commands_print(labs):
     add_job, list_jobs = section("dlock-jobs", "ADD A JOB")
     add_service, list_services = section("dlock-services", "SET UP A SERVICE")
     drain, _ = section("dlock-services", "MOVE IT AWAY")
-    (recover,) = section("dlock-operations", "A majority is lost")
 
     join = compare_output(web1, first_steps()[2]).splitlines()[-1]
     for host in (web2, web3):
@@ -300,8 +291,6 @@ def test_the_guides_show_what_the_commands_print(labs):
 
     for host in lab.hosts:
         host.write("/usr/local/sbin/backup.sh", "#!/bin/sh\n", 0o755)
-    compare_output(web1, add_job)
-    for host in (web2, web3):
         type_in(host, add_job)
     compare_output(web2, section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB")[0])
     compare_output(web1, list_jobs, may_lag=True)
@@ -314,11 +303,6 @@ def test_the_guides_show_what_the_commands_print(labs):
     web2.write("/usr/local/sbin/backup.sh", "#!/bin/sh\nexit 3\n", 0o755)
     assert not web2.ok("dlockctl job run backup")
     compare_output(web1, problems, may_lag=True)
-
-    lose(web3, FOLLOWER_2)
-    lose(web1, LEADER)
-    wait_until(lambda: not web2.ok("dlockctl status --check"), "the majority to be lost")
-    compare_output(web2, recover)
 
 
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):

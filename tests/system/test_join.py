@@ -4,9 +4,8 @@ import re
 
 from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, SOCKETS, ask, install, preempt, wait_for_voters
 from lab import wait_until
-from test_guides import agree, create, edit, here, invite, section, three_hosts_as_printed, type_in
+from test_guides import TRIAL, agree, create, edit, here, invite, section, three_hosts_as_printed, type_in
 
-(TRIAL,) = section("dlock-cluster", "ONE HOST")
 NEW_ADDRESS, RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
 ADD = section("dlock-operations", "ADD A HOST")[0]
 LEAVE, REMOVE = section("dlock-operations", "TAKE A NODE OUT")

@@ -36,8 +36,7 @@ def come_back(host):
 
 
 def turns(host):
-    (show,) = section("dlock-reboot", "DESCRIPTION")[1:]
-    return json.loads(host.run(show.strip().replace("dlockctl", "dlockctl --json --timeout 30s"), check=False).stdout)
+    return json.loads(host.run("dlockctl --json --timeout 30s show reboot", check=False).stdout)
 
 
 def is_free(host):

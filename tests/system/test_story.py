@@ -111,7 +111,6 @@ def follow_readme(story):
     first, *others = story.hosts
     type_in(first, readme.INSTALL)
     readme.follow_one_host(first)
-    type_in(first, *section("dlock-cluster", "ONE HOST"))
     readme.follow_table(first)
     type_in(first, COPY)
     for host in others:
@@ -339,13 +338,13 @@ def follow_reboot(story):
     type_in(first, *section("dlock-reboot", "KEEP THE LOCK FOR ROOT"))
     write(first, "/etc/dlock/reboot.d/disk", *section("dlock-reboot", "WHEN A HOST IS HEALTHY"))
     type_in(first, "chmod +x /etc/dlock/reboot.d/disk; mount -t tmpfs tmpfs /srv")
-    now, show = section("dlock-reboot", "DESCRIPTION")
+    (now,) = section("dlock-reboot", "DESCRIPTION")
     for host in story.hosts:
         lived_in.let_months_pass(host)
         type_in(host, now)
         come_back(host)
         if host is first:
-            wait_until(lambda: "/srv is not a mountpoint" in first.out(show, check=False), "the host to say what it lacks")
+            wait_until(lambda: "/srv is not a mountpoint" in first.out("dlockctl show reboot", check=False), "the host to say what it lacks")
             type_in(first, *section("dlock-reboot", "WHEN A HOST DOES NOT COME BACK"))
             type_in(first, "rm /etc/dlock/reboot.d/disk")
 
