@@ -104,8 +104,8 @@ struct connection {
         TAILQ_HEAD(, waiting) pages;    /* pages that are ready to be written */
         struct fair_item reader, pager; /* its places in table->readers, and in table->pages or table->histories */
         size_t unread_bytes;            /* the memory for its unsent answers */
-        uint64_t sent_ms;               /* sending has been blocked since this time */
-        uint64_t read_ms;               /* when the client last read from a full socket; 0: never */
+        uint64_t blocked_at_ms;         /* sending has been blocked since this time */
+        uint64_t read_at_ms;            /* when the client last read from a full socket; 0: never */
         TAILQ_ENTRY(connection) dirty_link, ungreeted_link, unread_link;
 };
 

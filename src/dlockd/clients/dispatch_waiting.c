@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "dlockd/clients/connection_internal.h"
 
 /* Returns the most rows that the answer to a LIST or HISTORY request may have. Returns 0 for other requests, and if
@@ -174,39 +175,32 @@ void dispatch_forget_waiter(struct connection *connection, uint64_t id)
 void dispatch_gone(const struct connection *connection)
 {
         const struct waiting *waiting;
-        struct lock_request *pending;
-        struct departed_id *ids;
+        _cleanup_free_ struct lock_request *pending = NULL;
+        _cleanup_free_ struct departed_id *ids = NULL;
         const struct principal principal = connection_principal(connection);
-        size_t count = connection->waiter_count, pending_count = 0, id_count = 0;
+        struct departed_left left = { .pid = connection->pid, .principal = &principal };
+        size_t capacity = connection->waiter_count;
 
         /* Without a pid, the node cannot find out whether the client's process has died. */
         if (connection->pid == 0)
                 return;
         TAILQ_FOREACH(waiting, &connection->waiting, link)
-                count += waiting->bound_id != 0 || waiting->preempt;
-        if (count == 0)
+                if (waiting->bound_id != 0 || waiting->preempt)
+                        capacity++;
+        if (capacity == 0)
                 return;
         /* departed.c gets the waiters and sessions that exist already. It also gets the preempts that have no answer
          * yet, because each may still create a waiter. */
-        ids = alloc_zeroed(count, sizeof(ids[0]));
-        pending = alloc_zeroed(count, sizeof(pending[0]));
-        for (; id_count < connection->waiter_count; id_count++)
-                ids[id_count] = (struct departed_id){ .id = connection->waiters[id_count], .waits = true };
+        left.ids = ids = alloc_zeroed(capacity, sizeof(ids[0]));
+        left.pending = pending = alloc_zeroed(capacity, sizeof(pending[0]));
+        for (size_t i = 0; i < connection->waiter_count; i++)
+                ids[left.id_count++] = (struct departed_id){ .id = connection->waiters[i], .waits = true };
         TAILQ_FOREACH(waiting, &connection->waiting, link) {
                 if (waiting->preempt)
-                        pending[pending_count++] = *waiting->preempt;
+                        pending[left.pending_count++] = *waiting->preempt;
                 else if (waiting->bound_id != 0)
-                        ids[id_count++] =
+                        ids[left.id_count++] =
                                 (struct departed_id){ .id = waiting->bound_id, .waits = !waiting->is_bound_to_session };
         }
-        departed_look(connection->table->departed, &(struct departed_left){
-                                                           .pid = connection->pid,
-                                                           .principal = &principal,
-                                                           .ids = ids,
-                                                           .id_count = id_count,
-                                                           .pending = pending,
-                                                           .pending_count = pending_count,
-                                                   });
-        free(ids);
-        free(pending);
+        departed_look(connection->table->departed, &left);
 }

@@ -1,3 +1,4 @@
+/* fair.c - a queue that serves users round-robin. Each user has a "lane" with that user's items. See fair.h. */
 #include "dlockd/clients/fair.h"
 
 void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item *item)

@@ -111,9 +111,10 @@ static void resume_connection(struct connection *connection)
 
 /* --- requests --- */
 
-/* Reads from the socket once. Returns 1 if the kernel may have more bytes, 0 if it has none, or -errno if the client is
- * gone. */
-static int receive(struct connection *connection)
+enum socket_state { SOCKET_CLOSED, SOCKET_DRAINED, SOCKET_MAY_HAVE_MORE };
+
+/* Reads from the socket once. */
+static enum socket_state receive(struct connection *connection)
 {
         size_t size, limit;
         int r;
@@ -124,9 +125,9 @@ static int receive(struct connection *connection)
         limit = size < READ_BYTES ? READ_BYTES : LIMIT_CLIENT_REQUEST_BYTES;
         r = stream_receive(&connection->stream, limit);
         if (r <= 0 && r != -EAGAIN)
-                return r == 0 ? -ECONNRESET : r;
+                return SOCKET_CLOSED;
         (void)stream_unread(&connection->stream, &size);
-        return size == limit;
+        return size == limit ? SOCKET_MAY_HAVE_MORE : SOCKET_DRAINED;
 }
 
 /* Reads from the socket once, unless a whole request is buffered already. Then it takes buffered requests, up to
@@ -134,11 +135,11 @@ static int receive(struct connection *connection)
 static void serve_connection(struct connection *connection)
 {
         struct wire_frame frame;
-        enum wire_frame_status status;
-        int more = parse_frame(connection, &frame) == WIRE_FRAME_INCOMPLETE ? receive(connection) : 1;
+        enum wire_frame_status status = parse_frame(connection, &frame);
+        enum socket_state state = status == WIRE_FRAME_INCOMPLETE ? receive(connection) : SOCKET_MAY_HAVE_MORE;
         size_t work = 0;
 
-        if (more < 0) {
+        if (state == SOCKET_CLOSED) {
                 connection_close(connection);
                 return;
         }
@@ -158,7 +159,7 @@ static void serve_connection(struct connection *connection)
         connection->table->work += work > 0 ? work : 1;
         /* Input is left over if the kernel may have more bytes, or if the loop stopped at a request that it did not
          * take. */
-        connection->backlog = more || status != WIRE_FRAME_INCOMPLETE;
+        connection->backlog = state == SOCKET_MAY_HAVE_MORE || status != WIRE_FRAME_INCOMPLETE;
         stream_shrink(&connection->stream);
         resume_connection(connection);
 }
@@ -213,7 +214,7 @@ static struct connection *find_slowest_reader(const struct user *user)
         struct connection *connection, *slowest = TAILQ_FIRST(&user->unread);
 
         TAILQ_FOREACH(connection, &user->unread, unread_link)
-                if (connection->read_ms < slowest->read_ms)
+                if (connection->read_at_ms < slowest->read_at_ms)
                         slowest = connection;
         return slowest;
 }
@@ -232,12 +233,12 @@ static void send_and_enforce_limits(struct connection *connection)
                 connection_close(connection);
                 return;
         }
-        /* has_stalled measures from sent_ms. That time starts again if some bytes were sent now, or if the previous
-         * call left nothing unsent. */
+        /* has_stalled measures from blocked_at_ms. That time starts again if some bytes were sent now, or if the
+         * previous call left nothing unsent. */
         if (after < before || connection->unread_bytes == 0)
-                connection->sent_ms = table->now;
+                connection->blocked_at_ms = table->now;
         if (after < before && connection->unread_bytes > 0)
-                connection->read_ms = table->now; /* the socket was full, so the client must have read */
+                connection->read_at_ms = table->now; /* the socket was full, so the client must have read */
         stream_shrink(&connection->stream);
         /* The limits are about memory, so the whole buffer counts, and not just the unsent bytes in it. */
         set_unread_bytes(connection, after > 0 ? connection->stream.out.capacity : 0);
@@ -282,7 +283,7 @@ static bool has_stalled(const struct connection *connection)
                 stream_unsent(&connection->stream) <= PAUSED_BYTES && !connection->backlog && !connection->closing;
 
         return connection->unread_bytes > 0 && !may_pause &&
-               connection->table->now - connection->sent_ms >= LIMIT_STALL_MS;
+               connection->table->now - connection->blocked_at_ms >= LIMIT_STALL_MS;
 }
 
 /* Scans all connections once a second, and disconnects the stalled ones. The scan also resumes connections that wait

@@ -24,17 +24,14 @@ static void write_exact_history(struct bytes *out, const struct store_event *eve
 
         bytes_put_u64(out, event->audit_since_wall_ms != 0 ? event->audit_since_wall_ms : clock_wall_ms());
         for (size_t at = 0; store_next_grant(&grants, &grant);) {
+                struct wire_change change = { .kind = WIRE_CHANGE_GRANTED, .lock = grant.lock, .client = grant.client };
+
                 while (event->entries[at]->index < grant.index)
                         at++;
-                wire_write_change(out, &(struct wire_change){
-                                               .kind = WIRE_CHANGE_GRANTED,
-                                               .index = grant.index,
-                                               .wall_ms = event->entries[at]->wall_ms,
-                                               .lock = grant.lock,
-                                               .client = grant.client,
-                                               .token = grant.index,
-                                               .holder = holder_view_not_removed(grant.holder, buffer),
-                                       });
+                change.index = change.token = grant.index;
+                change.wall_ms = event->entries[at]->wall_ms;
+                change.holder = holder_view_not_removed(grant.holder, buffer);
+                wire_write_change(out, &change);
         }
 }
 

@@ -52,13 +52,20 @@ static bool is_for_leader(const struct daemon *daemon, const char *name)
         return member ? member->preferred : strcmp(name, "leader") == 0;
 }
 
+/* Other hosts cannot connect to a loopback address, or to a wildcard such as 0.0.0.0. */
+static bool is_reachable(const char *text)
+{
+        struct address address;
+
+        return address_parse(text, 0, &address) && !address_is_local(&address) && !address_is_any(&address);
+}
+
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
                            char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause)
 {
         const struct config *config = &daemon->config;
         const struct raft_member *self = own_member(daemon);
         char example[INET_ADDRSTRLEN], file[24] = "leader.ini";
-        struct address address;
 
         *ret_cause = DLOCK_CAUSE_INVALID;
         if (config->is_dev)
@@ -75,24 +82,22 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
         if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))
                 return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
                        "and invite the witness without a name";
-        /* Other hosts can join only if this node has an address that they can connect to. A loopback address, or a
-         * wildcard such as 0.0.0.0, is of no use to them. For such an address, the message at the end of this function
-         * says what to change. */
-        if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address)) {
-                /* invite_make puts the hash of this node's key into the code, and takes it from the configuration. */
-                if (!digest_is_null(&self->key))
-                        return NULL;
+        if (!is_reachable(daemon->address)) {
+                if (config->role == CONFIG_FOLLOWER)
+                        (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
+                (void)snprintf(words, LIMIT_REASON_BYTES + 1,
+                               "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: "
+                               "\"dlockctl help invite\" shows how",
+                               config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
+                               example_address(example), daemon->config_directory, file);
+                return words;
+        }
+        /* invite_make puts the hash of this node's key into the code, and takes it from the configuration. */
+        if (digest_is_null(&self->key)) {
                 *ret_cause = DLOCK_CAUSE_NOT_READY;
                 return "the cluster does not know the key of this node yet: try again in a moment";
         }
-        if (config->role == CONFIG_FOLLOWER)
-                (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
-        (void)snprintf(words, LIMIT_REASON_BYTES + 1,
-                       "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: "
-                       "\"dlockctl help invite\" shows how",
-                       config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
-                       example_address(example), daemon->config_directory, file);
-        return words;
+        return NULL;
 }
 
 void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
@@ -140,7 +145,8 @@ unsigned invite_count_of(const struct daemon *daemon, uint64_t node)
         unsigned count = 0;
 
         for (size_t i = 0; i < configuration->invite_count; i++)
-                count += configuration->invites[i].node == node && is_usable(daemon, &configuration->invites[i]);
+                if (configuration->invites[i].node == node && is_usable(daemon, &configuration->invites[i]))
+                        count++;
         return count;
 }
 

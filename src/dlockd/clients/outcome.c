@@ -92,6 +92,8 @@ static const struct reply admins[] = {
         [ADMIN_NOT_LEADER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "no leader in time" },
 };
 
+#define WRITE_REASON(reason, ...) (void)snprintf(reason, LIMIT_REASON_BYTES + 1, __VA_ARGS__)
+
 static struct wire_result result_of(const struct reply *reply)
 {
         struct wire_result result = { .outcome = reply->outcome, .cause = reply->cause, .leader_age_ms = -1 };
@@ -104,10 +106,10 @@ static struct wire_result result_of(const struct reply *reply)
  * that. The parameter "ms" is the remaining time, which is shown in seconds, rounded up. */
 static void explain_quiet(uint64_t ms, char reason[LIMIT_REASON_BYTES + 1])
 {
-        (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
-                       "the cluster was restored or recovered, and grants no locks for another %" PRIu64
-                       " s, until earlier leases have expired",
-                       (ms + 999) / 1000);
+        WRITE_REASON(reason,
+                     "the cluster was restored or recovered, and grants no locks for another %" PRIu64
+                     " s, until earlier leases have expired",
+                     (ms + 999) / 1000);
 }
 
 void outcome_tell_quiet(const struct daemon *daemon, char reason[LIMIT_REASON_BYTES + 1])
@@ -127,9 +129,8 @@ static void explain_delay(const struct daemon *daemon, const struct replica_answ
         uint64_t until = answer->until_cluster_ms, now = replica_cluster_ms(daemon->replica);
 
         result->free_in_ms = until > now ? (uint32_t)MIN(until - now, (uint64_t)LIMIT_DELAY_MS) : 1;
-        (void)snprintf(result->reason, sizeof(result->reason),
-                       "free in %" PRIu32 ".%" PRIu32 " s (lock-delay after %s lost it)",
-                       (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
+        WRITE_REASON(result->reason, "free in %" PRIu32 ".%" PRIu32 " s (lock-delay after %s lost it)",
+                     (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
 }
 
 /* Writes which limit was reached. In an answer with LOCK_FULL, the field "token" is no fencing token. It is an enum
@@ -145,22 +146,20 @@ static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
                 [LOCK_LIMIT_RESULTS] = "requests within 10 minutes",
         };
         bool of_user = token & LOCK_LIMIT_OF_USER;
+        const char *who = of_user ? "a user" : "the cluster";
         uint64_t limit = token & ~(uint64_t)LOCK_LIMIT_OF_USER;
 
         if (limit == LOCK_LIMIT_BYTES)
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
-                               "limit reached: a user may have at most %d MiB of lock names and notes",
-                               LIMIT_USER_BYTES >> 20);
+                WRITE_REASON(reason, "limit reached: a user may have at most %d MiB of lock names and notes",
+                             LIMIT_USER_BYTES >> 20);
         else if (limit == LOCK_LIMIT_JOBS)
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %d jobs",
-                               of_user ? "a user" : "the cluster", LIMIT_JOBS / (of_user ? LIMIT_USERS : 1));
+                WRITE_REASON(reason, "limit reached: %s may have at most %d jobs", who,
+                             LIMIT_JOBS / (of_user ? LIMIT_USERS : 1));
         else if (limit == 0 || limit >= LOCK_LIMIT_END)
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
-                               "the cluster has reached its limit of locks, sessions or recent requests");
+                WRITE_REASON(reason, "the cluster has reached its limit of locks, sessions or recent requests");
         else
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %zu %s",
-                               of_user ? "a user" : "the cluster", lock_limit_most((enum lock_limit)limit, of_user),
-                               names[limit]);
+                WRITE_REASON(reason, "limit reached: %s may have at most %zu %s", who,
+                             lock_limit_most((enum lock_limit)limit, of_user), names[limit]);
 }
 
 /* Corrects the result from the table "changes" where it depends on more than the replica's outcome: for example on the
@@ -168,41 +167,40 @@ static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
 static void refine_result(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
                           struct wire_result *result)
 {
-        const char *reason = NULL;
+        char *reason = result->reason;
 
         switch ((int)answer->outcome) {
         case LOCK_HELD:
                 if (answer->owner.size > 0)
                         break;
                 result->cause = DLOCK_CAUSE_RESERVED;
-                reason = "it is free, but reserved for an earlier waiter that also waits for other locks";
+                WRITE_REASON(reason, "it is free, but reserved for an earlier waiter that also waits for other locks");
                 break;
         case LOCK_NOT_OWNER:
                 if (type == WIRE_REMOVE_JOB)
                         result->cause = DLOCK_CAUSE_NOT_FOUND;
                 break;
         case LOCK_WAITING:
-                outcome_tell_quiet(daemon, result->reason);
+                outcome_tell_quiet(daemon, reason);
                 break;
         case LOCK_QUIET:
                 /* outcome_tell_quiet writes nothing if the cluster has stopped being quiet since the leader refused. So
                  * first write a fallback for 1 ms, which the text rounds up to "1 s". */
-                explain_quiet(1, result->reason);
-                outcome_tell_quiet(daemon, result->reason);
+                explain_quiet(1, reason);
+                outcome_tell_quiet(daemon, reason);
                 break;
         case LOCK_TOO_SOON:
-                (void)snprintf(result->reason, sizeof(result->reason), "already granted within the period, to %s",
-                               answer->owner.text);
+                WRITE_REASON(reason, "already granted within the period, to %s", answer->owner.text);
                 break;
         case LOCK_DELAYED:
                 explain_delay(daemon, answer, result);
                 break;
         case LOCK_FULL:
-                explain_limit(answer->token, result->reason);
+                explain_limit(answer->token, reason);
                 break;
         case LOCK_FORBIDDEN:
                 lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name,
-                                   result->reason);
+                                   reason);
                 /* In this answer, "token" identifies the rule, and "owner" is the name of the refused user, or empty
                  * for a client over TCP. The client must not take them for a hold, so they are cleared. */
                 result->token = 0;
@@ -213,12 +211,12 @@ static void refine_result(const struct daemon *daemon, enum wire_type type, cons
                         result->cause = DLOCK_CAUSE_RULE_TCP;
                 break;
         case LOCK_OTHER_TTL:
-                (void)snprintf(result->reason, sizeof(result->reason),
-                               "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",
-                               answer->token / 1000, answer->token % 1000);
+                WRITE_REASON(reason, "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",
+                             answer->token / 1000, answer->token % 1000);
                 break;
         case LOCK_OTHER_LEASE:
-                reason = type == WIRE_EXTEND ? "this lock has no fixed lease, so it cannot be extended" : NULL;
+                if (type == WIRE_EXTEND)
+                        WRITE_REASON(reason, "this lock has no fixed lease, so it cannot be extended");
                 break;
         case LOCK_NO_SESSION:
                 /* The meaning depends on the request. A PREEMPT has named a session that it cannot use. An AWAIT has
@@ -227,23 +225,21 @@ static void refine_result(const struct daemon *daemon, enum wire_type type, cons
                 if (type == WIRE_PREEMPT) {
                         result->outcome = WIRE_REJECTED;
                 } else if (type == WIRE_AWAIT) {
-                        reason = "no longer waiting: the session has ended, or the wait was given up";
+                        WRITE_REASON(reason, "no longer waiting: the session has ended, or the wait was given up");
                 } else if (type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE || type == WIRE_EXTEND) {
                         result->cause = DLOCK_CAUSE_BROKEN;
-                        reason = "an operator broke this lock: it becomes free when its lease expires";
+                        WRITE_REASON(reason, "an operator broke this lock: it becomes free when its lease expires");
                 }
                 break;
         case LOCK_NO_LEADER:
-                reason = page_why_no_member(daemon);
+                WRITE_REASON(reason, "%s", page_why_no_member(daemon) ?: changes[LOCK_NO_LEADER].reason);
                 break;
         case LOCK_UNKNOWN:
-                reason = raft_has_quorum(replica_raft(daemon->replica))
-                                 ? NULL
-                                 : "the cluster lost its leader or its majority: it may have happened or not";
+                if (!raft_has_quorum(replica_raft(daemon->replica)))
+                        WRITE_REASON(reason,
+                                     "the cluster lost its leader or its majority: it may have happened or not");
                 break;
         }
-        if (reason)
-                (void)snprintf(result->reason, sizeof(result->reason), "%s", reason);
 }
 
 void outcome_of_change(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,

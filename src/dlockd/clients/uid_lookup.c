@@ -33,11 +33,11 @@ struct lookup_task {
         struct client_id name;
 };
 
-/* One user in the cache. found_ms is when its last lookup ended. */
+/* One user in the cache. found_at_ms is when its last lookup ended. */
 struct cached_user {
         uid_t uid;
         struct client_id name; /* size 0: no lookup has ended yet */
-        uint64_t found_ms;
+        uint64_t found_at_ms;
         bool is_running; /* a thread is looking the name up */
 };
 
@@ -86,7 +86,7 @@ static void on_found(void *context, uint32_t events)
                 struct cached_user *known = find_user(names, lookup.uid);
 
                 known->name = lookup.name;
-                known->found_ms = clock_monotonic_ms();
+                known->found_at_ms = clock_monotonic_ms();
                 known->is_running = false;
                 names->threads--;
         }
@@ -119,12 +119,12 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
  * lookup is still running is never replaced. */
 static struct cached_user *add_user(struct uid_lookup *names, uid_t uid)
 {
-        struct cached_user *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;
-        bool is_full = !place;
+        bool is_full = names->count >= USERS_MAX;
+        struct cached_user *place = is_full ? NULL : &names->users[names->count++];
 
         static_assert(THREADS_MAX < USERS_MAX, "some user has no lookup");
         for (struct cached_user *known = names->users; is_full && known < names->users + USERS_MAX; known++)
-                if (!known->is_running && (!place || known->found_ms < place->found_ms))
+                if (!known->is_running && (!place || known->found_at_ms < place->found_at_ms))
                         place = known;
         assert(place);
         *place = (struct cached_user){ .uid = uid };
@@ -154,7 +154,7 @@ bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, 
 {
         const struct cached_user *known = find_user(names, uid);
 
-        if (!known || known->name.size == 0 || now >= known->found_ms + FRESH_MS)
+        if (!known || known->name.size == 0 || now >= known->found_at_ms + FRESH_MS)
                 return false;
         *ret_name = known->name;
         return true;
