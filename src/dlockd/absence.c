@@ -45,15 +45,15 @@ static uint64_t find_since(const struct daemon *daemon, uint64_t node)
 void absence_tick(struct daemon *daemon)
 {
         const struct raft_configuration *members = replica_members(daemon->replica);
-        struct absences found;
+        struct absences found = { .next_look_at_ms = daemon->now + LOOK_MS };
+        bool may_be_cut_off = daemon->now - daemon->led_at >= CUT_OFF_MS;
 
-        if (daemon->now < daemon->absences.next_look_ms)
+        if (daemon->now < daemon->absences.next_look_at_ms)
                 return;
-        found = (struct absences){ .next_look_ms = daemon->now + LOOK_MS };
 
         /* If this node has had no leader for a long time, it may be the one that is cut off, while the others are fine.
          * The loop is then skipped, so that no member is recorded as absent. */
-        for (size_t i = 0; i < members->count && daemon->now - daemon->led_at < CUT_OFF_MS; i++) {
+        for (size_t i = 0; !may_be_cut_off && i < members->count; i++) {
                 if (is_present(daemon, members->members[i].id))
                         continue;
                 found.all[found.count].node = members->members[i].id;

@@ -17,13 +17,13 @@
 struct daemon;
 
 /* The members that were absent at the last check. since_ms is when this node first found the member absent, and
- * next_look_ms is the time of the next check. Both are on the clock of daemon->now. */
+ * next_look_at_ms is the time of the next check. Both are on the clock of daemon->now. */
 struct absences {
         struct {
                 uint64_t node, since_ms;
         } all[LIMIT_MEMBERS];
         size_t count;
-        uint64_t next_look_ms;
+        uint64_t next_look_at_ms;
 };
 
 /* Call it regularly. It updates daemon->absences if the next check is due. */

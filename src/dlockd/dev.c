@@ -88,21 +88,21 @@ static int make_scratch(char ret_scratch[PATH_MAX], struct address *address)
 static int make_directories(const char *directory, char scratch[PATH_MAX], struct config *config)
 {
         struct address *address = &config->clients.items[0];
-        char kept[PATH_MAX];
+        char real_directory[PATH_MAX];
         int r = 0;
 
         if (directory) {
                 r = file_make_directory(directory, 0755);
                 if (r < 0)
                         return refuse_directory(directory, r);
-                if (!realpath(directory, kept))
+                if (!realpath(directory, real_directory))
                         return refuse_directory(directory, -errno);
         }
-        if (!directory || !place_socket(kept, address))
+        if (!directory || !place_socket(real_directory, address))
                 r = make_scratch(scratch, address);
         if (r < 0)
                 return r;
-        if (snprintf(config->directory, sizeof(config->directory), "%s" STATE, directory ? kept : scratch) >=
+        if (snprintf(config->directory, sizeof(config->directory), "%s" STATE, directory ? real_directory : scratch) >=
             (int)sizeof(config->directory))
                 return refuse_directory(config->directory, -ENAMETOOLONG);
         r = file_make_directory(config->directory, 0700);

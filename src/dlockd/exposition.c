@@ -51,8 +51,10 @@ static void print_bucket(struct exposition *text, const char *seconds, uint64_t 
                     count);
 }
 
+/* Ends a histogram with the bucket for all samples, their sum and their number. */
 static void print_total(struct exposition *text, double seconds, uint64_t count)
 {
+        print_bucket(text, "+Inf", count);
         line_printf(text->out, "%s_sum{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
         line_printf(text->out, "%s_count{node=\"%s\"} %" PRIu64 "\n", text->name, text->node, count);
 }
@@ -61,11 +63,11 @@ void exposition_put_histogram(struct exposition *text, const struct histogram *h
 {
         uint64_t count = 0;
 
-        for (size_t i = 0; i <= HISTOGRAM_BUCKETS; i++) {
+        for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
                 count += histogram->counts[i];
-                print_bucket(text, i < HISTOGRAM_BUCKETS ? buckets[i].seconds : "+Inf", count);
+                print_bucket(text, buckets[i].seconds, count);
         }
-        print_total(text, (double)histogram->sum_ns / 1e9, count);
+        print_total(text, (double)histogram->sum_ns / 1e9, count + histogram->counts[HISTOGRAM_BUCKETS]);
 }
 
 void exposition_put_spans(struct exposition *text, const struct lock_spans *spans)
@@ -78,7 +80,5 @@ void exposition_put_spans(struct exposition *text, const struct lock_spans *span
                 (void)snprintf(seconds, sizeof(seconds), "%.9g", (double)lock_span_bounds_ms[i] / 1e3);
                 print_bucket(text, seconds, count);
         }
-        count += spans->counts[LOCK_SPANS];
-        print_bucket(text, "+Inf", count);
-        print_total(text, (double)spans->sum_ms / 1e3, count);
+        print_total(text, (double)spans->sum_ms / 1e3, count + spans->counts[LOCK_SPANS]);
 }

@@ -1,3 +1,5 @@
+/* latency.c - measures the time from appending a log entry to answering its client. A ring has one element for each
+ * batch of entries, with their first and last index and the time of the append. See latency.h. */
 #include "dlockd/latency.h"
 
 #include "base/cleanup.h"

@@ -83,8 +83,10 @@ static bool do_hung_disks_take_majority(const struct daemon *daemon)
         for (size_t i = 0; i < configuration->count; i++) {
                 if (configuration->members[i].standing != RAFT_VOTER)
                         continue;
-                hung += progress_is_disk_hung(daemon, configuration->members[i].id);
-                writing += can_write(daemon, configuration->members[i].id);
+                if (progress_is_disk_hung(daemon, configuration->members[i].id))
+                        hung++;
+                if (can_write(daemon, configuration->members[i].id))
+                        writing++;
         }
         return hung > 0 && writing <= raft_configuration_voters(configuration) / 2;
 }
@@ -109,9 +111,8 @@ static void log_disks(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
-        char hung[sizeof(daemon->progress.logged)];
+        char hung[sizeof(daemon->progress.logged)] = "";
 
-        *hung = 0;
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
                 const char *host;

@@ -125,19 +125,11 @@ void copy_check_start(struct daemon *daemon)
         daemon->lists_all_copies = true; /* makes the first tick look for the file "all-copies" */
         if (origin == ORIGIN_OWN)
                 return;
-        /* If the database is a copy, the next step depends on the number of members in its configuration.
-         *
-         * No member: this node has just joined. It has acknowledged no entries, so it cannot have lost any. It accepts
-         * the database as its own.
-         *
-         * One member: this node is the only voter, so all voters are copies (P14). It lists that problem, except under
-         * "dlockd --dev". Then it accepts the database.
-         *
-         * More members: this node restricts its vote until it has caught up (P11). It does so even if the copy says
-         * that this node is a learner, because the node may have become a voter after the copy was made.
-         *
-         * With ORIGIN_UNKNOWN, there is nothing to compare, so the database is always accepted. That is the case at the
-         * first start, and after an operator has removed the file "origin" to declare the database up to date. */
+        /* A copy restricts its vote until it has caught up (P11). That includes a learner, which may have become a
+         * voter after the copy was made. The database is accepted at once in three cases:
+         * - Its origin is unknown. This is the first start, or an operator has removed the file "origin".
+         * - It has no members. This node has just joined, and has acknowledged no entry that it could have lost.
+         * - This node is the only member. Then all voters are copies, which is listed as a problem (P14). */
         daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
         if (!daemon->is_copy) {
                 if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)

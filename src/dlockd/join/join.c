@@ -369,9 +369,10 @@ static int run_as_owner(struct work *work, int (*step)(struct work *work))
         child = fork();
         if (child < 0)
                 return fail("cannot start a process: %s", strerror(errno));
-        if (child == 0)
-                _exit(join_become_user(work->user->pw_uid, work->user->pw_gid) == EXIT_SUCCESS ? step(work)
-                                                                                               : EXIT_FAILURE);
+        if (child == 0) {
+                status = join_become_user(work->user->pw_uid, work->user->pw_gid);
+                _exit(status == EXIT_SUCCESS ? step(work) : EXIT_FAILURE);
+        }
         while (waitpid(child, &status, 0) < 0 && errno == EINTR)
                 continue;
         return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;

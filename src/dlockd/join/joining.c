@@ -58,7 +58,7 @@ void joining_tick(struct joining *joining, struct peer_hub *hub, uint64_t now)
         peer_hub_join(hub, joining->at, &joining->pin);
 }
 
-bool joining_is_up(struct joining *joining, const struct peer_hello *welcome)
+bool joining_accept_welcome(struct joining *joining, const struct peer_hello *welcome)
 {
         /* A node gets its id when it becomes a member, so the id 0 means that the dialled node is in no cluster. */
         if (joining->dialling && welcome->node == 0)
@@ -66,7 +66,7 @@ bool joining_is_up(struct joining *joining, const struct peer_hello *welcome)
         return joining->dialling;
 }
 
-void joining_is_down(struct joining *joining, const char *reason)
+void joining_on_down(struct joining *joining, const char *reason)
 {
         if (joining->dialling)
                 joining_fail(joining, reason, false);

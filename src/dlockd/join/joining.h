@@ -43,7 +43,7 @@ void joining_go_to(struct joining *joining, const char *address, const struct di
 
 /* Call it from the hub's callback join_up. "welcome" is the first message of the dialled node. Returns true if that
  * node is in a cluster, and can be asked. If the node is in no cluster, this function ends the attempt. */
-bool joining_is_up(struct joining *joining, const struct peer_hello *welcome);
+bool joining_accept_welcome(struct joining *joining, const struct peer_hello *welcome);
 /* Sends the request to the dialled node. */
 void joining_ask(struct peer_hub *hub, const struct node_message *request);
 /* Call it from the hub's callback join_message. Returns true if the message is the leader's decision, and stores the
@@ -54,4 +54,4 @@ bool joining_read(struct joining *joining, const void *data, size_t size, struct
  * code, because the advice depends on that. */
 void joining_refused(struct joining *joining, const struct node_message *reply, bool has_code);
 /* Call it from the hub's callback join_down. */
-void joining_is_down(struct joining *joining, const char *reason);
+void joining_on_down(struct joining *joining, const char *reason);

@@ -130,18 +130,18 @@ static bool is_named_by_code(const struct node *node)
  * during the attempt. */
 static bool ask_for_original(const struct node *node, const struct address *address)
 {
-        _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+        _cleanup_close_ int saved_stderr = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
         struct with_code_answer answer = { .address = "" };
         struct with_code question = node->question;
-        bool answers;
+        bool has_answered;
 
         question.address = *address;
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
-        answers = with_code_join(&question, &answer) == WITH_CODE_DONE;
-        (void)dup2(errors, STDERR_FILENO);
+        has_answered = with_code_join(&question, &answer) == WITH_CODE_DONE;
+        (void)dup2(saved_stderr, STDERR_FILENO);
         bytes_done(&answer.members);
-        return answers;
+        return has_answered;
 }
 
 /* Returns true if this host is a clone of another host, and the original node still runs there.

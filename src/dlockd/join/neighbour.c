@@ -34,6 +34,9 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
         return r;
 }
 
+/* No node has this id. The id 0 would not do, because it means a sound database that is in no cluster. */
+#define NODE_NOT_READ UINT64_MAX
+
 /* A callback of store_load. Only the identity is needed, so it returns an error text to stop the loading early. */
 static const char *keep_identity(void *context, const struct store_content *content)
 {
@@ -43,10 +46,7 @@ static const char *keep_identity(void *context, const struct store_content *cont
 
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found)
 {
-        /* No node has the id UINT64_MAX. If this value is still there after the load, keep_identity was never called,
-         * and the database counts as damaged. The id 0 cannot serve as this mark, because it means a sound database
-         * that is in no cluster. */
-        struct store_identity identity = { .node = UINT64_MAX };
+        struct store_identity identity = { .node = NODE_NOT_READ };
         const struct store_loader loader = { .context = &identity, .begin = keep_identity };
         struct store_content content;
         struct store *store;
@@ -66,7 +66,7 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
         ret_found->identity = identity;
         if (identity.node == 0)
                 return NEIGHBOUR_NONE;
-        return identity.node == UINT64_MAX ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
+        return identity.node == NODE_NOT_READ ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
 }
 
 /* Loads the settings of the node with this number into *ret_config, and inspects its database. */

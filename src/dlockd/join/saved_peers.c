@@ -130,10 +130,10 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
 
 void saved_peers_tick(struct saved_peers *saved, const struct config *config, struct replica *replica, uint64_t now)
 {
-        /* Wait until saved->next, with one exception. If the cluster has a second member and there is no file yet
-         * (saved->text is empty), write the file at once. Until the file exists, a lost state directory could lead to a
-         * second cluster. */
-        if (now < saved->next && (saved->text[0] || replica_members(replica)->count < 2))
+        /* The first file is written at once. Until it exists, a lost state directory could lead to a second cluster. */
+        bool is_urgent = !saved->text[0] && replica_members(replica)->count >= 2;
+
+        if (now < saved->next && !is_urgent)
                 return;
         saved->next = now + LOOK_MS;
         if (!saved->is_writing) {

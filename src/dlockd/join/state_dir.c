@@ -115,17 +115,16 @@ int state_dir_rename(const struct place *place, const char *unfinished)
 {
         const char *path = place->config.directory;
         char kept[RETIRE_STATE_PATH_BYTES];
+        int r;
 
         retire_state_name(path, ".", KEPT, kept);
-        if (rename(unfinished, path) == 0)
-                return EXIT_SUCCESS;
+        r = rename(unfinished, path);
         /* ENOTEMPTY and EEXIST both mean that the state directory has files. Move it aside, and try again. */
-        if ((errno != ENOTEMPTY && errno != EEXIST) || rename(path, kept) < 0)
-                return fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno));
-        warnx("kept the earlier state directory as %s", kept);
-        if (rename(unfinished, path) < 0)
-                return fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno));
-        return EXIT_SUCCESS;
+        if (r < 0 && (errno == ENOTEMPTY || errno == EEXIST) && rename(path, kept) == 0) {
+                warnx("kept the earlier state directory as %s", kept);
+                r = rename(unfinished, path);
+        }
+        return r < 0 ? fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno)) : EXIT_SUCCESS;
 }
 
 int state_dir_make(const struct place *place, const struct passwd *user)

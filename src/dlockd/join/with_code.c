@@ -35,7 +35,7 @@ struct exchange {
         struct peer_hub *hub;
         struct joining joining;
         struct node_message request;
-        uint64_t begin;
+        uint64_t began_at;
         bool has_answer; /* a node has answered */
         char printed_reason[ERROR_BYTES];
         enum with_code_outcome outcome;
@@ -84,9 +84,11 @@ static bool is_silence(int error, const char *reason)
 static void on_failed(void *context, const char *reason, bool is_permanent)
 {
         struct exchange *exchange = context;
-        uint64_t spent_ms = exchange->joining.now - exchange->begin;
+        uint64_t spent_ms = exchange->joining.now - exchange->began_at;
         uint64_t patience_ms = exchange->has_answer ? PATIENCE_MS : SILENCE_MS;
         const struct address at = dialled_address(exchange);
+        /* The first member's pin comes from the code, and is short. The leader's pin is a whole hash. */
+        bool is_first_member = exchange->joining.pin.size == INVITE_KEY_BYTES;
         char text[sizeof(exchange->printed_reason)];
 
         if (is_silence(peer_hub_join_error(exchange->hub), reason))
@@ -96,13 +98,10 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
                                at.host, at.port);
         else
                 (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
-        /* A wrong key ends the join at once only if the first member has it, and not if the leader has it. The size of
-         * the pin tells which of the two was dialled. The pin of the first member comes from the code, and has only
-         * INVITE_KEY_BYTES. The pin of the leader is a whole hash. */
-        if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && exchange->joining.pin.size == INVITE_KEY_BYTES) {
+        /* A wrong key ends the join at once only if the first member has it, and not if the leader has it. */
+        if (is_first_member && strcmp(reason, PEER_REASON_OTHER_KEY) == 0) {
                 fail(exchange,
-                     "%s is not the node that made this code; "
-                     "use the address that \"dlockctl invite\" printed",
+                     "%s is not the node that made this code; use the address that \"dlockctl invite\" printed",
                      at.host);
         } else if (is_permanent || spent_ms >= patience_ms) {
                 fail(exchange, "%s", is_permanent ? reason : text);
@@ -181,7 +180,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                      dialled_address(exchange).host);
                 return;
         }
-        if (!joining_is_up(&exchange->joining, welcome) || !choose_address(exchange, local_host, proof))
+        if (!joining_accept_welcome(&exchange->joining, welcome) || !choose_address(exchange, local_host, proof))
                 return;
         memcpy(exchange->answer->member, welcome->name, sizeof(welcome->name));
         *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(options->key) };
@@ -224,8 +223,7 @@ static void check_leader(struct exchange *exchange, const struct address *member
                 joining_fail(&exchange->joining, "the key of the leader is not known yet", false);
         } else if (address_is_local(&leader) && exchange->answer->address[0]) {
                 fail(exchange,
-                     "the leader listens on %s only; "
-                     "set \"peers = %s\" in its leader.ini and restart its sockets",
+                     "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets",
                      leader.host, member->host);
         }
 }
@@ -299,7 +297,7 @@ static void on_join_down(void *context, const char *reason)
 {
         struct exchange *exchange = context;
 
-        joining_is_down(&exchange->joining, reason);
+        joining_on_down(&exchange->joining, reason);
 }
 
 /* --- starting and running an exchange --- */
@@ -343,7 +341,7 @@ static int start_exchange(struct exchange *exchange)
 enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer)
 {
         struct exchange exchange = {
-                .options = options, .answer = ret_answer, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
+                .options = options, .answer = ret_answer, .began_at = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
         };
         int r;
 

@@ -60,19 +60,19 @@ struct look {
         struct call call;
         const char *address;
         struct loop_source *timer;
-        uint64_t end_ms;
+        uint64_t give_up_at_ms;
 };
 
 /* Runs every TICK_MS, and drives look->call, the connection to the recovered node. If the node has answered with its
  * cluster id, the loop ends. If the connection has failed, this function dials again, at most once in CALL_AGAIN_MS. A
- * failure after end_ms ends the loop too. */
+ * failure after give_up_at_ms ends the loop too. */
 static void on_timer(void *context, _unused_ uint32_t events)
 {
         struct look *look = context;
         uint64_t now = clock_monotonic_ms();
 
         loop_timer_set(look->timer, now + TICK_MS);
-        if (call_tick(&look->call, now) && (!id128_is_null(look->call.cluster) || now >= look->end_ms))
+        if (call_tick(&look->call, now) && (!id128_is_null(look->call.cluster) || now >= look->give_up_at_ms))
                 loop_exit(look->caller.loop, 0);
         else if (!look->call.is_open && now >= look->call.started_at + CALL_AGAIN_MS)
                 call_start(&look->call, &look->caller, look->address, now);
@@ -84,7 +84,7 @@ static bool ask_if_undone(const struct daemon *daemon, const struct successor *s
 {
         struct look look = { .caller = { .key = daemon->key, .name = daemon->config.name },
                              .address = successor->address,
-                             .end_ms = clock_monotonic_ms() + LOOK_MS };
+                             .give_up_at_ms = clock_monotonic_ms() + LOOK_MS };
 
         if (loop_new(&look.caller.loop) >= 0 && loop_add_timer(look.caller.loop, on_timer, &look, &look.timer) >= 0) {
                 on_timer(&look, 0);

@@ -236,10 +236,9 @@ void rival_on_foreign(void *context, struct id128 cluster, const char *host, con
 {
         struct daemon *daemon = context;
         /* A node that has dialled without TLS has proved no key, and so is not recognized as a member. */
+        bool has_key = !digest_is_null(&proof->key);
         const struct raft_member *member =
-                digest_is_null(&proof->key)
-                        ? NULL
-                        : raft_configuration_find_key(replica_members(daemon->replica), &proof->key);
+                has_key ? raft_configuration_find_key(replica_members(daemon->replica), &proof->key) : NULL;
 
         if (!is_rival(daemon, cluster) || !daemon_heeds_caller(daemon, proof) || (member && member->guest))
                 return;
