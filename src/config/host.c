@@ -1,3 +1,4 @@
+/* host.c - goes through the settings of this host's nodes, and reads the hash of each node's key. */
 #include "config/host.h"
 
 #include "config/config.h"
@@ -7,10 +8,12 @@ bool host_next_key(const char *config_directory, unsigned *number, char ret_key[
         struct config config;
         char error[ERROR_BYTES];
 
-        for (; *number <= CONFIG_INSTANCE_MAX; (*number)++)
-                if (config_load(config_directory, *number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, *number, &config,
-                                error) >= 0 &&
+        for (; *number <= CONFIG_INSTANCE_MAX; (*number)++) {
+                enum config_role role = *number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER;
+
+                if (config_load(config_directory, role, *number, &config, error) >= 0 &&
                     host_read_key(config.directory, ret_key))
                         return true;
+        }
         return false;
 }
