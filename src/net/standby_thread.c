@@ -1,3 +1,5 @@
+/* standby_thread.c - a second thread that runs the event loop while the main thread is blocked in slow work. Only one
+ * of the two runs the loop at a time. See standby_thread.h. */
 #include "net/standby_thread.h"
 
 #include <pthread.h>

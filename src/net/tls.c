@@ -55,7 +55,7 @@ struct tls {
         const uint8_t *received; /* during tls_take: the whole record that GnuTLS may read */
         size_t received_size;
         struct bytes *wire;     /* the caller's buffer for encrypted output, during a call */
-        struct bytes kept;      /* to send after the handshake */
+        struct bytes held_back; /* plain text to send after the handshake */
         struct digest peer;     /* null: the handshake is not over */
         size_t handshake_bytes; /* received */
         size_t records;         /* sent with the current key */
@@ -227,13 +227,13 @@ int tls_key_create(const char *path, struct tls_key **ret_key)
 
 struct tls_key *tls_key_free(struct tls_key *key)
 {
-        if (key) {
-                if (key->credentials)
-                        gnutls_certificate_free_credentials(key->credentials);
-                gnutls_priority_deinit(key->priorities);
-                gnutls_privkey_deinit(key->secret);
-                free(key);
-        }
+        if (!key)
+                return NULL;
+        if (key->credentials)
+                gnutls_certificate_free_credentials(key->credentials);
+        gnutls_priority_deinit(key->priorities);
+        gnutls_privkey_deinit(key->secret);
+        free(key);
         return NULL;
 }
 
@@ -280,18 +280,17 @@ bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_
         uint8_t encoded[ENCODED_KEY_BYTES];
         _cleanup_(bytes_done) struct bytes statement = { 0 };
         gnutls_datum_t signed_data;
-        bool is_good;
 
         start_gnutls();
         write_statement(&statement, cluster, node, key);
         signed_data = datum_of(statement.data, statement.size);
-        is_good = gnutls_pubkey_init(&signer) == 0 &&
-                  gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) == 0 &&
-                  gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) >= 0 &&
-                  encode_key(signer, encoded);
-        if (is_good)
-                tls_digest(encoded, sizeof(encoded), ret_signer);
-        return is_good;
+        if (gnutls_pubkey_init(&signer) != 0 ||
+            gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) != 0 ||
+            gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) < 0 ||
+            !encode_key(signer, encoded))
+                return false;
+        tls_digest(encoded, sizeof(encoded), ret_signer);
+        return true;
 }
 
 /* --- what GnuTLS reads and writes: the buffers of the caller --- */
@@ -351,12 +350,12 @@ struct tls *tls_new(const struct tls_key *own, bool dials)
 
 struct tls *tls_free(struct tls *tls)
 {
-        if (tls) {
-                gnutls_deinit(tls->session);
-                bytes_done(&tls->partial);
-                bytes_done(&tls->kept);
-                free(tls);
-        }
+        if (!tls)
+                return NULL;
+        gnutls_deinit(tls->session);
+        bytes_done(&tls->partial);
+        bytes_done(&tls->held_back);
+        free(tls);
         return NULL;
 }
 
@@ -399,8 +398,8 @@ static void continue_handshake(struct tls *tls)
                 fail_session(tls, r);
                 return;
         }
-        tls_put(tls, tls->kept.data, tls->kept.size, tls->wire);
-        bytes_done(&tls->kept);
+        tls_put(tls, tls->held_back.data, tls->held_back.size, tls->wire);
+        bytes_done(&tls->held_back);
 }
 
 static void decrypt(struct tls *tls, struct bytes *plain)
@@ -444,7 +443,7 @@ static size_t check_first_record(struct tls *tls, const uint8_t *data, size_t si
         return tls->failed || record_size > size ? 0 : record_size;
 }
 
-/* Returns how many bytes it took. */
+/* Passes each whole record in "data" to GnuTLS. Returns the number of bytes that it has passed. */
 static size_t take_records(struct tls *tls, const uint8_t *data, size_t size, struct bytes *plain)
 {
         size_t taken = 0, record_size;
@@ -500,7 +499,7 @@ static void send_record(struct tls *tls, const uint8_t *data, size_t size)
 void tls_put(struct tls *tls, const void *data, size_t size, struct bytes *wire)
 {
         if (is_in_handshake(tls)) {
-                bytes_put(&tls->kept, data, size);
+                bytes_put(&tls->held_back, data, size);
                 return;
         }
         tls->wire = wire;
