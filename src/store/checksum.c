@@ -72,19 +72,18 @@ int checksum_append(int fd)
 }
 
 /* Returns true if the checksum is wrong because somebody changed the backup with SQLite. The parameter "found" is the
- * line that the file has. The parameter "wanted" is the line that was computed from the file as it is now. Four
- * conditions must hold, in the order of the code:
- * - The two copies of the change counter in the header agree. SQLite raises both when it writes, while random damage
- *   would not change both to the same value.
- * - The found line begins like a checksum line.
- * - The counter has risen since the found line was written. Both lines have it as eight hex digits, so memcmp orders
- *   them like numbers.
- * - The digests differ. If they were equal, only the line itself would be damaged. */
+ * line that the file has. The parameter "wanted" is the line that was computed from the file as it is now. */
 static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
 {
-        return number_at(header, HEADER_CHANGE_COUNTER, 4) == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) &&
-               strncmp(found, "dlock backup ", strlen("dlock backup ")) == 0 && memcmp(found, wanted, DIGEST_AT) < 0 &&
-               memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
+        /* SQLite raises both copies of the change counter. Random damage would not give both the same value. */
+        uint32_t counter = number_at(header, HEADER_CHANGE_COUNTER, 4);
+        /* Both lines have the counter as eight hex digits, so memcmp orders them like numbers. */
+        bool has_counter_risen =
+                strncmp(found, "dlock backup ", strlen("dlock backup ")) == 0 && memcmp(found, wanted, DIGEST_AT) < 0;
+        /* With equal digests, only the line itself would be damaged. */
+        bool has_other_digest = memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
+
+        return counter == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) && has_counter_risen && has_other_digest;
 }
 
 /* Reads and checks the header. *ret_size gets the total size of the database's pages. The errors are those of

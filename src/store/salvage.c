@@ -22,6 +22,8 @@
 #include "store/verify.h"
 
 #define SQL_BYTES 128
+/* Strips the details from an extended result code of SQLite. */
+#define PRIMARY_CODE(rc) ((rc)&0xff)
 
 /* The two statements that copy a table. "row" reads from the source, and "insert" writes to the target. */
 struct table_copy {
@@ -36,7 +38,7 @@ static void table_copy_done(struct table_copy *copy)
 
 static bool is_damage(int rc)
 {
-        return (rc & 0xff) == SQLITE_CORRUPT;
+        return PRIMARY_CODE(rc) == SQLITE_CORRUPT;
 }
 
 /* --- rows --- */
@@ -73,7 +75,7 @@ static int insert_row(const struct table_copy *copy)
                 (void)sqlite3_bind_value(copy->insert, i + 1, sqlite3_column_value(copy->row, i));
         rc = sqlite3_step(copy->insert);
         (void)sqlite3_reset(copy->insert);
-        if ((rc & 0xff) == SQLITE_CONSTRAINT || rc == SQLITE_MISMATCH)
+        if (PRIMARY_CODE(rc) == SQLITE_CONSTRAINT || rc == SQLITE_MISMATCH)
                 return SQLITE_CORRUPT;
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
@@ -138,8 +140,9 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
 
         while (rc == SQLITE_OK && (rc = read_log_row(salvage, copy.row, &current, &term)) == SQLITE_OK) {
                 bool breaks_chain = current.has_checksum && oldest.has_checksum && current.next_term != oldest_term;
+                bool is_newest = oldest.index == 0;
 
-                if (oldest.index != 0 && current.index != oldest.index - 1)
+                if (!is_newest && current.index != oldest.index - 1)
                         break;
                 /* Each row stores the term of the next one (U2). If that does not fit, either row may be wrong, or the
                  * end of the log is lost. That is fatal if the later row comes after the base snapshot. */
@@ -150,7 +153,7 @@ static int copy_log_backwards(struct salvage *salvage, struct database *target, 
                 rc = insert_row(&copy);
                 if (rc != SQLITE_OK)
                         break;
-                if (oldest.index == 0)
+                if (is_newest)
                         newest = current;
                 oldest = current;
                 oldest_term = term;
