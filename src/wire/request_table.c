@@ -1,12 +1,14 @@
 /* request_table.c - the body of each type of request, and the type of its reply.
  *
  * One function both writes and reads a body (base/codec.h). A released body never changes, but it may get optional
- * fields at its end. */
+ * fields at its end. codec.out is set while a body is written, and codec.in while one is read. */
 #include <assert.h>
 #include <string.h>
 
 #include "base/cleanup.h"
 #include "wire/internal.h"
+
+enum { REQUIRED = false, MAY_BE_EMPTY = true }; /* for names and client ids */
 
 /* --- changes of locks --- */
 
@@ -14,13 +16,13 @@ static void code_request_id(struct codec codec, struct wire_request *request)
 {
         codec_id128(codec, &request->handle);
         codec_u64(codec, &request->seq);
-        codec_client_id(codec, true, &request->client);
+        codec_client_id(codec, MAY_BE_EMPTY, &request->client);
 }
 
 static void code_lock_change(struct codec codec, struct wire_request *request)
 {
         code_request_id(codec, request);
-        codec_lock_name(codec, false, &request->name);
+        codec_lock_name(codec, REQUIRED, &request->name);
 }
 
 static void code_preempt(struct codec codec, struct wire_request *request)
@@ -89,7 +91,7 @@ static void code_remove_job(struct codec codec, struct wire_request *request)
 
 static void code_await(struct codec codec, struct wire_request *request)
 {
-        codec_lock_name(codec, true, &request->name);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->name);
         codec_u64(codec, &request->token);
         codec_bool(codec, &request->bound);
         codec_check(codec, request->token != 0);
@@ -116,7 +118,7 @@ static void code_close(struct codec codec, struct wire_request *request)
 
 static void code_renew(struct codec codec, struct wire_request *request)
 {
-        codec_client_id(codec, true, &request->client);
+        codec_client_id(codec, MAY_BE_EMPTY, &request->client);
         codec_u64(codec, &request->session);
         codec_u32(codec, &request->ttl_ms);
         codec_check(codec, request->session != 0);
@@ -134,19 +136,20 @@ static void code_freshness(struct codec codec, struct wire_request *request)
 static void code_read_one(struct codec codec, struct wire_request *request)
 {
         code_freshness(codec, request);
-        codec_lock_name(codec, false, &request->name);
+        codec_lock_name(codec, REQUIRED, &request->name);
 }
 
 static void code_read_one_or_all(struct codec codec, struct wire_request *request)
 {
         code_freshness(codec, request);
-        codec_lock_name(codec, true, &request->name);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->name);
 }
 
 static void code_report(struct codec codec, struct wire_request *request)
 {
         code_read_one_or_all(codec, request);
-        codec_lock_name(codec, true, &request->after);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->after);
+        /* The last field is optional, and is sent only if it is true. */
         if (codec.out ? !request->exact : codec.in->left == 0)
                 return;
         codec_bool(codec, &request->exact);
@@ -156,7 +159,7 @@ static void code_report(struct codec codec, struct wire_request *request)
 static void code_check(struct codec codec, struct wire_request *request)
 {
         code_read_one(codec, request);
-        codec_client_id(codec, true, &request->client);
+        codec_client_id(codec, MAY_BE_EMPTY, &request->client);
         codec_u64(codec, &request->token);
 }
 
@@ -187,8 +190,8 @@ static void code_exact(struct codec codec, struct wire_request *request)
 static void code_list(struct codec codec, struct wire_request *request)
 {
         codec_u64(codec, &request->min_index);
-        codec_lock_name(codec, true, &request->name);
-        codec_lock_name(codec, true, &request->after);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->name);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->after);
         codec_u64(codec, &request->after_token);
         code_limit(codec, request);
         code_exact(codec, request);
@@ -196,7 +199,7 @@ static void code_list(struct codec codec, struct wire_request *request)
 
 static void code_history(struct codec codec, struct wire_request *request)
 {
-        codec_lock_name(codec, true, &request->name);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->name);
         codec_u64(codec, &request->after_index);
         code_limit(codec, request);
         code_exact(codec, request);
@@ -204,7 +207,7 @@ static void code_history(struct codec codec, struct wire_request *request)
 
 static void code_watch(struct codec codec, struct wire_request *request)
 {
-        codec_lock_name(codec, true, &request->name);
+        codec_lock_name(codec, MAY_BE_EMPTY, &request->name);
         codec_bool(codec, &request->exact);
         codec_u64(codec, &request->after_index);
         code_limit(codec, request);
@@ -223,7 +226,7 @@ static void code_backup(struct codec codec, struct wire_request *request)
 
 static void code_node(struct codec codec, struct wire_request *request)
 {
-        wire_code_node_name(codec, false, request->node);
+        wire_code_node_name(codec, REQUIRED, request->node);
 }
 
 static void code_evict(struct codec codec, struct wire_request *request)
@@ -235,7 +238,7 @@ static void code_evict(struct codec codec, struct wire_request *request)
 
 static void code_reset_period(struct codec codec, struct wire_request *request)
 {
-        codec_lock_name(codec, false, &request->name);
+        codec_lock_name(codec, REQUIRED, &request->name);
         codec_u64(codec, &request->token);
         codec_holder(codec, &request->holder);
         codec_check(codec, request->token != 0);
@@ -260,7 +263,7 @@ static void code_invite(struct codec codec, struct wire_request *request)
 {
         bool replaces;
 
-        wire_code_node_name(codec, true, request->node);
+        wire_code_node_name(codec, MAY_BE_EMPTY, request->node);
         codec_u64(codec, &request->invite_ms);
         codec_u16(codec, &request->limit);
         code_role(codec, request);
@@ -277,7 +280,7 @@ static void code_rule(struct codec codec, struct wire_request *request)
 {
         char who[LIMIT_RULE_BYTES + 1];
 
-        codec_lock_name(codec, false, &request->name);
+        codec_lock_name(codec, REQUIRED, &request->name);
         codec_blob(codec, LIMIT_RULE_BYTES, &request->who, &request->who_size);
         if (!codec.in || codec.in->bad)
                 return;
