@@ -1,9 +1,10 @@
+/* due.c - decides whether a host may run a job for the due time that it has computed, and which runs were missed. */
 #include "base/due.h"
 
 #include "base/cleanup.h"
 #include "base/limits.h"
 
-static bool is_new(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
+static bool is_new_due_time(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
         uint64_t due_ms = start->due_wall_ms, done_ms = record->done_wall_ms, next_ms = record->next_wall_ms;
         uint64_t since_due_ms = start->now_wall_ms - due_ms;
@@ -25,7 +26,7 @@ enum due_verdict due_judge(const struct due_record *record, const struct due_sta
 {
         if (record->is_paused)
                 return DUE_SKIP;
-        if (is_new(record, start, age_ms))
+        if (is_new_due_time(record, start, age_ms))
                 return DUE_FIRST;
         if (record->may_repeat)
                 return DUE_REPEAT;

@@ -1,3 +1,4 @@
+/* fields.c - encodes, decodes and validates the fields of a request about a lock. */
 #include "base/fields.h"
 
 void lock_fields_code(struct codec codec, struct lock_fields *fields)
@@ -34,9 +35,11 @@ bool lock_fields_due_is_valid(const struct lock_fields *fields)
 
         if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_SET_COMMAND || !limit_period_is_valid(due->grace_ms))
                 return false;
-        /* A run needs a token, and no other kind has one. The note of the holder carries the schedule. */
-        if ((due->kind == LOCK_DUE_RUN) != (fields->token != 0) || !holder_get(fields->holder, &holder) ||
-            !*holder.note)
+        /* A run needs a token, and no other kind has one. */
+        if ((due->kind == LOCK_DUE_RUN) != (fields->token != 0))
+                return false;
+        /* The note of the holder carries the schedule. */
+        if (!holder_get(fields->holder, &holder) || !*holder.note)
                 return false;
         return start->before_wall_ms < start->due_wall_ms && start->due_wall_ms <= start->now_wall_ms &&
                start->now_wall_ms <= start->next_wall_ms && start->next_wall_ms < LIMIT_DUE_WALL_MS;

@@ -1,3 +1,4 @@
+/* floating.c - parses and formats IP addresses that move between hosts, and finds the interface for one. */
 #include "base/floating.h"
 
 #include <arpa/inet.h>
@@ -53,12 +54,14 @@ bool floating_is(const struct floating *floating, const struct sockaddr *address
                memcmp(bytes_of(address, floating->family), floating->bytes, floating->size) == 0;
 }
 
-/* The number of leading bits that are equal. */
-static unsigned count_common_bits(const unsigned char *a, const unsigned char *b, unsigned size)
+/* Counts the leading bits that "a" shares with the address. Both are of the family of "floating". */
+static unsigned count_common_bits(const unsigned char *a, const struct sockaddr *address,
+                                  const struct floating *floating)
 {
+        const unsigned char *b = bytes_of(address, floating->family);
         unsigned bits = 0;
 
-        while (bits < size * 8 && ((a[bits / 8] ^ b[bits / 8]) & (0x80 >> bits % 8)) == 0)
+        while (bits < floating->size * 8 && ((a[bits / 8] ^ b[bits / 8]) & (0x80 >> bits % 8)) == 0)
                 bits++;
         return bits;
 }
@@ -90,12 +93,11 @@ const char *floating_find(struct floating *floating)
         memset(ones, 0xff, sizeof(ones));
         floating->is_here = floating->is_broadcast = false;
         for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
-                unsigned common, prefix;
-
                 if (!one->ifa_addr || one->ifa_addr->sa_family != floating->family)
                         continue;
-                common = count_common_bits(floating->bytes, bytes_of(one->ifa_addr, floating->family), floating->size);
-                prefix = count_common_bits(ones, bytes_of(one->ifa_netmask, floating->family), floating->size);
+                unsigned common = count_common_bits(floating->bytes, one->ifa_addr, floating);
+                unsigned prefix = count_common_bits(ones, one->ifa_netmask, floating);
+
                 floating->is_here = floating->is_here || common == all_bits;
                 if (one->ifa_flags & IFF_LOOPBACK)
                         continue;
@@ -106,7 +108,8 @@ const char *floating_find(struct floating *floating)
                         break;
                 }
                 /* Among the interfaces in its network, the one with the most similar address wins. */
-                if (common < MIN(prefix, floating->network_bits) || (!problem && common <= best_bits))
+                bool has_interface = problem == NULL;
+                if (common < MIN(prefix, floating->network_bits) || (has_interface && common <= best_bits))
                         continue;
                 problem = NULL;
                 best_bits = common;
@@ -152,6 +155,7 @@ void floating_format_all(const struct floating *all, size_t count, char *text, s
                 (void)snprintf(text, size, "%s", count > 0 ? list : "none");
                 return;
         }
+        /* The list is too long, so cut it. A checksum still tells different lists apart. */
         for (const char *at = list; *at; at++)
                 checksum = checksum * 65599 + (unsigned char)*at;
         (void)snprintf(text, size, "%.*s... (%08x)", (int)(size - sizeof("... (12345678)")), list, checksum);

@@ -1,3 +1,4 @@
+/* sanitize.c - decodes UTF-8, and replaces invalid bytes and invisible characters, so that a text is safe to show. */
 #include "base/sanitize.h"
 
 #include <string.h>
@@ -10,26 +11,27 @@ static size_t utf8_length(uint8_t first)
                 return 1;
         if (first < 0xc2 || first > 0xf7)
                 return 0;
-        return 2u + (first >= 0xe0) + (first >= 0xf0);
+        if (first < 0xe0)
+                return 2;
+        return first < 0xf0 ? 3 : 4;
 }
 
-/* The table of well-formed sequences in RFC 3629, section 4. libc's own decoder depends on the locale. */
+/* Accepts the well-formed sequences of RFC 3629, section 4. libc's decoder is not used, as it depends on the locale. */
 size_t sanitize_decode(const char *text, size_t size, uint32_t *ret_code)
 {
-        static const uint32_t smallest[] = { 0, 0, 0x80, 0x800, 0x10000 };
+        static const uint32_t smallest_of_length[] = { 0, 0, 0x80, 0x800, 0x10000 };
         const uint8_t *s = (const uint8_t *)text;
         size_t length = utf8_length(s[0]);
-        uint32_t code;
 
         if (length == 0 || length > size)
                 return 0;
-        code = length == 1 ? s[0] : s[0] & (0x7fu >> length);
+        uint32_t code = length == 1 ? s[0] : s[0] & (0x7fu >> length);
         for (size_t i = 1; i < length; i++) {
                 if ((s[i] & 0xc0) != 0x80)
                         return 0;
                 code = code << 6 | (s[i] & 0x3f);
         }
-        if (code < smallest[length] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
+        if (code < smallest_of_length[length] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
                 return 0;
         *ret_code = code;
         return length;

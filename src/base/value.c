@@ -1,3 +1,4 @@
+/* value.c - parses, formats and describes a setting. A struct value gives its kind, its range and its place. */
 #include "base/value.h"
 
 #include <inttypes.h>
@@ -41,8 +42,8 @@ bool value_parse(const struct value *value, const char *text, void *target)
                         number++;
                 return value->words[number] && value_set(value, value->min + number, target);
         case VALUE_TEXT:
-                number = strlen(text);
-                return number >= value->min && number <= value->max && snprintf(member, value->size, "%s", text) >= 0;
+                return strlen(text) >= value->min && strlen(text) <= value->max &&
+                       snprintf(member, value->size, "%s", text) >= 0;
         case VALUE_POINTER:
                 *(const char **)member = text;
                 return true;

@@ -1,3 +1,4 @@
+/* child.c - starts another program and waits for it, if wanted with a time limit. */
 #include "base/os/child.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@
 #include "base/os/pidfd.h"
 
 /* A process that waits for a broken disk outlives even SIGKILL. */
-#define KILL_MS 2000
+#define WAIT_AFTER_KILL_MS 2000
 /* As much as a pipe holds. */
 #define PIPE_BYTES 65536
 
@@ -67,7 +68,7 @@ static void end_line(struct tail *tail)
         tail->size = 0;
 }
 
-/* Reads what is there. False: nobody can write any more. */
+/* Reads the waiting output into the tail. Returns false if all writers have closed the pipe. */
 static bool read_output(struct tail *tail, int output)
 {
         char data[PIPE_BYTES];
@@ -82,7 +83,7 @@ static bool read_output(struct tail *tail, int output)
         return size != 0;
 }
 
-/* Returns when the process has ended, or at the limit. False: it has not ended. */
+/* Collects the output until the process ends. Returns false if limit_ms has passed first. */
 static bool wait_for_end(int process, int output, int limit_ms, struct tail *tail)
 {
         struct pollfd fds[] = { { .fd = process, .events = POLLIN }, { .fd = output, .events = POLLIN } };
@@ -100,33 +101,29 @@ static bool wait_for_end(int process, int output, int limit_ms, struct tail *tai
 
 int child_run(const char *const *words, int limit_ms, char last[CHILD_LINE_BYTES])
 {
-        _cleanup_close_ int process = -1, output = -1, input = -1;
         struct tail tail = { .last = last };
         int pipes[2], status = 0;
-        bool in_time;
-        pid_t pid;
 
         *last = 0;
         if (pipe2(pipes, O_CLOEXEC) < 0)
                 return -errno;
-        output = pipes[0];
-        input = pipes[1];
+        _cleanup_close_ int output = pipes[0], write_end = pipes[1];
         (void)fcntl(output, F_SETFL, O_NONBLOCK);
         /* In a process group of its own, so that all of it can be killed. */
-        pid = child_start(words, (int[]){ -1, input, input }, POSIX_SPAWN_SETPGROUP);
+        pid_t pid = child_start(words, (int[]){ -1, write_end, write_end }, POSIX_SPAWN_SETPGROUP);
         if (pid < 0)
                 return pid;
-        (void)close(TAKE_FD(input));
-        process = pidfd_open(pid, 0);
-        in_time = process >= 0 && wait_for_end(process, output, limit_ms, &tail);
-        if (!in_time) {
+        (void)close(TAKE_FD(write_end));
+        _cleanup_close_ int process = pidfd_open(pid, 0);
+        bool has_ended_in_time = process >= 0 && wait_for_end(process, output, limit_ms, &tail);
+        if (!has_ended_in_time) {
                 (void)kill(-pid, SIGKILL);
-                (void)wait_for_end(process, output, KILL_MS, &tail);
+                (void)wait_for_end(process, output, WAIT_AFTER_KILL_MS, &tail);
         }
         (void)read_output(&tail, output);
         end_line(&tail);
         (void)waitpid(pid, &status, WNOHANG);
-        if (!in_time)
+        if (!has_ended_in_time)
                 return -ETIMEDOUT;
         return WIFEXITED(status) ? WEXITSTATUS(status) : -ECANCELED;
 }

@@ -1,3 +1,4 @@
+/* retire_state.c - moves the files of a node aside, into a directory whose name has the reason and the time. */
 #include "base/os/retire_state.h"
 
 #include <dirent.h>
@@ -43,18 +44,16 @@ void retire_state_name(const char *directory, const char *separator, const char 
 int retire_state_files(const char *directory, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES])
 {
         _cleanup_close_ int from = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        _cleanup_close_ int to = -1;
-        const char *kept;
 
         if (from < 0)
                 return -errno;
         if (file_is_planted_link(directory))
                 return -ELOOP;
         retire_state_name(directory, "/", why, ret_kept);
-        kept = strrchr(ret_kept, '/') + 1;
+        const char *kept = strrchr(ret_kept, '/') + 1;
         if (mkdirat(from, kept, 0700) < 0)
                 return -errno;
-        to = openat(from, kept, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        _cleanup_close_ int to = openat(from, kept, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (to < 0)
                 return -errno;
         for (size_t i = 0; i < ARRAY_SIZE(node_files); i++)

@@ -1,3 +1,4 @@
+/* unit.c - finds the systemd unit of a process, from its control group. */
 #include "base/os/unit.h"
 
 #include <fcntl.h>
@@ -22,12 +23,10 @@ bool unit_parse(const char *line, char unit[LIMIT_UNIT_BYTES + 1])
         bool found = false;
 
         for (const char *name = path ? strchr(path, '/') : NULL; name; name = strchr(name, '/')) {
-                size_t size;
-
                 /* Skip the slash, and the underscore with which systemd escapes a name that looks like a file of the
                  * kernel. */
                 name += name[1] == '_' ? 2 : 1;
-                size = strcspn(name, "/\n");
+                size_t size = strcspn(name, "/\n");
 
                 if (size > LIMIT_UNIT_BYTES || (!ends_with(name, size, ".service") && !ends_with(name, size, ".scope")))
                         continue;
@@ -41,15 +40,13 @@ bool unit_parse(const char *line, char unit[LIMIT_UNIT_BYTES + 1])
 bool unit_find(pid_t pid, char unit[LIMIT_UNIT_BYTES + 1])
 {
         char path[32] = "/proc/self/cgroup", text[4096 + 64];
-        _cleanup_close_ int fd = -1;
         bool found = false;
-        ssize_t size;
 
         if (pid != 0)
                 (void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
-        /* Without stdio(3), whose first use takes longer than the rest. */
-        fd = open(path, O_RDONLY | O_CLOEXEC);
-        size = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
+        /* This avoids fopen(3), whose first call takes longer than all the rest. */
+        _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+        ssize_t size = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
         if (size <= 0)
                 return false;
         text[size] = 0;
