@@ -1,3 +1,7 @@
+/* client_id.c - makes and recognizes the client ids that dlock's own programs use.
+ *
+ * A holder on the web has the id "web-MACHINE-UID-HOLDER", such as "web-1a2b3c4d-1000-deploy". In its randomized form,
+ * "~" and four random letters replace the dash before the holder: "web-1a2b3c4d-1000~Xy3kdeploy". */
 #include "format/client_id.h"
 
 #include <inttypes.h>

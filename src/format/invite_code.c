@@ -1,3 +1,4 @@
+/* invite_code.c - converts the code of an invite to the text that people type, with a check digit, and back. */
 #include "format/invite_code.h"
 
 #include <ctype.h>
@@ -10,7 +11,7 @@ static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 #define DIGITS (CODE_BITS / DIGIT_BITS) /* without the check digit, which follows them */
 #define DIGITS_PER_GROUP 5
 
-/* Times x, in the field of 32 elements with x^5 = x^2 + 1. */
+/* Multiplies by x in the finite field GF(32). The bits of 0x25 are its polynomial, x^5 + x^2 + 1. */
 static unsigned times_x(unsigned value)
 {
         return value & 16 ? ((value << 1) ^ 0x25) : value << 1;
@@ -53,17 +54,15 @@ char *invite_code_format(const struct invite_code *code, char buffer[INVITE_CODE
         return buffer;
 }
 
-/* -1: no digit. */
+/* Returns -1 if the character is not a digit. The letters O, I and L are read as the digits that they look like. */
 static int value_of(char c)
 {
-        const char *place;
-
         c = (char)toupper((unsigned char)c);
         if (c == 'O')
                 return 0;
         if (c == 'I' || c == 'L')
                 return 1;
-        place = c ? strchr(alphabet, c) : NULL;
+        const char *place = c ? strchr(alphabet, c) : NULL;
         return place ? (int)(place - alphabet) : -1;
 }
 

@@ -1,3 +1,4 @@
+/* principal.c - builds, splits and compares principals, such as "uid:1000@web1.1a2b3c4d" (user, host and tag). */
 #include "format/principal.h"
 
 #include <assert.h>
@@ -10,20 +11,18 @@
 #include "base/parse.h"
 #include "base/text.h"
 
-/* The tag and the point before it. */
-#define HOST_TAG_BYTES 9
+#define DOT_AND_TAG_BYTES 9
 
 struct principal principal_format(const char *format, ...)
 {
         char text[LIMIT_PRINCIPAL_BYTES + 2];
         struct principal principal = { 0 };
         va_list arguments;
-        bool valid;
 
         va_start(arguments, format);
         (void)vsnprintf(text, sizeof(text), format, arguments);
         va_end(arguments);
-        valid = principal_set(&principal, text, strlen(text));
+        bool valid = principal_set(&principal, text, strlen(text));
         assert(valid);
         return principal;
 }
@@ -106,14 +105,14 @@ static const char *host_tag(const char *principal)
 {
         size_t size = strlen(principal);
 
-        if (!strchr(principal, '@') || size < HOST_TAG_BYTES || principal_is_remote(principal))
+        if (!strchr(principal, '@') || size < DOT_AND_TAG_BYTES || principal_is_remote(principal))
                 return NULL;
-        return principal + size - HOST_TAG_BYTES;
+        return principal + size - DOT_AND_TAG_BYTES;
 }
 
 bool principal_is_of_machine(const char *principal, uint32_t machine)
 {
-        char expected[HOST_TAG_BYTES + 1];
+        char expected[DOT_AND_TAG_BYTES + 1];
         const char *tag = host_tag(principal);
 
         (void)snprintf(expected, sizeof(expected), ".%08" PRIx32, machine);
@@ -144,7 +143,8 @@ char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES])
 
 char *principal_relay_tag(const char *user_name, char tag[PRINCIPAL_TAG_BYTES])
 {
-        principal_guest_tag(hash_text(0, user_name), tag)[0] = RELAY;
+        (void)principal_guest_tag(hash_text(0, user_name), tag);
+        tag[0] = RELAY;
         return tag;
 }
 
@@ -167,7 +167,7 @@ struct principal principal_account(const struct principal *principal)
         struct principal account = *principal;
 
         if (principal_is_guest(principal->text))
-                (void)principal_set(&account, host_tag(principal->text), HOST_TAG_BYTES);
+                (void)principal_set(&account, host_tag(principal->text), DOT_AND_TAG_BYTES);
         else if (principal_is_remote(principal->text))
                 (void)principal_set(&account, principal->text, principal_user_size(principal->text));
         return account;
@@ -219,5 +219,5 @@ bool principal_pattern_matches(const char *pattern, const char *principal)
         if (!strchr(pattern, '@'))
                 return principal_has_same_number(pattern, principal);
         return strncmp(pattern, principal, size) == 0 &&
-               (principal[size] == '\0' || strlen(principal + size) == HOST_TAG_BYTES);
+               (principal[size] == '\0' || strlen(principal + size) == DOT_AND_TAG_BYTES);
 }

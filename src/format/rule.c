@@ -1,3 +1,4 @@
+/* rule.c - matches access rules against locks and hosts. "who" is a rule's list of USER, USER@HOSTS and @HOSTS. */
 #include "format/rule.h"
 
 #include <stdio.h>
@@ -39,25 +40,25 @@ bool rule_take_word(const char **who, struct rule_word *ret_word)
                 ret_word->hosts = at + 1;
                 ret_word->hosts_size = size - ret_word->user_size - 1;
         }
-        *who += size + (text[size] == ' ');
+        *who += text[size] == ' ' ? size + 1 : size;
         return size > 0;
 }
 
 /* After a mismatch only the last "*" takes one more letter, so no pattern takes long. */
 static bool glob_matches(const char *pattern, const char *end, const char *text)
 {
-        const char *after_star = NULL, *taken = NULL;
+        const char *after_star = NULL, *star_match_end = NULL;
 
         while (*text) {
                 if (pattern < end && *pattern == '*') {
                         after_star = ++pattern;
-                        taken = text;
+                        star_match_end = text;
                 } else if (pattern < end && *pattern == *text) {
                         pattern++;
                         text++;
                 } else if (after_star) {
                         pattern = after_star;
-                        text = ++taken;
+                        text = ++star_match_end;
                 } else {
                         return false;
                 }
@@ -69,8 +70,9 @@ static bool glob_matches(const char *pattern, const char *end, const char *text)
 
 bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest)
 {
-        return word->hosts_size == 0 ? !is_guest
-                                     : *host && glob_matches(word->hosts, word->hosts + word->hosts_size, host);
+        if (word->hosts_size == 0)
+                return !is_guest;
+        return *host && glob_matches(word->hosts, word->hosts + word->hosts_size, host);
 }
 
 bool rule_who_singles_out(const char *who, const char *host)
@@ -126,15 +128,15 @@ const char *rule_who_for_people(const char *who, char *text, size_t size)
 
         text[0] = 0;
         while (*who) {
-                size_t word = strcspn(who, " "), rest = who[word] ? sizeof(", ...") : 1;
+                size_t word = strcspn(who, " "), room_after = who[word] ? sizeof(", ...") : 1;
                 const char *comma = used > 0 ? ", " : "";
 
-                if (used + strlen(comma) + word + rest > size) {
+                if (used + strlen(comma) + word + room_after > size) {
                         (void)snprintf(text + used, size - used, "%s...", comma);
                         break;
                 }
                 used += (size_t)snprintf(text + used, size - used, "%s%.*s", comma, (int)word, who);
-                who += word + (who[word] == ' ');
+                who += who[word] == ' ' ? word + 1 : word;
         }
         return text;
 }

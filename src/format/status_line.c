@@ -1,3 +1,4 @@
+/* status_line.c - writes and parses the one-line status of a node, such as "leader, term 3, commit 120". */
 #include "format/status_line.h"
 
 #include <inttypes.h>

@@ -1,3 +1,4 @@
+/* trouble.c - writes and reads a list of troubles. Each is "KIND,KEY,SINCE,COMMAND,TEXT;", with %XX escapes. */
 #include "format/trouble.h"
 
 #include <ctype.h>
@@ -45,7 +46,7 @@ static const char *read_value(const char *next, const char *end, char *value, si
         }
         value[used] = 0;
         sanitize_text(value);
-        return next + (next < end);
+        return next < end ? next + 1 : next;
 }
 
 bool trouble_next(const char **list, struct trouble *ret_trouble)
@@ -69,11 +70,12 @@ void trouble_cut(struct bytes *list, size_t size)
         static const struct trouble more = { .key = TROUBLE_KEY_MORE,
                                              .command = "dlockctl status --problems",
                                              .text = "there are more troubles, which only that host lists" };
-        const size_t more_bytes = 160;
+        const size_t room_for_more = 160;
 
         if (list->size <= size)
                 return;
-        for (list->size = size - more_bytes; list->size > 0 && list->data[list->size - 1] != ';';)
+        list->size = size - room_for_more;
+        while (list->size > 0 && list->data[list->size - 1] != ';')
                 list->size--;
         trouble_put(list, &more);
 }
