@@ -32,13 +32,9 @@ bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
 
 int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
 {
-        struct request *request;
-        struct slot *slot;
-        int r;
-
         if (is_forked(dlock))
                 return -ECHILD;
-        request = request_new(dlock);
+        struct request *request = request_new(dlock);
         if (!request)
                 return -ENOMEM;
         request->operation = DLOCK_OP_PREEMPT;
@@ -54,14 +50,14 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         request->cancelling = true;
         request->kept = WIRE_NO;
         request->kept_answer.cause = DLOCK_CAUSE_GIVEN_UP;
-        r = request_enter(dlock, request, clock_boottime_ms() + request->timeout_ms);
+        int r = request_enter(dlock, request, clock_boottime_ms() + request->timeout_ms);
         if (r < 0) {
                 request_free(dlock, request);
                 return r;
         }
         /* Each open request has a slot, which holds its request id. Replace that id with the id of the original
          * preempt. */
-        slot = &dlock->slots[request->slot];
+        struct slot *slot = &dlock->slots[request->slot];
         slot->handle = doubt->handle;
         slot->seq = doubt->seq;
         return (int64_t)request->id;
