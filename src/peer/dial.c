@@ -14,7 +14,7 @@ void hub_schedule_redial(struct peer_hub *hub, struct member *member)
 {
         member->backoff_ms =
                 member->backoff_ms ? MIN(member->backoff_ms * 2, (uint64_t)PEER_REDIAL_MS_MAX) : REDIAL_FIRST_MS;
-        member->redial_ms = hub->now + member->backoff_ms - random_u64() % (member->backoff_ms / 2);
+        member->redial_at_ms = hub->now + member->backoff_ms - random_u64() % (member->backoff_ms / 2);
 }
 
 /* Returns NULL on failure. *ret_reason then says why, or is NULL while the host name is still being looked up. If the
@@ -23,7 +23,6 @@ static struct peer_link *dial(struct peer_hub *hub, const char *text, const char
                               const char **ret_reason)
 {
         struct address address;
-        struct peer_link *link;
         int fd, r;
 
         if (!address_parse(text, 0, &address)) {
@@ -40,7 +39,7 @@ static struct peer_link *dial(struct peer_hub *hub, const char *text, const char
                 *ret_reason = NULL;
         if (r < 0)
                 return NULL;
-        link = hub_add_link(hub, fd, LINK_CONNECTING);
+        struct peer_link *link = hub_add_link(hub, fd, LINK_CONNECTING);
         if (!link)
                 *ret_reason = "no resources";
         return link;
@@ -101,7 +100,7 @@ void peer_hub_set_urgent(struct peer_hub *hub, uint64_t node)
         struct member *member = node != hub->urgent_node ? hub_find_member(hub, node) : NULL;
 
         if (member)
-                member->redial_ms = 0;
+                member->redial_at_ms = 0;
         hub->urgent_node = node;
 }
 
@@ -125,14 +124,12 @@ static void mark_stuck_links(struct peer_hub *hub)
 
 static bool needs_new_link(struct peer_hub *hub, const struct member *member)
 {
-        const struct peer_link *link;
-
         if (member->links_up == 0 || (member->was_exposed && hub_is_exposed(hub, member)))
                 return true;
         if (!hub_is_urgent(hub, member))
                 return false;
         /* D4: after a cut of 3.5 s, TCP would stay silent for two more seconds. A new link is up sooner. */
-        link = hub_link_to(hub, member->node);
+        const struct peer_link *link = hub_link_to(hub, member->node);
         return link && hub->now < link->suspect_until_ms;
 }
 
@@ -144,7 +141,7 @@ void hub_dial(struct peer_hub *hub)
         for (size_t i = 0; i < hub->member_count; i++) {
                 struct member *member = &hub->members[i];
 
-                if (member->listed && !member->dialling && member->address[0] && hub->now >= member->redial_ms &&
+                if (member->listed && !member->dialling && member->address[0] && hub->now >= member->redial_at_ms &&
                     needs_new_link(hub, member))
                         dial_member(hub, member);
         }

@@ -58,7 +58,7 @@ void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, cons
         (void)snprintf(member->name, sizeof(member->name), "%s", name);
         if (strcmp(member->address, address ? address : "") != 0) {
                 (void)snprintf(member->address, sizeof(member->address), "%s", address ? address : "");
-                member->redial_ms = member->backoff_ms = 0;
+                member->redial_at_ms = member->backoff_ms = 0;
         }
 }
 
@@ -71,7 +71,7 @@ void peer_hub_advise(struct peer_hub *hub, uint64_t node, enum peer_need need, c
         member->need = need;
         if (strcmp(member->hint, hint ? hint : "") != 0) {
                 (void)snprintf(member->hint, sizeof(member->hint), "%s", hint ? hint : "");
-                member->redial_ms = member->backoff_ms = 0;
+                member->redial_at_ms = member->backoff_ms = 0;
                 member->hint_is_next = true;
         }
 }

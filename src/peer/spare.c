@@ -14,9 +14,9 @@ static bool is_dialled_by_lower(const struct peer_link *link)
 
 /* Normally the newest link carries the messages, because an older one may be dead. But if both nodes dial at once, they
  * may disagree on which link is newer. Both then use the link that the node with the lower id has dialled. */
-bool hub_link_gives_way(const struct peer_link *link, const struct peer_link *before)
+bool hub_link_gives_way(const struct peer_link *link, const struct peer_link *older)
 {
-        return link->hub->now - before->since_ms < HANDSHAKE_MS && is_dialled_by_lower(before) &&
+        return link->hub->now - older->since_ms < HANDSHAKE_MS && is_dialled_by_lower(older) &&
                !is_dialled_by_lower(link);
 }
 
@@ -25,22 +25,23 @@ static uint64_t spare_lifetime_ms(struct peer_link *link, const struct member *m
 {
         struct peer_hub *hub = link->hub;
 
-        /* If the other end does not name its process, both links stay, because one may come from a copy. */
+        /* Two links may come from two processes, of which one runs on a copy of the member's files. So a second link is
+         * spare only if the other end says which process it is. */
         if (member->links_up > 1 && hub_names_process(link) && link != hub_link_to(hub, link->node))
                 return hub->self.node < link->node ? SPARE_MS : SPARE_LATER_MS;
-        /* If the other node has dialled, it may know of a need that this one does not know yet. */
+        /* Only the node that has dialled closes an unneeded link. The other node may not know yet why it is needed. */
         return member->need == PEER_NEED_NONE && link->dialled ? SPARE_MS : 0;
 }
 
 void hub_review_link(struct peer_link *link, const struct member *member)
 {
-        uint64_t left_ms = spare_lifetime_ms(link, member);
+        uint64_t lifetime_ms = spare_lifetime_ms(link, member);
         bool is_probed_seldom = member->need != PEER_NEED_VOTERS;
 
-        if (left_ms == 0)
+        if (lifetime_ms == 0)
                 link->spare_until_ms = 0;
         else if (link->spare_until_ms == 0)
-                link->spare_until_ms = link->hub->now + left_ms;
+                link->spare_until_ms = link->hub->now + lifetime_ms;
         if (link->is_probed_seldom != is_probed_seldom)
                 stream_probe_seldom(link->stream.fd, is_probed_seldom);
         link->is_probed_seldom = is_probed_seldom;

@@ -20,9 +20,9 @@
 #define STRANGERS_OF_ADDRESS_MAX 8
 /* A healthy node greets in less time, also over a slow network. A stranger that takes longer gives way to a new one. */
 #define PATIENCE_MS 1000
-/* A TLS handshake takes 0.5 ms. */
+/* A TLS handshake takes 0.5 ms. Further handshakes wait for the next iteration of the event loop. */
 #define HANDSHAKES_PER_ITERATION 8
-/* The handshake and the hello take less than 3 KiB. */
+/* The most that a stranger may send until its hello is complete. The handshake and the hello need less than 3 KiB. */
 #define EARLY_BYTES_MAX 16384
 /* An iteration ends only when no socket is ready. Without this limit, the node would never answer its clients during a
  * flood. Accepting this many takes about 3 ms, and an answer to a client takes about four iterations. */
@@ -30,7 +30,7 @@
 /* The pause in accepting when descriptors have run out. */
 #define ACCEPT_PAUSE_MS 1000
 /* The interval between two messages about too many connections. A flood must not hide other lines. */
-#define CROWDED_MS 60000
+#define CROWDED_NOTICE_MS 60000
 /* Strangers can connect at any rate, so messages about them are limited. */
 #define COMPLAINTS_PER_MINUTE 10
 #define MINUTE_MS 60000
@@ -43,14 +43,15 @@ void peer_hub_complain(struct peer_hub *hub, const char *format, ...)
         va_start(arguments, format);
         (void)vsnprintf(text, sizeof(text), format, arguments);
         va_end(arguments);
-        if (hub->now - hub->complaints_since >= MINUTE_MS) {
-                hub->complaints_since = hub->now;
+        if (hub->now - hub->complaints_since_ms >= MINUTE_MS) {
+                hub->complaints_since_ms = hub->now;
                 hub->complaints = 0;
         } else if (strcmp(text, hub->complaint) == 0) {
                 return;
         }
         (void)snprintf(hub->complaint, sizeof(hub->complaint), "%s", text);
-        if (++hub->complaints <= COMPLAINTS_PER_MINUTE)
+        hub->complaints++;
+        if (hub->complaints <= COMPLAINTS_PER_MINUTE)
                 diag_notice("%s", text);
         if (hub->complaints == COMPLAINTS_PER_MINUTE)
                 diag_notice("further lines about strangers are not logged in this minute");
@@ -184,12 +185,12 @@ static void accept_stranger(struct peer_hub *hub, int fd)
         link->from_member = !link->proof.is_local && is_from_member(link);
         if (make_room_for(link))
                 return;
-        if (hub->now >= hub->crowded_again) {
+        if (hub->now >= hub->crowded_notice_at_ms) {
                 diag_notice(
                         "closed a connection from %s, and will close further ones: "
                         "too many have not proved to be a node",
                         link->host[0] ? link->host : "somebody");
-                hub->crowded_again = hub->now + CROWDED_MS;
+                hub->crowded_notice_at_ms = hub->now + CROWDED_NOTICE_MS;
         }
         hub_close_link(link, NULL);
 }
@@ -205,7 +206,7 @@ static void on_accept(void *context, _unused_ uint32_t events)
                 if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
                         /* The socket stays readable, so the loop would spin without a pause. */
                         listen_for(hub, 0);
-                        hub->accept_again = hub->now + ACCEPT_PAUSE_MS;
+                        hub->accept_again_at_ms = hub->now + ACCEPT_PAUSE_MS;
                         peer_hub_complain(hub,
                                           "cannot accept another node: %s: raise LimitNOFILE, or the system's limits",
                                           strerror(-fd));
@@ -222,11 +223,9 @@ static void on_accept(void *context, _unused_ uint32_t events)
 int hub_listen(struct peer_hub *hub)
 {
         for (size_t i = 0; i < hub->sockets.count; i++) {
-                int r;
-
                 hub->listener_contexts[i] = (struct listener){ .hub = hub, .fd = hub->sockets.fds[i] };
-                r = loop_add_io(hub->loop, hub->sockets.fds[i], EPOLLIN, on_accept, &hub->listener_contexts[i],
-                                &hub->listeners[i]);
+                int r = loop_add_io(hub->loop, hub->sockets.fds[i], EPOLLIN, on_accept, &hub->listener_contexts[i],
+                                    &hub->listeners[i]);
                 if (r < 0)
                         return r;
         }
@@ -235,9 +234,9 @@ int hub_listen(struct peer_hub *hub)
 
 void hub_listen_again(struct peer_hub *hub)
 {
-        if (hub->accept_again == 0 || hub->now < hub->accept_again)
+        if (hub->accept_again_at_ms == 0 || hub->now < hub->accept_again_at_ms)
                 return;
-        hub->accept_again = 0;
+        hub->accept_again_at_ms = 0;
         listen_for(hub, EPOLLIN);
 }
 
@@ -279,7 +278,7 @@ void hub_begin_iteration(struct peer_hub *hub)
 {
         struct peer_link *link;
 
-        if (hub->accepts_left == 0 && hub->accept_again == 0)
+        if (hub->accepts_left == 0 && hub->accept_again_at_ms == 0)
                 listen_for(hub, EPOLLIN);
         hub->accepts_left = ACCEPTS_PER_ITERATION;
         hub->handshakes_left = HANDSHAKES_PER_ITERATION;

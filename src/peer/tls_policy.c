@@ -12,15 +12,15 @@
 #include "peer/internal.h"
 
 /* Once an encrypted link is up, the plain one is closed after this time. By then, both ends send on the new link. */
-#define REPLACED_MS 1000
+#define REPLACED_LIFETIME_MS 1000
 /* A plain link to a member whose key is known is closed after this time, even if no encrypted one is up. */
-#define EXPOSED_MS 30000
+#define EXPOSED_LIFETIME_MS 30000
 /* A member that is just stopping may hang up during a handshake. So a warning needs this many hang-ups. */
-#define HANGUPS 3
+#define HANGUPS_FOR_WARNING 3
 /* The time between two warnings about one member. */
 #define WARN_AGAIN_MS 60000
 
-#define NO_TLS                                                            \
+#define REASON_NO_TLS                                                     \
         "it does not answer with TLS: another program has this address, " \
         "or something between the two hosts removes the encryption"
 
@@ -43,7 +43,9 @@ static struct peer_pin expected_key(const struct peer_link *link)
 
 static bool must_encrypt(const struct peer_link *link, bool is_local)
 {
-        return link->hub->key && (!is_local || link->hub->encrypts_all) && expected_key(link).size > 0;
+        bool knows_both_keys = link->hub->key && expected_key(link).size > 0;
+
+        return knows_both_keys && (!is_local || link->hub->encrypts_all);
 }
 
 /* Returns true if TLS was requested for this attempt, and clears the request. If the attempt fails, the next one is
@@ -78,14 +80,14 @@ void hub_start_talking(struct peer_link *link)
         }
 }
 
-static void close_unproved(struct peer_link *link, const char *reason)
+static void warn_and_close(struct peer_link *link, const char *reason)
 {
         struct member *member = hub_member_of(link);
 
-        if (member && link->hub->now >= member->warn_again) {
+        if (member && link->hub->now >= member->warn_again_at_ms) {
                 diag_explained(DIAG_WARNING, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name,
                                member->address, reason);
-                member->warn_again = link->hub->now + WARN_AGAIN_MS;
+                member->warn_again_at_ms = link->hub->now + WARN_AGAIN_MS;
         }
         hub_close_link(link, reason);
 }
@@ -101,7 +103,7 @@ bool hub_greet_if_key_fits(struct peer_link *link)
                  * that its cluster is alive (hub_on_early_close). */
                 if (link->node != 0)
                         (void)stream_send(&link->stream);
-                close_unproved(link, PEER_REASON_OTHER_KEY);
+                warn_and_close(link, PEER_REASON_OTHER_KEY);
                 return false;
         }
         link->state = LINK_GREETING;
@@ -112,19 +114,25 @@ bool hub_greet_if_key_fits(struct peer_link *link)
 void hub_handshake_failed(struct peer_link *link, int error)
 {
         struct member *member = hub_member_of(link);
+        bool has_member_hung_up = member && error != -EPROTO;
 
-        if (error != -EPROTO && member && ++member->hangups < HANGUPS)
+        if (has_member_hung_up)
+                member->hangups++;
+        if (has_member_hung_up && member->hangups < HANGUPS_FOR_WARNING)
                 hub_close_link(link, NULL);
         else
-                close_unproved(link, NO_TLS);
+                warn_and_close(link, REASON_NO_TLS);
 }
 
+/* A member that dials this node and finds an unexpected key finishes the handshake, and then hangs up. If this node is
+ * in no cluster, it learns from this that a cluster still has a member at its address. */
 void hub_on_early_close(const struct peer_link *link)
 {
         const struct peer_hub *hub = link->hub;
+        bool is_in_cluster = hub->self.node != 0;
         struct digest key;
 
-        if (hub->self.node == 0 && link->stream.tls && tls_peer(link->stream.tls, &key))
+        if (!is_in_cluster && link->stream.tls && tls_peer(link->stream.tls, &key))
                 hub->handler.met_cluster(hub->handler.context, NULL, link->host);
 }
 
@@ -148,7 +156,7 @@ bool hub_redial_with_tls(struct peer_link *link, const char *reason)
         hub_close_link(link, NULL);
         if (member) {
                 member->wants_tls = true;
-                member->redial_ms = hub->now;
+                member->redial_at_ms = hub->now;
         }
         return true;
 }
@@ -161,6 +169,7 @@ enum link_rank hub_link_rank(const struct peer_link *link)
         const struct member *member = hub_member_of(link);
         bool is_encrypted = !digest_is_null(&link->proof.key);
 
+        /* Without both keys, no better link is possible, so a plain one is tolerated. */
         if (!hub->key || !member || digest_is_null(&member->key))
                 return is_encrypted ? RANK_ENCRYPTED : RANK_TOLERATED;
         if (digest_equal(&link->proof.key, &member->key))
@@ -180,6 +189,8 @@ void hub_limit_exposure(struct peer_link *link)
         if (link->state != LINK_UP || hub_link_rank(link) != RANK_EXPOSED)
                 return;
         const struct peer_link *best = hub_link_to(link->hub, link->node);
-        const uint64_t left_ms = best && hub_link_rank(best) != RANK_EXPOSED ? REPLACED_MS : EXPOSED_MS;
-        link->give_up_ms = MIN(link->give_up_ms, link->hub->now + left_ms);
+        bool is_replaced = best && hub_link_rank(best) != RANK_EXPOSED;
+        uint64_t lifetime_ms = is_replaced ? REPLACED_LIFETIME_MS : EXPOSED_LIFETIME_MS;
+
+        link->give_up_ms = MIN(link->give_up_ms, link->hub->now + lifetime_ms);
 }
