@@ -30,10 +30,11 @@ static bool has_capacity(const struct lock_table *table, const struct lock_chang
 static bool has_hold(const struct lock_table *table, const struct lock_change *change)
 {
         const struct lock_record *hold = lock_table_get_hold(table, &change->name, change->token);
-        bool is_fixed = hold && hold->session && hold->session->fixed;
 
         if (!hold)
                 return false;
+        bool is_fixed = hold->session && hold->session->fixed;
+
         /* A break frees the hold at once if change->now is set, or if the hold has no session. Otherwise it acts on the
          * whole session: it forbids renewals, or ends a session that would never expire. So the session must have been
          * made for a single request (session->lease). Any other session may also serve unrelated locks. */

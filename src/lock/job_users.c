@@ -4,13 +4,23 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROOT PRINCIPAL_ROOT
-
 const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_PRINCIPAL_BYTES + 1])
 {
         (void)snprintf(user, LIMIT_PRINCIPAL_BYTES + 1, "%s%.*s", principal_is_guest(principal->text) ? "guest " : "",
                        (int)principal_user_size(principal->text), principal->text);
         return user;
+}
+
+static bool is_root(const char *user)
+{
+        return strcmp(user, PRINCIPAL_ROOT) == 0;
+}
+
+static bool is_user(const struct principal *principal, const char *user)
+{
+        char buffer[LIMIT_PRINCIPAL_BYTES + 1];
+
+        return strcmp(lock_job_user_of(principal, buffer), user) == 0;
 }
 
 /* True if this user made one of the job's recorded runs. Root may repeat the job of another user, and that must not
@@ -34,11 +44,11 @@ static const char *find_last_user(const struct lock_job *job)
 
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job, const char *user)
 {
-        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || strcmp(user, ROOT) != 0)
+        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || !is_root(user))
                 return false;
         if (lock_job_is_scheduled(&job->state))
-                return strcmp(job->state.schedule.user, ROOT) != 0;
-        return job->run_count > 0 && !has_run_of(job, ROOT);
+                return !is_root(job->state.schedule.user);
+        return job->run_count > 0 && !has_run_of(job, PRINCIPAL_ROOT);
 }
 
 bool lock_job_is_gone(const struct lock_job *job)
@@ -49,14 +59,12 @@ bool lock_job_is_gone(const struct lock_job *job)
 bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
                          const char *user)
 {
-        char other[LIMIT_PRINCIPAL_BYTES + 1];
-
-        if (!period || lock_job_is_gone(job) || strcmp(user, ROOT) == 0)
+        if (!period || lock_job_is_gone(job) || is_root(user))
                 return true;
         if (lock_job_is_scheduled(&job->state))
                 return strcmp(user, job->state.schedule.user) == 0;
         if (period->job)
-                return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, ROOT);
+                return strcmp(user, find_last_user(job)) == 0 && !has_run_of(job, PRINCIPAL_ROOT);
         /* A period from an older feature level is stored without its user (names_user is false). A node that restarts
          * infers period->account from the client id, and so can disagree with the other nodes. From LEVEL_SUM on, all
          * nodes must give the same answer here (S1). So from that level on, such a period has no owner, and anybody may
@@ -64,7 +72,7 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
         /* The lock has a period but is not a job. It belongs to the user who used it last. */
-        return !period->account || strcmp(user, lock_job_user_of(&period->account->principal, other)) == 0;
+        return !period->account || is_user(&period->account->principal, user);
 }
 
 bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fields *asked)
@@ -78,21 +86,20 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
  * another uid on another host, and then looks like another user. So other users may send one kind of request: a
  * SET_HOST, which adds their host to the job's list. It must have the same schedule as the job.
  *
- * There are two more conditions. The new host must not push another host out of a full list. And if root owns the job,
- * the sender must be root too. Only root of a guest gets here, because lock_job_may_change has already accepted any
- * other root. */
+ * There are two more conditions. If root owns the job, the sender must be root of a guest (lock_job_may_change has
+ * already accepted any other root). And the new host must not push another host out of a full list. */
 static bool may_amend_as_other(const struct lock_job *job, const struct lock_fields *asked,
                                const struct principal *user)
 {
         if (!lock_due_sets_host(asked->due.kind) || !lock_job_has_schedule_of(job, asked))
                 return false;
-        return (principal_is_root(user->text) || strcmp(job->state.schedule.user, ROOT) != 0) &&
-               (job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0);
+        if (is_root(job->state.schedule.user) && !principal_is_root(user->text))
+                return false;
+        return job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0;
 }
 
 /* Decides whether the user may send this DUE or REMOVE_JOB request. A DUE with a token begins a run. A DUE without a
  * token either declares the job, which means that it sets the schedule, or changes the job's pause or hosts.
- * asked->due.kind is 0 in a REMOVE_JOB.
  *
  * Root and the owner may do everything. But the owner may have different uids on two hosts, and then looks like another
  * user. So other users may also run the job with the same schedule, and declare it again without a change.
@@ -105,6 +112,7 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
         char name[LIMIT_PRINCIPAL_BYTES + 1];
         struct lock_job job;
         bool is_job = lock_job_read(period, &job);
+        bool begins_run = asked->token != 0, removes_job = asked->due.kind == 0;
 
         /* A job that is gone has no owner, so anybody may declare it anew. But a request to pause or resume it, or to
          * change its hosts, still needs the last owner's rights. So check such a request as if the job had not been
@@ -114,10 +122,10 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
         if (lock_job_may_change(table, period, &job, lock_job_user_of(user, name)))
                 return true;
         if (!lock_job_is_scheduled(&job.state))
-                return asked->token != 0 && (!is_job || has_run_of(&job, name));
+                return begins_run && (!is_job || has_run_of(&job, name));
         if (lock_due_amends(asked->due.kind))
                 return may_amend_as_other(&job, asked, user);
-        if (asked->due.kind == 0 || !lock_job_has_schedule_of(&job, asked))
+        if (removes_job || !lock_job_has_schedule_of(&job, asked))
                 return false;
         /* The request has the job's schedule. But "dlockctl job add" also sets the grace, so that must be the same
          * too. */
@@ -126,35 +134,31 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
 
 bool lock_job_is_run_by(const struct lock_job *job, const struct principal *principal)
 {
-        char user[LIMIT_PRINCIPAL_BYTES + 1];
-
         if (principal_is_remote(principal->text))
                 return false;
-        return strcmp(lock_job_user_of(principal, user), job->state.schedule.user) == 0 ||
-               (job->runs[0].due_wall_ms != 0 && strcmp(user, job->runs[0].user) == 0);
+        bool made_last_scheduled_run = job->runs[0].due_wall_ms != 0 && is_user(principal, job->runs[0].user);
+
+        return is_user(principal, job->state.schedule.user) || made_last_scheduled_run;
 }
 
 bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
 {
-        char user[LIMIT_PRINCIPAL_BYTES + 1];
+        bool is_period_of_last_user = period->account && is_user(&period->account->principal, job->runs[0].user);
 
-        return by && (strcmp(lock_job_user_of(by, user), ROOT) == 0 ||
-                      (period->account &&
-                       strcmp(lock_job_user_of(&period->account->principal, user), job->runs[0].user) == 0));
+        return by && (is_user(by, PRINCIPAL_ROOT) || is_period_of_last_user);
 }
 
 bool lock_job_outlasts_eviction(const struct period_record *period)
 {
-        char user[LIMIT_PRINCIPAL_BYTES + 1];
+        const struct principal *evicted = period->account ? &period->account->principal : NULL;
+        bool evicts_root = evicted && is_user(evicted, PRINCIPAL_ROOT);
         struct lock_job job;
-        bool evicts_root = period->account && strcmp(lock_job_user_of(&period->account->principal, user), ROOT) == 0;
 
         (void)lock_job_read(period, &job);
-        if (lock_job_is_scheduled(&job.state) && period->account && !evicts_root &&
-            strcmp(user, job.state.schedule.user) != 0)
+        if (lock_job_is_scheduled(&job.state) && evicted && !evicts_root && !is_user(evicted, job.state.schedule.user))
                 return true;
         for (const struct lock_run *run = job.runs; run < job.runs + job.run_count; run++)
-                if (strcmp(run->user, ROOT) == 0 && (!evicts_root || strcmp(run->host, job.runs[0].host) != 0))
+                if (is_root(run->user) && (!evicts_root || strcmp(run->host, job.runs[0].host) != 0))
                         return true;
         return false;
 }

@@ -72,25 +72,24 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
         const struct lock_account *applied = lock_account_find(&table->accounts, &payer);
         const struct lock_account *in_flight = lock_flight_account(flight, &payer);
         bool is_root = is_trusted_root(&change->principal);
-        size_t bytes = is_root ? 0 : lock_change_adds_bytes(change);
+        size_t added_bytes = is_root ? 0 : lock_change_adds_bytes(change);
 
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS; limit++) {
-                size_t added = lock_change_adds(change, limit), of_user, of_all;
-                bool user_is_over;
+                size_t added = lock_change_adds(change, limit);
 
                 if (added == 0 || is_exempt(change, limit))
                         continue;
-                of_user = added + count_used(applied, limit) + count_used(in_flight, limit);
-                of_all = added + lock_table_count(table, limit) + lock_flight_adds(flight, limit);
-                user_is_over = !is_root && is_over(change, limit, true, of_user);
-                if (!user_is_over && !is_over(change, limit, false, of_all))
-                        continue;
-                if (!would_remove_expired(table, flight, limit, cluster_ms))
+                size_t used_by_user = added + count_used(applied, limit) + count_used(in_flight, limit);
+                size_t used_by_all = added + lock_table_count(table, limit) + lock_flight_adds(flight, limit);
+                bool user_is_over = !is_root && is_over(change, limit, true, used_by_user);
+                bool cluster_is_over = is_over(change, limit, false, used_by_all);
+
+                if ((user_is_over || cluster_is_over) && !would_remove_expired(table, flight, limit, cluster_ms))
                         return user_is_over ? LOCK_LIMIT_OF_USER | limit : limit;
         }
-        if (bytes == 0)
+        if (added_bytes == 0)
                 return 0;
-        bytes += count_used(applied, LOCK_LIMIT_BYTES) + count_used(in_flight, LOCK_LIMIT_BYTES);
+        size_t bytes = added_bytes + count_used(applied, LOCK_LIMIT_BYTES) + count_used(in_flight, LOCK_LIMIT_BYTES);
         return bytes > LIMIT_USER_BYTES ? LOCK_LIMIT_OF_USER | LOCK_LIMIT_BYTES : 0;
 }
 
@@ -99,7 +98,7 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
 {
         const struct period_record *period = lock_table_get_period(table, &request->name);
         const struct principal payer = principal_account(user);
-        size_t of_user = count_used(lock_account_find(&table->accounts, &payer), LOCK_LIMIT_JOBS);
+        size_t used_by_user = count_used(lock_account_find(&table->accounts, &payer), LOCK_LIMIT_JOBS);
         size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
         bool is_root = is_trusted_root(user);
 
@@ -108,7 +107,7 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
         /* Each user may have one share of the cluster's limit, and LIMIT_USERS is the number of shares. */
-        if (!is_root && of_user + in_flight >= most / LIMIT_USERS)
+        if (!is_root && used_by_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
         return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : 0;
 }

@@ -100,11 +100,10 @@ static bool evict_next_session(struct replica *replica, struct eviction *evictio
 static bool evict_next_waiter(struct replica *replica, struct eviction *eviction)
 {
         struct lock_waiter_view waiter;
-        bool is_target;
 
         if (!lock_table_next_waiter(replica->table, eviction->after, &waiter))
                 return false;
-        is_target = must_evict(eviction, waiter.principal, waiter.id);
+        bool is_target = must_evict(eviction, waiter.principal, waiter.id);
         if (is_target && wait_if_session_ends(replica, eviction, waiter.session))
                 return true;
         eviction->after = waiter.id;
@@ -113,22 +112,26 @@ static bool evict_next_waiter(struct replica *replica, struct eviction *eviction
         return true;
 }
 
+/* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They are not evicted, because
+ * only "dlockctl service start" may start such a service again (V11). */
+static bool marks_stopped_service(const struct lock_view *lock)
+{
+        return principal_is_root(lock->principal) && lock->name_size > strlen(RULE_STOPPED) &&
+               memcmp(lock->name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0;
+}
+
 /* This finds the user's holds that have no session, or that are in a session of another user. */
 static bool evict_next_hold(struct replica *replica, struct eviction *eviction)
 {
         struct lock_view lock;
-        bool is_target;
 
         if (!lock_table_next(replica->table, "", 0, eviction->after_name.text, eviction->after_name.size,
                              eviction->after, &lock))
                 return false;
         /* A waiter from before the eviction may have got its lock since. The token of that hold is above
          * eviction->until, but the hold must go too. So such a hold is judged by the id of its waiter. */
-        is_target = must_evict(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
-        /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They stay, because only
-         * "dlockctl service start" may start such a service again (V11). */
-        is_target = is_target && !(principal_is_root(lock.principal) && lock.name_size > strlen(RULE_STOPPED) &&
-                                   memcmp(lock.name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0);
+        uint64_t id = lock.waiter != 0 ? lock.waiter : lock.token;
+        bool is_target = must_evict(eviction, lock.principal, id) && !marks_stopped_service(&lock);
         if (is_target && wait_if_session_ends(replica, eviction, lock.session))
                 return true;
         (void)lock_name_set(&eviction->after_name, lock.name, lock.name_size);
@@ -179,11 +182,12 @@ enum admin_outcome replica_eviction_iterate(struct replica *replica, struct evic
         if (!replica_may_decide(replica))
                 return 0;
         eviction->proposed = 0;
-        for (unsigned i = 0; i < LOOKS_PER_ITERATION && eviction->proposed < ENTRIES_PER_ITERATION &&
-                             eviction->stage != COMMIT && replica->applied >= eviction->from;
-             i++)
+        for (unsigned i = 0; i < LOOKS_PER_ITERATION && eviction->proposed < ENTRIES_PER_ITERATION; i++) {
+                if (eviction->stage == COMMIT || replica->applied < eviction->from)
+                        break;
                 if (!evict_next[eviction->stage](replica, eviction))
                         begin_stage(replica, eviction, eviction->stage + 1);
+        }
         if (eviction->stage != COMMIT || replica->applied < eviction->from)
                 return 0;
         return eviction->found ? ADMIN_DONE : ADMIN_HAD_NOTHING;

@@ -84,14 +84,13 @@ static enum join_outcome check_key(const struct raft_configuration *configuratio
 static enum join_outcome check_invite(const struct replica *replica, const struct raft_invite *invite,
                                       struct node_message *reply)
 {
-        const struct raft_member *user;
-        const char *address;
-
         if (!invite)
                 return JOIN_UNKNOWN_CODE;
         if (invite->uses == 0) {
-                user = raft_configuration_find_name(raft_configuration(replica->raft), invite->used_by);
-                address = user ? replica_address(replica, user->id) : NULL;
+                const struct raft_member *user =
+                        raft_configuration_find_name(raft_configuration(replica->raft), invite->used_by);
+                const char *address = user ? replica_address(replica, user->id) : NULL;
+
                 (void)snprintf(reply->used_by, sizeof(reply->used_by), "%s", invite->used_by);
                 (void)snprintf(reply->address, sizeof(reply->address), "%s", address ? address : "");
                 return JOIN_USED;
@@ -219,7 +218,8 @@ static const struct raft_member *find_absent_member(const struct replica *replic
 static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
                                                       const struct candidate *candidate)
 {
-        uint32_t machine = candidate->invite->guest || candidate->message->wants_name ? 0 : candidate->message->machine;
+        uint32_t machine = candidate->message->machine;
+        bool trusts_machine = machine != 0 && !candidate->invite->guest && !candidate->message->wants_name;
         const struct raft_revoked *same_machine = NULL;
         bool has_clones = false;
 
@@ -228,7 +228,7 @@ static const struct raft_revoked *find_earlier_member(const struct raft_configur
 
                 if (former->entrance.host != 0 && former->entrance.host == candidate->member.entrance.host)
                         return former;
-                if (machine == 0 || former->users.machine != machine)
+                if (!trusts_machine || former->users.machine != machine)
                         continue;
                 has_clones = has_clones || (same_machine && strcmp(same_machine->name, former->name) != 0);
                 same_machine = same_machine ?: former;
@@ -267,11 +267,10 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *former = find_absent_member(replica, &candidate->proof->signer);
-        const char *given = former ? former->name : find_earlier_name(configuration, candidate);
+        const char *inherited = former ? former->name : find_earlier_name(configuration, candidate);
+        const char *given = candidate->invite->name[0] ? candidate->invite->name : inherited;
         char *name = candidate->member.name;
 
-        if (candidate->invite->name[0])
-                given = candidate->invite->name;
         candidate->has_given_name = given != NULL;
         if (given) {
                 memcpy(name, given, sizeof(candidate->member.name));
@@ -281,9 +280,8 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
 
         memcpy(name, candidate->message->name, sizeof(candidate->member.name));
-        /* In its first request, which wants an offer, a host asks for the name of its old node. If that node was
-         * removed, a restore or a recovery must not give the host its rights back (K7). It then asks again, for any
-         * name. */
+        /* A host first asks for an offer, under the name of its old node. If that node was removed, refuse the name, or
+         * else a restore or a recovery would give the host its rights back (K7). The host then asks for any name. */
         if (candidate->message->wants_offer && is_name_of_removed(configuration, name))
                 return JOIN_NAME_TAKEN;
         return raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
@@ -390,14 +388,14 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
         if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
                 candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(secret->bytes),
                                                                      .host = candidate->message->host };
-        return raft_configuration_is_barred(configuration, &candidate->member.entrance)
-                       ? JOIN_BARRED
-                       : prepare_invited(replica, candidate);
+        if (raft_configuration_is_barred(configuration, &candidate->member.entrance))
+                return JOIN_BARRED;
+        return prepare_invited(replica, candidate);
 }
 
 /* Proposes the entry that adds the candidate as a learner. Returns the new member's id, or 0 if the configuration
  * cannot change now. */
-static uint64_t admit_candidate(struct replica *replica, struct candidate *candidate)
+static uint64_t propose_learner(struct replica *replica, struct candidate *candidate)
 {
         const struct users_newcomer newcomer = {
                 .member = &candidate->member,
@@ -406,7 +404,7 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
                 .machine = candidate->message->machine,
                 .address = candidate->proof->address,
         };
-        const char *uninvited = candidate->proof->is_local ? "" : " without an invite";
+        const char *uninvited_remark = candidate->proof->is_local ? "" : " without an invite";
         char cause[RAFT_CAUSE_BYTES + 1];
 
         if (!raft_may_change(replica->raft))
@@ -417,7 +415,7 @@ static uint64_t admit_candidate(struct replica *replica, struct candidate *candi
          * other members, and cannot dial them. They then need this address to dial this node. */
         replica_propose_own_address(replica);
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "",
-                       candidate->member.name, candidate->invite ? ", invited" : uninvited);
+                       candidate->member.name, candidate->invite ? ", invited" : uninvited_remark);
         return raft_add_learner(replica->raft, &candidate->member, candidate->replaced ? candidate->replaced->id : 0,
                                 candidate->invite ? &candidate->invite->secret : NULL, cause);
 }
@@ -463,21 +461,31 @@ static void add_member_address(const struct replica *replica, const struct raft_
  * again, unless its key differs from that member's. */
 static enum join_outcome check_same_key(const struct raft_member *member, const struct digest *key)
 {
-        return digest_is_null(key) || digest_is_null(&member->key) || digest_equal(key, &member->key) ? JOIN_WELCOME
-                                                                                                      : JOIN_COPY;
+        bool are_both_known = !digest_is_null(key) && !digest_is_null(&member->key);
+
+        return are_both_known && !digest_equal(key, &member->key) ? JOIN_COPY : JOIN_WELCOME;
 }
 
 /* Makes the candidate wait for its JOIN_WELCOME until the entry at this index is committed. */
 static void welcome_after_commit(struct replica *replica, const struct replica_origin *origin,
                                  const struct node_message *message, uint64_t new_member, uint64_t index)
 {
-        struct join *join;
-
         replica_propose_address(replica, new_member, message->address, "", false);
-        join = question_add(replica, &join_kind, sizeof(*join), 0, origin, replica->now + LIMIT_HELLO_MS);
+
+        struct join *join = question_add(replica, &join_kind, sizeof(*join), 0, origin, replica->now + LIMIT_HELLO_MS);
         join->request_kind = message->kind;
         join->new_member = new_member;
         question_wait(replica, &join->question, FOR_COMMIT, index);
+}
+
+static void admit_and_welcome(struct replica *replica, const struct replica_origin *origin, struct candidate *candidate)
+{
+        uint64_t id = propose_learner(replica, candidate); /* a member's id is the index of its entry */
+
+        if (id != 0)
+                welcome_after_commit(replica, origin, candidate->message, id, id);
+        else
+                answer_join(replica, origin, candidate->message->kind, &(struct node_message){ .join = JOIN_LATER });
 }
 
 void replica_enter(struct replica *replica, const struct replica_origin *origin, const struct node_message *message,
@@ -501,26 +509,21 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         else if (replica_may_decide(replica))
                 reply.join = judge_candidate(replica, &candidate, secret, proof->is_local || allow_insecure, &reply);
 
-        if (reply.join == JOIN_COPY) {
-                add_member_address(replica, find_by_key(replica, &candidate.member.key), &reply);
-        } else if (reply.join == JOIN_WELCOME && admitted) {
+        if (reply.join != JOIN_WELCOME) {
+                if (reply.join == JOIN_COPY)
+                        add_member_address(replica, find_by_key(replica, &candidate.member.key), &reply);
+                answer_join(replica, origin, message->kind, &reply);
+        } else if (admitted) {
                 /* The entry that admitted it may still be uncommitted, so wait for the newest configuration. */
                 welcome_after_commit(replica, origin, message, admitted->id, configuration->index);
-                return;
-        } else if (reply.join == JOIN_WELCOME && message->wants_offer) {
+        } else if (message->wants_offer) {
                 /* An offer says which name and role the candidate would get, and does not admit it yet. */
                 reply = describe_member(&candidate.member, JOIN_OFFER);
                 reply.name_is_free = may_choose_name(&candidate);
-        } else if (reply.join == JOIN_WELCOME) {
-                uint64_t id = admit_candidate(replica, &candidate); /* a member's id is the index of its entry */
-
-                if (id != 0) {
-                        welcome_after_commit(replica, origin, message, id, id);
-                        return;
-                }
-                reply.join = JOIN_LATER;
+                answer_join(replica, origin, message->kind, &reply);
+        } else {
+                admit_and_welcome(replica, origin, &candidate);
         }
-        answer_join(replica, origin, message->kind, &reply);
 }
 
 /* --- when the entry is committed --- */
