@@ -15,11 +15,6 @@
 /* A node that has just started gets this time to catch up. */
 #define CATCH_UP_MS 60000
 
-static void free_handle(struct dlock **dlock)
-{
-        *dlock = dlock_free(*dlock);
-}
-
 /* Returns why there is no handle, or NULL. */
 static const char *open_handle(struct dlock **dlock, const char *servers)
 {
@@ -86,7 +81,7 @@ static void add_links_of_other_host(struct members *members, struct dlock *dlock
  * have no links. NULL: there is no answer, and *ret_problem says why. */
 static struct members *read_nodes(const char **ret_problem)
 {
-        _cleanup_(free_handle) struct dlock *dlock = NULL;
+        _cleanup_dlock_ struct dlock *dlock = NULL;
         _cleanup_answer_ struct dlock_answer *links = NULL;
         struct dlock_answer answer;
         struct members *members;
@@ -122,7 +117,7 @@ static struct members *read_nodes(const char **ret_problem)
 /* Without a listener there is no node. */
 static const char *check_node(const char *socket, const char *lock)
 {
-        _cleanup_(free_handle) struct dlock *dlock = NULL;
+        _cleanup_dlock_ struct dlock *dlock = NULL;
         const char *problem = open_handle(&dlock, socket);
         struct dlock_answer answer;
 
