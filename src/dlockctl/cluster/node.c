@@ -203,11 +203,11 @@ static void refuse_former_member(const struct dlock_status *status, const char *
 void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
-        uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
+        uint64_t give_up_at_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
         const char *unit = units_of(number).service;
         struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
-        struct dlock *dlock;
-        bool is_told = false;
+        _cleanup_dlock_ struct dlock *dlock = NULL;
+        bool has_warned = false;
 
         tool_require(tool_new_handle(tool, socket, &dlock));
         /* Root's clients on this host belong to this cluster from now on. */
@@ -215,18 +215,17 @@ void node_wait_for_cluster(const struct tool *tool, unsigned number, const char 
         while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
                 if (answer.outcome == DLOCK_YES)
                         refuse_former_member(answer.status, unit);
-                if (answer.outcome == DLOCK_YES && answer.status->members > 1 && !is_told) {
+                if (answer.outcome == DLOCK_YES && answer.status->members > 1 && !has_warned) {
                         tool_warn(
                                 "this host is a member of a cluster already, and waits for its majority; "
                                 "if that is lost for good, run \"dlockctl recover\"");
-                        is_told = true;
+                        has_warned = true;
                 }
-                if (clock_boottime_ms() >= end_ms)
+                if (clock_boottime_ms() >= give_up_at_ms)
                         tool_die(EXIT_UNKNOWN,
                                  "%s is started, but has no working cluster: \"journalctl -u %s\" says why", unit,
                                  unit);
                 (void)poll(NULL, 0, LOOK_MS);
         }
         node_write_generation(answer.status->cluster);
-        (void)dlock_free(dlock);
 }

@@ -1,3 +1,5 @@
+/* rescue_plan.c - plans "dlockctl recover" and "dlockctl restore", and shows the plan.
+ * It chooses the node that begins the new cluster, and refuses if the old cluster still works. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -141,13 +143,10 @@ static bool plan_restore(struct rescue *rescue)
 
 static bool has_working_cluster(const struct tool *tool)
 {
-        struct dlock *dlock;
-        bool works;
+        _cleanup_dlock_ struct dlock *dlock = NULL;
 
         tool_require(tool_new_handle(tool, tool->servers, &dlock));
-        works = join_has_caught_up(dlock);
-        (void)dlock_free(dlock);
-        return works;
+        return join_has_caught_up(dlock);
 }
 
 /* B1: a rescue must not make a second cluster beside one that works. */
