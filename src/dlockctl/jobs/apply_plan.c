@@ -1,3 +1,4 @@
+/* apply_plan.c - compares the files of "job apply" with this host and the cluster, and lists what must change. */
 #include "apply.h"
 
 #include <fcntl.h>
@@ -16,6 +17,7 @@
 /* Only root can open it, so nobody else can keep the command waiting. */
 #define LOCK_FILE "/run/dlock-job-apply.lock"
 
+/* Prints a problem and goes on, so that the user sees all problems at once. */
 #define refuse(plan, ...) ((plan)->has_errors = tool_fail(EXIT_USAGE, __VA_ARGS__))
 
 static void stop_after_errors(const struct apply_plan *plan)
@@ -47,11 +49,12 @@ static void read_file(struct apply_plan *plan, const char *path)
         struct crontab file = { .rest = cron_load(path), .user = plan->options->user };
         bool is_empty = true;
 
-        for (const char *line, *problem; (line = crontab_next_line(&file));) {
+        for (const char *line; (line = crontab_next_line(&file));) {
                 struct apply_step step = { .place = phrase("%s, line %u", path, file.number) };
+                const char *problem = crontab_read_line(&file, line, &step.setup);
 
                 is_empty = is_empty && !line[strspn(line, " \t")];
-                if ((problem = crontab_read_line(&file, line, &step.setup)))
+                if (problem)
                         refuse(plan, "%s: %s", step.place, problem);
                 else if (step.setup.name && !job_unit(step.setup.name, "timer"))
                         refuse(plan, "%s: the name is too long: expected up to %d letters", step.place,
@@ -260,8 +263,8 @@ void apply_make_plan(struct apply_plan *plan, char **paths)
 {
         if (geteuid() != 0 || (!plan->options->print && !systemd_runs()))
                 tool_die(EXIT_USAGE, "only root can apply jobs, and only on a host where systemd runs");
-        while (*paths)
-                read_file(plan, *paths++);
+        for (; *paths; paths++)
+                read_file(plan, *paths);
         tool_leave_directory();
         /* The lock ends with the process. */
         if (!plan->options->print && flock(open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX) < 0)

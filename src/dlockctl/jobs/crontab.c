@@ -1,3 +1,4 @@
+/* crontab.c - reads the lines of a file for "job apply", and writes them for "job export". */
 #include "crontab.h"
 
 #include <ctype.h>
@@ -30,16 +31,21 @@ const char *crontab_get(const struct crontab_variables *variables, const char *n
 bool crontab_set(struct crontab_variables *variables, const char *name, const char *value)
 {
         const char *item = phrase("%s=%s", name, value ?: ""), **all = variables->all;
-        size_t at = 0, size = strlen(name) + 1;
+        size_t at = 0, key_size = strlen(name) + strlen("=");
 
-        while (at < variables->count && strncmp(all[at], item, size) < 0)
+        while (at < variables->count && strncmp(all[at], item, key_size) < 0)
                 at++;
-        if (at < variables->count && strncmp(all[at], item, size) == 0)
-                (void)memmove(all + at, all + at + 1, (--variables->count - at) * sizeof(*all));
-        if (!value || variables->count == CRONTAB_VARIABLES_MAX)
-                return !value;
-        (void)memmove(all + at + 1, all + at, (variables->count++ - at) * sizeof(*all));
+        if (at < variables->count && strncmp(all[at], item, key_size) == 0) {
+                variables->count--;
+                (void)memmove(all + at, all + at + 1, (variables->count - at) * sizeof(*all));
+        }
+        if (!value)
+                return true;
+        if (variables->count == CRONTAB_VARIABLES_MAX)
+                return false;
+        (void)memmove(all + at + 1, all + at, (variables->count - at) * sizeof(*all));
         all[at] = item;
+        variables->count++;
         return true;
 }
 
@@ -51,7 +57,9 @@ const char *crontab_next_line(struct crontab *file)
 
         if (!*line)
                 return NULL;
-        file->rest = text_after(end, "\r\n") ?: end + (*end != 0);
+        file->rest = *end ? end + 1 : end;
+        if (text_after(end, "\r\n"))
+                file->rest++;
         file->number++;
         return phrase("%.*s", (int)(end - line), line);
 }
@@ -76,7 +84,7 @@ char *crontab_take_word(const char **text)
 }
 
 /* Without the blanks at its ends. is_command: a blank behind a backslash stays, because the shell may need it. */
-static char *trim(const char *text, bool is_command)
+static char *trim_blanks(const char *text, bool is_command)
 {
         char *copy = phrase("%s", text + strspn(text, BLANKS));
         size_t size = strlen(copy);
@@ -87,14 +95,14 @@ static char *trim(const char *text, bool is_command)
 }
 
 /* systemd ignores a whole file of variables if one value is not UTF-8, or has a noncharacter such as U+FFFE. */
-static bool is_clean(const char *text)
+static bool is_clean_utf8(const char *text)
 {
         ucs4_t letter;
 
         for (const uint8_t *at = (const uint8_t *)text; (at = u8_next(&letter, at));)
                 if ((letter != '\t' && uc_is_cntrl(letter)) || uc_is_property_not_a_character(letter))
                         return false;
-        return letter == 0;
+        return letter == 0; /* otherwise the loop has stopped at an invalid byte */
 }
 
 /* value NULL: the line unsets it. */
@@ -109,7 +117,7 @@ static const char *read_variable(struct crontab *file, const char *name, const c
                         return phrase("the value of %s begins with a quote: expected the next one at its end", name);
                 value = phrase("%.*s", (int)strlen(value) - 2, value + 1);
         }
-        if (value && !is_clean(value))
+        if (value && !is_clean_utf8(value))
                 return phrase("invalid value of %s: expected UTF-8 without control characters", name);
         if (value && TEXT_IS_ONE_OF(name, "HOME", "SHELL") &&
             (*value != '/' || strpbrk(value, "%\\") || strstr(value, "/..")))
@@ -173,12 +181,14 @@ static bool is_cron_escape(const char *text)
 
 static const char *read_command(const char *text, struct job_setup *job)
 {
-        char *line = trim(text, true), *to = line;
+        char *line = trim_blanks(text, true), *to = line;
 
-        for (const char *from = line; *from; *to++ = *from++) {
+        for (const char *from = line; *from; from++) {
                 if (*from == '%')
                         return "cron would end the command at %: expected \\% for a percent sign, or a pipe";
-                from += is_cron_escape(from);
+                if (is_cron_escape(from))
+                        from++;
+                *to++ = *from;
         }
         *to = 0;
         job->line = line;
@@ -187,7 +197,7 @@ static const char *read_command(const char *text, struct job_setup *job)
 
 static const char *read_job(const struct crontab *file, const char *text, struct job_setup *job)
 {
-        char *name = crontab_take_word(&text), wrong[CALENDAR_PROBLEM_BYTES];
+        char *name = crontab_take_word(&text), schedule_problem[CALENDAR_PROBLEM_BYTES];
         const char *schedule = take_schedule(file, &text), *problem;
         size_t size = strlen(name);
 
@@ -196,32 +206,35 @@ static const char *read_job(const struct crontab *file, const char *text, struct
         if (size == 0 || name[size - 1] != ':')
                 return "expected NAME=VALUE, or a job as in \"backup: 30 2 * * * root backup.sh\", with a space after "
                        "its name; dlockctl job export --from CRONTAB suggests names";
-        name[--size] = 0;
-        if (!lock_name_set(&(struct lock_name){ 0 }, name, size))
+        name[size - 1] = 0;
+        if (!lock_name_set(&(struct lock_name){ 0 }, name, strlen(name)))
                 return "invalid name: expected 1 to 255 bytes of UTF-8 without control characters";
         job->user = file->user ?: crontab_take_word(&text);
         problem = crontab_read_options(&text, crontab_take_word, &job->options) ?: read_command(text, job);
-        if (!calendar_parse(schedule, &job->calendar, wrong) || !calendar_check_zone(job->calendar.own_zone, wrong))
-                return phrase("%s", wrong);
+        if (!calendar_parse(schedule, &job->calendar, schedule_problem) ||
+            !calendar_check_zone(job->calendar.own_zone, schedule_problem))
+                return phrase("%s", schedule_problem);
         job->name = problem ? NULL : name;
         return problem;
 }
 
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job)
 {
-        const char *name = text + strspn(text, BLANKS), *end = name + strcspn(name, BLANKS "='\"");
-        const char *next = end + strspn(end, BLANKS);
+        const char *line = text + strspn(text, BLANKS);
+        const char *first_word = phrase("%.*s", (int)strcspn(line, BLANKS "='\""), line);
+        const char *rest = line + strlen(first_word);
 
         *ret_job = (struct job_setup){ .variables = file->variables, .is_applied = true, .sets_shell = true };
-        if (!*name || *name == '#')
+        rest += strspn(rest, BLANKS);
+        if (!*line || *line == '#')
                 return NULL;
-        if (strlen(name) >= JOB_UNIT_TEXT_BYTES)
+        if (strlen(line) >= JOB_UNIT_TEXT_BYTES)
                 return "the line is too long: put it into a script";
-        if (*next == '=')
-                return read_variable(file, phrase("%.*s", (int)(end - name), name), trim(next + 1, false));
-        if (text_after(name, "unset") == end)
-                return read_variable(file, trim(next, false), NULL);
-        return read_job(file, name, ret_job);
+        if (*rest == '=')
+                return read_variable(file, first_word, trim_blanks(rest + 1, false));
+        if (strcmp(first_word, "unset") == 0)
+                return read_variable(file, trim_blanks(rest, false), NULL);
+        return read_job(file, line, ret_job);
 }
 
 /* --- writing --- */
@@ -230,7 +243,7 @@ static const char *format_variable(const char *item)
 {
         const char *value = strchr(item, '=') + 1, *quote = "";
 
-        if (!*value || strchr("\"'", *value) || strcmp(trim(value, false), value) != 0)
+        if (!*value || strchr("\"'", *value) || strcmp(trim_blanks(value, false), value) != 0)
                 quote = strchr(value, '"') ? "'" : "\"";
         return phrase("%.*s%s%s%s\n", (int)(value - item), item, quote, value, quote);
 }
@@ -243,9 +256,12 @@ const char *crontab_format(const struct crontab_variables *before, const struct 
         for (size_t i = 0; i < before->count; i++)
                 if (!crontab_get(after, before->all[i]))
                         phrase_add(&text, "unset %.*s\n", (int)strcspn(before->all[i], "="), before->all[i]);
-        for (size_t i = 0; i < after->count; i++)
-                if (!TEXT_IS_ONE_OF(strchr(after->all[i], '=') + 1, crontab_get(before, after->all[i])))
+        for (size_t i = 0; i < after->count; i++) {
+                const char *old_value = crontab_get(before, after->all[i]), *value = strchr(after->all[i], '=') + 1;
+
+                if (!old_value || strcmp(old_value, value) != 0)
                         phrase_add(&text, "%s", format_variable(after->all[i]));
+        }
         phrase_add(&text, "%s: %s %s%s %s", words_quote(job->name), job->calendar.text, words_quote(job->user),
                    job_format_options(&job->options, words_quote), text_after(job->line, "--") ? "-- " : "");
         for (const char *at = job->line; *at; at++)

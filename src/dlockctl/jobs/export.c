@@ -10,6 +10,7 @@
 #include "units.h"
 
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
+#define SUGGESTION_BYTES 40U
 
 /* --- the jobs of this host --- */
 
@@ -24,14 +25,15 @@ static int compare_jobs(const void *one, const void *other)
         return order ?: strverscmp(a->name, b->name);
 }
 
-/* "job add" takes commands that no line of a crontab can have. */
-static bool reads_back(const struct job_setup *job)
+/* True if "job apply" would read the same command from the exported line.
+ * "job add" also takes commands that no line of a crontab can have. */
+static bool survives_export(const struct job_setup *job)
 {
         struct crontab file = { .rest = crontab_format(&job->variables, job) };
-        struct job_setup read;
+        struct job_setup parsed;
+        const char *problem = crontab_read_line(&file, crontab_next_line(&file), &parsed);
 
-        return !crontab_read_line(&file, crontab_next_line(&file), &read) && read.name &&
-               strcmp(read.line, job->line) == 0;
+        return !problem && parsed.name && strcmp(parsed.line, job->line) == 0;
 }
 
 static void warn_of_other_files(void)
@@ -60,12 +62,12 @@ static int export_host(const char *servers)
                 struct job_setup *job = &jobs[count];
                 bool is_read = units_read(found.gl_pathv[i], job);
 
-                if (is_read && !reads_back(job))
+                if (is_read && !survives_export(job))
                         job->line = units_quote_for_shell(job->start);
                 /* Another host reaches the same cluster in its own way. */
                 if (job->options.servers && servers && strcmp(job->options.servers, servers) == 0)
                         job->options.servers = NULL;
-                if (is_read && reads_back(job))
+                if (is_read && survives_export(job))
                         count++;
                 else
                         code = tool_fail(EXIT_NO, "%s is left out: it was edited, or its command has several lines",
@@ -81,7 +83,15 @@ static int export_host(const char *servers)
 
 /* --- a crontab --- */
 
-/* The first word that tells what the line is for. A test before the work does not, nor does a wrapper. */
+/* False for an option, a variable, a redirection, a lock file, and a program that only starts another one. */
+static bool names_the_work(const char *word)
+{
+        return isalpha((unsigned char)*basename(word)) && !strpbrk(word, "=<>$") && !strstr(word, ".lock") &&
+               !TEXT_IS_ONE_OF(basename(word), "bash", "chronic", "env", "exec", "flock", "ionice", "nice", "nohup",
+                               "perl", "php", "python", "python3", "ruby", "sh", "then", "timeout");
+}
+
+/* Suggests "backup" for "cd /srv && nice ./backup.sh". It skips the commands that only prepare the work. */
 static const char *suggest_name(const char *line)
 {
         for (char *rest = phrase("%s", line), *part; (part = strsep(&rest, "&|;(){}"));)
@@ -90,15 +100,14 @@ static const char *suggest_name(const char *line)
 
                         if (TEXT_IS_ONE_OF(name, "[", "cd", "command", "if", "sleep", "test", "."))
                                 break;
-                        if (isalpha((unsigned char)*name) && !strpbrk(word, "=<>$") && !strstr(word, ".lock") &&
-                            !TEXT_IS_ONE_OF(name, "bash", "chronic", "env", "exec", "flock", "ionice", "nice", "nohup",
-                                            "perl", "php", "python", "python3", "ruby", "sh", "then", "timeout"))
-                                return phrase("%.*s", (int)MIN(strspn(name, NAME_LETTERS), 40U), name);
+                        if (names_the_work(word))
+                                return phrase("%.*s", (int)MIN(strspn(name, NAME_LETTERS), SUGGESTION_BYTES), name);
                 }
         return "job";
 }
 
-/* *taken has a space before and after each name. A suggested name has no dot, so "backup.2" cannot be one. */
+/* The second "backup" becomes "backup.2". That name is free, because suggested names have no dot.
+ * *taken collects the suggestions so far, with a space before and after each. */
 static const char *make_name_unique(const char *name, char **taken)
 {
         const char *word = phrase(" %s ", name);
@@ -110,24 +119,30 @@ static const char *make_name_unique(const char *name, char **taken)
         return number > 1 ? phrase("%s.%u", name, number) : name;
 }
 
+/* The command of a job's line in a crontab. It follows the schedule, and perhaps the name of a user. */
+static const char *find_command(const char *line, bool may_name_user)
+{
+        bool is_nickname = *crontab_take_word(&line) == '@'; /* such as @daily */
+        const char *after_user;
+
+        for (int field = 1; field < CALENDAR_FIELDS && !is_nickname; field++)
+                (void)crontab_take_word(&line);
+        after_user = line;
+        return may_name_user && getpwnam(crontab_take_word(&after_user)) ? after_user : line;
+}
+
 static void export_crontab(const char *path, const char *user)
 {
         struct crontab file = { .rest = cron_load(path) };
         char *taken = phrase(" ");
 
         for (const char *line; (line = crontab_next_line(&file));) {
-                const char *command = line, *first = crontab_take_word(&command), *after_user;
+                const char *rest = line, *first = crontab_take_word(&rest);
+                bool is_unnamed_job = *first && strchr("0123456789*@", *first) && !strchr(first, ':');
 
-                if (!*first || !strchr("0123456789*@", *first) || strchr(first, ':')) {
-                        (void)puts(line);
-                        continue;
-                }
-                for (int field = 1; field < CALENDAR_FIELDS && *first != '@'; field++)
-                        (void)crontab_take_word(&command);
-                after_user = command;
-                if (!user && getpwnam(crontab_take_word(&after_user)))
-                        command = after_user;
-                (void)printf("%s: %s\n", make_name_unique(suggest_name(command), &taken), line);
+                if (is_unnamed_job)
+                        (void)printf("%s: ", make_name_unique(suggest_name(find_command(line, !user)), &taken));
+                (void)puts(line);
         }
 }
 

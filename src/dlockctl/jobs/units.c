@@ -11,10 +11,10 @@
 #include "base/text.h"
 
 /* The scripts that purge and uninstall dlock know the files by these lines. */
-#define ADDED "# Written by \"dlockctl job add\". \"dlockctl job remove\" deletes this file.\n"
-#define APPLIED "# Written by \"dlockctl job apply\", which also changes and deletes this file.\n"
+#define ADD_HEADER "# Written by \"dlockctl job add\". \"dlockctl job remove\" deletes this file.\n"
+#define APPLY_HEADER "# Written by \"dlockctl job apply\", which also changes and deletes this file.\n"
 #define SETS_SHELL "Environment=SHELL=" CRONTAB_SHELL "\n"
-#define RUN " run --at "
+#define RUN_AT " run --at "
 
 const char *units_variables_path(const char *name)
 {
@@ -62,7 +62,7 @@ const char *units_compose_timer(const struct job_setup *setup)
         return phrase(
                 "%s[Unit]\nDescription=Asks whether a dlock job is due: %s\nDocumentation=man:dlock-jobs(7)\n\n"
                 "[Timer]\nOnCalendar=%s UTC\nOnBootSec=1min\nAccuracySec=1s\n\n[Install]\nWantedBy=timers.target\n",
-                setup->is_applied ? APPLIED : ADDED, setup->calendar.text, list);
+                setup->is_applied ? APPLY_HEADER : ADD_HEADER, setup->calendar.text, list);
 }
 
 /* The condition keeps the service quiet after "apt remove". The prefix "-" keeps a failed job from blocking
@@ -80,10 +80,11 @@ const char *units_compose_service(const struct job_setup *setup)
                 "Wants=dlock-nodes.target\nAfter=network.target dlock-nodes.target\nConditionFileIsExecutable=%s\n"
                 "StartLimitIntervalSec=0\n\n"
                 "[Service]\nType=exec\nUser=%s\nWorkingDirectory=-%s\nDelegate=yes\nExecStart=-:",
-                setup->is_applied ? APPLIED : ADDED, self, setup->user, crontab_get(&setup->variables, "HOME") ?: "~");
+                setup->is_applied ? APPLY_HEADER : ADD_HEADER, self, setup->user,
+                crontab_get(&setup->variables, "HOME") ?: "~");
         for (const char *letter = self; *letter; letter++)
                 phrase_add(&text, *letter == ' ' ? "\\x%02x" : "%c", *letter);
-        phrase_add(&text, RUN "%s%s%s %s -- %s\n%s", quote_word(setup->calendar.text),
+        phrase_add(&text, RUN_AT "%s%s%s %s -- %s\n%s", quote_word(setup->calendar.text),
                    job_format_options(&setup->options, quote_word), *setup->name == '-' ? " --" : "",
                    quote_word(setup->name), setup->start, setup->sets_shell ? SETS_SHELL : "");
         /* systemd sets no HOME for this user, so the job could get that of root. */
@@ -95,7 +96,7 @@ const char *units_compose_service(const struct job_setup *setup)
 /* As EnvironmentFile= reads them. */
 const char *units_compose_variables(const struct job_setup *setup)
 {
-        char *text = phrase(APPLIED);
+        char *text = phrase(APPLY_HEADER);
 
         for (size_t i = 0; i < setup->variables.count; i++) {
                 const char *item = setup->variables.all[i], *value = strchr(item, '=') + 1;
@@ -144,7 +145,8 @@ static char *take_word(const char **text)
                 }
         }
         *to = 0;
-        at += *at != 0;
+        if (*at)
+                at++;
         *text = at + strspn(at, " ");
         return word;
 }
@@ -188,24 +190,24 @@ bool units_read(const char *path, struct job_setup *ret_setup)
 {
         _cleanup_fclose_ FILE *file = fopen(path, "re");
         _cleanup_free_ char *line = NULL;
-        const char *start = NULL;
+        const char *arguments = NULL; /* those of "run --at" that are not read yet */
         size_t capacity = 0;
 
         *ret_setup = (struct job_setup){ .user = "root" };
         while (file && getline(&line, &capacity, file) > 0) {
-                ret_setup->is_applied |= strcmp(line, APPLIED) == 0;
+                ret_setup->is_applied |= strcmp(line, APPLY_HEADER) == 0;
                 ret_setup->sets_shell |= strcmp(line, SETS_SHELL) == 0;
                 line[strcspn(line, "\n")] = 0;
                 if (text_after(line, "User="))
                         ret_setup->user = phrase("%s", text_after(line, "User="));
-                if (text_after(line, "ExecStart=") && strstr(line, RUN))
-                        start = phrase("%s", strstr(line, RUN) + strlen(RUN));
+                if (text_after(line, "ExecStart=") && strstr(line, RUN_AT))
+                        arguments = phrase("%s", strstr(line, RUN_AT) + strlen(RUN_AT));
         }
-        if (!start || !calendar_parse(take_word(&start), &ret_setup->calendar, NULL) ||
-            crontab_read_options(&start, take_word, &ret_setup->options))
+        if (!arguments || !calendar_parse(take_word(&arguments), &ret_setup->calendar, NULL) ||
+            crontab_read_options(&arguments, take_word, &ret_setup->options) != NULL)
                 return false;
-        ret_setup->name = take_word(&start);
-        ret_setup->start = text_after(start, "-- ");
+        ret_setup->name = take_word(&arguments);
+        ret_setup->start = text_after(arguments, "-- ");
         if (!ret_setup->start || strcmp(job_unit(ret_setup->name, "service") ?: "", basename(path)) != 0)
                 return false;
         read_variables(ret_setup);
