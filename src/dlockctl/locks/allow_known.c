@@ -41,7 +41,9 @@ static const char *make_plain(const char *name)
                         plain[size++] = (char)tolower((unsigned char)name[i]);
                 else if (size > 0 && plain[size - 1] != '/')
                         plain[size++] = '/';
-        plain[size - (size > 0 && plain[size - 1] == '/')] = 0;
+        if (size > 0 && plain[size - 1] == '/')
+                size--;
+        plain[size] = 0;
         return plain;
 }
 
@@ -191,7 +193,7 @@ const char *allow_verb_hint(const char *word)
 }
 
 /* The command with another name. */
-static const char *write_command(const char *name, const char *who)
+static const char *format_allow_command(const char *name, const char *who)
 {
         char *text = phrase("dlockctl allow %s", jobs_quote(name));
 
@@ -213,12 +215,12 @@ bool allow_warn_of_name(const struct tool *tool, const char *name, const char *w
         if (!is_slash && (!look_everywhere(&search, tool->dlock) || search.is_covered))
                 return false;
         if (is_slash || is_among(name, " all any everything default . ./ .. // "))
-                meant = phrase("For all names, run: %s", write_command(RULE_ALL, who));
+                meant = phrase("For all names, run: %s", format_allow_command(RULE_ALL, who));
         else if (verb)
                 meant = phrase("It is no verb here. You may have meant: %s %s", verb, words_quote(who));
         else if (search.distance < DISTANCE_FAR)
                 meant = phrase("For the lock %s, run: %s", search.known,
-                               write_command(phrase("%.*s", search.meant_size, search.known), who));
+                               format_allow_command(phrase("%.*s", search.meant_size, search.known), who));
         tool_warn("warning: the rule %s covers %s. %s", name,
                   is_slash ? "only names that begin with /" : "no known lock, job or service",
                   meant ? phrase("%s; dlockctl allow --remove %s", meant, jobs_quote(name))

@@ -1,3 +1,4 @@
+/* list.c - dlockctl list: prints the locks that are held, page by page. */
 #include <inttypes.h>
 
 #include "dlockctl/table.h"
@@ -38,9 +39,9 @@ static void print_row(const struct dlock_row *row)
 }
 
 /* Scripts read these columns: they stay as they are. */
-static void print_page(const struct dlock_answer *answer, bool first)
+static void print_page(const struct dlock_answer *answer, bool with_titles)
 {
-        if (first && answer->count > 0)
+        if (with_titles && answer->count > 0)
                 (void)printf("%-32s  %-36s  %10s  %12s  %-19s  %10s  %12s  %12s  %7s  %12s\n", "LOCK", "OWNER", "TOKEN",
                              "HELD", "SINCE", "SESSION", "TTL", "LEFT", "WAITING", "HOLDERS");
         for (size_t i = 0; i < answer->count; i++)
@@ -80,7 +81,7 @@ static void print_end(struct tool *tool, const char *prefix, bool is_empty)
 static int command_list(struct tool *tool, char **operands)
 {
         const struct options *options = tool->options;
-        bool is_for_people = !tool->json && (options->wide || table_terminal_columns() > 0), first = true;
+        bool is_for_people = !tool->json && (options->wide || table_terminal_columns() > 0), is_empty = true;
         char after[DLOCK_NAME_MAX + 1] = "";
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = operands[0], .after = after };
         struct dlock_answer answer;
@@ -94,15 +95,15 @@ static int command_list(struct tool *tool, char **operands)
                 if (is_for_people)
                         print_page_for_people(tool, &answer);
                 else if (!tool->json)
-                        print_page(&answer, first);
-                first = first && answer.count == 0;
+                        print_page(&answer, is_empty);
+                is_empty = is_empty && answer.count == 0;
                 if (answer.count > 0) {
                         (void)snprintf(after, sizeof(after), "%s", answer.rows[answer.count - 1].lock);
                         request.after_token = answer.rows[answer.count - 1].token;
                 }
         } while (answer.more && !ferror(stdout));
         if (is_for_people)
-                print_end(tool, operands[0], first);
+                print_end(tool, operands[0], is_empty);
         return EXIT_YES;
 }
 
