@@ -58,16 +58,16 @@ static void run_round(struct top *top)
 
 static int show_once(struct top *top)
 {
-        uint64_t next_ms;
+        uint64_t next_round_at_ms;
 
         /* The first two rounds find the nodes, and the server that reaches each of them. */
         run_round(top);
         run_round(top);
         /* Rates need two rounds. */
-        next_ms = clock_boottime_ms() + ROUND_MS;
+        next_round_at_ms = clock_boottime_ms() + ROUND_MS;
         run_round(top);
-        while (clock_boottime_ms() < next_ms)
-                wait_for_event(top, -1, next_ms);
+        while (clock_boottime_ms() < next_round_at_ms)
+                wait_for_event(top, -1, next_round_at_ms);
         run_round(top);
         if (*top->trouble)
                 return tool_fail(EXIT_UNKNOWN, "%s", top->trouble);
@@ -87,25 +87,25 @@ static bool draw(const struct top *top)
 
 static void run_screen(struct top *top, int screen)
 {
-        uint64_t next_ms = 0;
-        bool drawn = true;
+        uint64_t next_round_at_ms = 0;
+        bool is_round_drawn = true;
 
         for (;;) {
                 uint64_t now_ms = clock_boottime_ms();
                 enum top_event event;
 
-                if (now_ms >= next_ms && main_server_has_answered(top)) {
-                        next_ms = now_ms + ROUND_MS;
+                if (now_ms >= next_round_at_ms && main_server_has_answered(top)) {
+                        next_round_at_ms = now_ms + ROUND_MS;
                         top_ask(top);
-                        drawn = false;
+                        is_round_drawn = false;
                 }
-                wait_for_event(top, screen, next_ms > now_ms ? next_ms : now_ms + ROUND_MS);
+                wait_for_event(top, screen, next_round_at_ms > now_ms ? next_round_at_ms : now_ms + ROUND_MS);
                 event = top_screen_hear();
                 if (event == TOP_END)
                         return;
-                if (event == TOP_NOTHING && (drawn || !main_server_has_answered(top)))
+                if (event == TOP_NOTHING && (is_round_drawn || !main_server_has_answered(top)))
                         continue;
-                drawn = drawn || main_server_has_answered(top);
+                is_round_drawn = is_round_drawn || main_server_has_answered(top);
                 if (!draw(top))
                         return;
         }

@@ -1,3 +1,4 @@
+/* top_rank.c - keeps the holds that "dlockctl top" shows, sorted by their number of waiters or by their age. */
 #include <stdlib.h>
 #include <string.h>
 

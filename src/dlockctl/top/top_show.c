@@ -1,3 +1,4 @@
+/* top_show.c - prints what "dlockctl top" has read: a summary, the problems, the nodes and two tables of locks. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -63,7 +64,7 @@ static int print_problems(const struct problems *problems, int columns, size_t m
                 table_add(&table, (const char *const[]){ problems->all[i].sentence, problems->all[i].command });
         table_print(&table, columns);
         (void)printf("%s", shown > 0 ? "\n" : "");
-        return shown > 0 ? (int)shown + 2 : 0;
+        return shown > 0 ? (int)shown + FRAME_LINES : 0;
 }
 
 /* "0.25/2.5": the median and 99 %. */
