@@ -1,4 +1,6 @@
-/* Each line of the output is a word, a tab and what it is. A line that begins with a tab is for what the shell
+/* complete.c - tells a shell how the word that is being typed can go on.
+ *
+ * Each line of the output is a word, a tab and what it is. A line that begins with a tab is for what the shell
  * completes itself: "file", or "command N" for the command line that begins at word N. */
 #include <glob.h>
 #include <string.h>
@@ -156,28 +158,24 @@ void complete_hosts(struct completion *line)
 
 void complete_servers(struct completion *line)
 {
-        glob_t found;
+        _cleanup_(globfree) glob_t found = { 0 };
 
         complete_offer(line, "local", "the sockets in /run/dlock");
-        if (glob("/run/dlock/*.sock", 0, NULL, &found) != 0)
-                return;
+        (void)glob("/run/dlock/*.sock", 0, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++)
                 complete_offer(line, found.gl_pathv[i], "a node on this host");
-        globfree(&found);
 }
 
 /* Without templates, and without ".service". */
 void complete_units(struct completion *line)
 {
-        glob_t found;
+        _cleanup_(globfree) glob_t found = { 0 };
 
-        if (glob("/{etc,lib}/systemd/system/*[!@].service", GLOB_BRACE, NULL, &found) != 0)
-                return;
+        (void)glob("/{etc,lib}/systemd/system/*[!@].service", GLOB_BRACE, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 *strrchr(found.gl_pathv[i], '.') = 0;
                 complete_offer(line, strrchr(found.gl_pathv[i], '/') + 1, "a service of this host");
         }
-        globfree(&found);
 }
 
 /* The second name of a command is offered only if the first one does not match. */

@@ -1,3 +1,5 @@
+/* options.c - reads the command line word by word: options, the command and its operands.
+ * A function that reads or takes a word returns OPTIONS_GO_ON, or the status with which dlockctl ends. */
 #include "options.h"
 
 #include <string.h>
@@ -147,13 +149,13 @@ static bool has_option(const struct command *command, const char *typed)
 
 static const char *format_line_with_name(const struct command_line *line)
 {
-        const char *name = line->tool.command->operands;
+        const char *synopsis = line->tool.command->operands; /* its first word goes before the first "--" */
         char *text = phrase("dlockctl");
 
         for (char **word = line->words; *word; word++) {
-                if (name && strcmp(*word, "--") == 0) {
-                        phrase_add(&text, " %.*s", (int)strcspn(name, " "), name);
-                        name = NULL;
+                if (synopsis && strcmp(*word, "--") == 0) {
+                        phrase_add(&text, " %.*s", (int)strcspn(synopsis, " "), synopsis);
+                        synopsis = NULL;
                 }
                 phrase_add(&text, " %s", words_quote(*word));
         }
@@ -220,7 +222,7 @@ static int refuse_long_option(const struct command_line *line, const char *name)
         for (size_t at = 0; commands[at]; at++)
                 for (size_t i = 0; (option = options_at(commands[at], i)); i++)
                         if (text_after(option->value.name, name) &&
-                            (!other_option || !option->value.name[strlen(name)]))
+                            (!other_option || strcmp(option->value.name, name) == 0))
                                 other_option = option->value.name;
         if (other_option && strcmp(other_option, "force") == 0 && command && command->force_refusal)
                 return tool_fail(EXIT_USAGE, "%s", command->force_refusal);
@@ -231,7 +233,7 @@ static int refuse_long_option(const struct command_line *line, const char *name)
                 guess.word = "try";
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", name, guess.word);
-        return refuse_option(line, phrase("--%s", other_option ? other_option : name));
+        return refuse_option(line, phrase("--%s", other_option ?: name));
 }
 
 /* --- options and their values --- */

@@ -73,13 +73,13 @@ static int run_shell(const struct hook *hook, int *ret_status)
 /* The host can lack memory or processes for a while. False: a signal ended this program first. */
 static bool run_with_retries(const struct hook *hook, int *ret_status)
 {
-        bool told = false;
+        bool has_warned = false;
         int r;
 
         while ((r = run_shell(hook, ret_status)) < 0 && !follow_must_end()) {
-                if (!told)
+                if (!has_warned)
                         tool_warn("cannot run the command: %s; trying again", strerror(-r));
-                told = true;
+                has_warned = true;
                 (void)poll(NULL, 0, PAUSE_MS);
         }
         return r == 0;
