@@ -16,15 +16,15 @@ void hold_former_begin(struct hold *hold)
 void hold_former_release(struct hold *hold)
 {
         const struct hold_record *record = &hold->former.record;
-        const struct dlock_request one = request_release(record->lock, record->token, (struct run_end){ 0 });
-        const struct dlock_request all = { .operation = DLOCK_OP_CLOSE, .session = record->session };
+        const struct dlock_request release_lock = request_release(record->lock, record->token, (struct run_end){ 0 });
+        const struct dlock_request close_session = { .operation = DLOCK_OP_CLOSE, .session = record->session };
         struct dlock *dlock = hold->former.dlock;
         struct dlock_answer answer;
 
         if (!dlock)
                 return;
         if (!hold->former.is_asked)
-                hold->former.is_asked = dlock_submit(dlock, record->session ? &all : &one) >= 0;
+                hold->former.is_asked = dlock_submit(dlock, record->session ? &close_session : &release_lock) >= 0;
         (void)dlock_process(dlock);
         if (dlock_next(dlock, &answer) <= 0)
                 return;

@@ -91,7 +91,7 @@ static bool run_heir(struct hold *hold, int old, int pipe)
                 return false;
         (void)pidfd_send_signal(old, SIGKILL, NULL, 0);
         (void)poll(&(struct pollfd){ .fd = old, .events = POLLIN }, 1, (int)hold->patience_ms);
-        hold->granted_ms = clock_boottime_ms();
+        hold->granted_at_ms = clock_boottime_ms();
         /* A maintenance without the supervisor goes on. */
         hold->was_watched = true;
         /* The old process had begun to stop. */

@@ -28,7 +28,7 @@ bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
         PHRASE_SCOPE;
         bool was_on = hold->stop.is_on;
 
-        if (answer->operation != DLOCK_OP_SHOW || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) ||
+        if (answer->operation != DLOCK_OP_SHOW || !answer_is_yes_or_no(answer) ||
             !text_after(answer->lock, RULE_STOPPED))
                 return false;
         hold->stop.is_on = answer->count > 0 && services_is_stop(answer->rows);

@@ -1,3 +1,4 @@
+/* watchdog.c - the times at which a hold that hangs is killed, so that its units still stop in time. */
 #include "watchdog.h"
 
 #include <signal.h>

@@ -1,3 +1,4 @@
+/* loss.c - asks the cluster until a lost hold is gone, and then for the rest of its lock-delay. */
 #include "loss.h"
 
 #include "base/os/clock.h"
@@ -16,13 +17,13 @@ void loss_ask(struct loss *loss, const struct lease *lease, uint64_t token)
                                                .timeout_ms = ANSWER_MS };
         int64_t id;
 
-        if (!lease->dlock || loss->question != 0 || clock_boottime_ms() < loss->ask_ms)
+        if (!lease->dlock || loss->request_id != 0 || clock_boottime_ms() < loss->ask_at_ms)
                 return;
         id = dlock_submit(lease->dlock, &request);
-        loss->question = id > 0 ? (uint64_t)id : 0;
+        loss->request_id = id > 0 ? (uint64_t)id : 0;
         loss->token = token;
         loss->delay_ms = lease->times->lock_delay_ms;
-        loss->ask_ms = clock_boottime_ms() + LOSS_ASK_MS;
+        loss->ask_at_ms = clock_boottime_ms() + LOSS_ASK_MS;
 }
 
 bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
@@ -30,16 +31,15 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         /* A longer delay is that of another holder. */
         uint32_t left_ms = MIN(answer->free_in_ms, loss->delay_ms);
 
-        if (answer->id != loss->question)
+        if (answer->id != loss->request_id)
                 return false;
-        loss->question = 0;
+        loss->request_id = 0;
         /* A node that has not applied the grant yet does not list the hold either. */
-        if ((answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) || answer->index < loss->token ||
-            answer->token == loss->token)
+        if (!answer_is_yes_or_no(answer) || answer->index < loss->token || answer->token == loss->token)
                 return true;
         loss->is_gone = true;
         if (answer->count > 0)
-                loss->ask_ms = 0;
+                loss->ask_at_ms = 0; /* ask at once for the page after these holders */
         else
                 loss->free_ms = MIN(loss->free_ms ?: UINT64_MAX, clock_boottime_ms() + left_ms);
         return true;

@@ -12,10 +12,10 @@
 struct loss {
         uint64_t token;
         uint32_t delay_ms;
-        uint64_t question; /* the id of the request that has no answer yet; 0: none */
-        uint64_t ask_ms;   /* when the next question is due */
-        bool is_gone;      /* the cluster no longer lists the hold */
-        uint64_t free_ms;  /* the end of the lock-delay; 0: not known */
+        uint64_t request_id; /* the id of the request that has no answer yet; 0: none */
+        uint64_t ask_at_ms;  /* when the next question is due */
+        bool is_gone;        /* the cluster no longer lists the hold */
+        uint64_t free_ms;    /* the end of the lock-delay; 0: not known */
 };
 
 /* Sends a question if one is due, and does not wait. Call it after each answer, and at least every LOSS_ASK_MS. */

@@ -1,3 +1,4 @@
+/* terms.c - the options that say how a lock is acquired, such as --wait, --shared and --also. */
 #include "terms.h"
 
 #include <string.h>
@@ -36,7 +37,7 @@ int terms_take_wait(struct command_line *line, const struct command_option *opti
                 code = options_take_value(line, option, text);
         else if (waits && *line->next)
                 code = check_word_after_wait(*line->next);
-        terms->tries = terms->wait_ms == 0;
+        terms->never_waits = terms->wait_ms == 0;
         return code;
 }
 

@@ -12,8 +12,8 @@ struct terms {
         size_t extra_lock_count;                  /* DLOCK_LOCKS_MAX: too many, which the library says */
         bool exact_name;
         const char *note;
-        uint64_t wait_ms; /* 0: no wait; hold: without end, unless it tries */
-        bool tries;
+        uint64_t wait_ms; /* 0: no wait; hold: without end, unless never_waits */
+        bool never_waits;
         uint32_t slots;                       /* 0 or 1: exclusive; else a number of holders, or DLOCK_SHARED */
         const struct command_option *sharing; /* the option that set slots */
         uint32_t ttl_ms;                      /* 0: not given */
@@ -39,7 +39,7 @@ struct terms {
         TERM("wait", VALUE_DURATION, wait_ms, 0, UINT64_MAX / 2,                              \
              "a duration such as 500ms, 30s or 2h, or --wait alone to wait without a limit"), \
                 "TIME", .letter = 'w', .may_lack_value = true, .take = terms_take_wait
-#define TERM_TRY TERM("try", VALUE_FLAG, tries, 0), .letter = 'n', .take = terms_take_wait
+#define TERM_TRY TERM("try", VALUE_FLAG, never_waits, 0), .letter = 'n', .take = terms_take_wait
 #define TERM_EXCLUSIVE TERM("exclusive", VALUE_FLAG, slots, 1), .letter = 'x', .take = terms_take_sharing
 #define TERM_SHARED TERM("shared", VALUE_FLAG, slots, DLOCK_SHARED), .take = terms_take_sharing
 #define TERM_SLOTS TERM("slots", VALUE_NUMBER, slots, 1, DLOCK_SLOTS_MAX), "N", .take = terms_take_sharing

@@ -1,3 +1,4 @@
+/* times.c - the lease times of services and jobs, and which outages they survive. */
 #include "times.h"
 
 #include <inttypes.h>

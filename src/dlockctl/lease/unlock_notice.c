@@ -1,3 +1,6 @@
+/* unlock_notice.c - "dlockctl unlock" tells the keeper of its script that a release is no loss.
+ *
+ * A notice is a datagram to an abstract socket: one byte for its kind, and then the name of the lock. */
 #include "unlock_notice.h"
 
 #include <inttypes.h>
@@ -47,6 +50,7 @@ bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_no
                 return false;
         if (header && header->cmsg_type == SCM_CREDENTIALS)
                 (void)memcpy(&sender, CMSG_DATA(header), sizeof(sender));
+        /* The notice of another user gets an empty name, which matches no lock. */
         is_trusted = sender.uid == 0 || sender.uid == getuid();
         lock[is_trusted && size > 0 ? size - 1 : 0] = 0;
         *ret_notice = notice;
@@ -56,7 +60,7 @@ bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_no
 void unlock_notice_send(const char *lock, uint64_t token, enum unlock_notice notice)
 {
         char text[DLOCK_NAME_MAX + 2];
-        int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
         if (fd < 0)
                 return;
@@ -67,5 +71,4 @@ void unlock_notice_send(const char *lock, uint64_t token, enum unlock_notice not
 
                 (void)sendto(fd, text, strlen(text), MSG_DONTWAIT, (struct sockaddr *)&address, sizeof(address));
         }
-        (void)close(fd);
 }

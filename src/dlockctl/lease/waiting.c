@@ -1,16 +1,20 @@
+/* waiting.c - waits for the answer to a request, and prints why it takes long. Begin with waiting_for().
+ *
+ * During the wait, it sends a SHOW from time to time, which is called a look. The answer gives the reason. */
 #include "waiting.h"
 
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/os/clock.h"
 #include "base/os/tree.h"
 #include "callers.h"
 #include "dlockctl/lost_holder.h"
 #include "dlockctl/user_text.h"
 #include "lease.h"
 
+#define NEVER UINT64_MAX
+/* A shorter wait needs no explanation. */
 #define SILENT_MS 1000
 /* The holder may change, so it is read again and again: often for a person, and less often for a service. */
 #define LOOK_MS 1500
@@ -25,7 +29,7 @@ bool waiting_is_watched(const struct tool *tool)
 
 const char *waiting_find_trouble(const struct dlock_answer *answer)
 {
-        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
+        if (!answer_is_yes_or_no(answer))
                 return answer->reason;
         if (answer->leader_age_ms < 0 || answer->leader_age_ms > NO_LEADER_MS)
                 return "the cluster has no leader; a majority of its voting nodes must be up";
@@ -49,9 +53,10 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
 bool waiting_update_reason(struct waiting *waiting, const char *text)
 {
         /* The time of the hold follows the first comma, and changes at each look. */
-        bool is_news = !*waiting->told || strncmp(waiting->told, text, strcspn(text, ",")) != 0;
+        size_t stable_length = strcspn(text, ",");
+        bool is_news = !*waiting->last_reason || strncmp(waiting->last_reason, text, stable_length) != 0;
 
-        (void)snprintf(waiting->told, sizeof(waiting->told), "%s", text);
+        (void)snprintf(waiting->last_reason, sizeof(waiting->last_reason), "%s", text);
         return is_news;
 }
 
@@ -73,49 +78,33 @@ static void print_loss(struct waiting *waiting, const struct dlock_row *hold)
 }
 
 /* The holder is another run of this job, or this run, whose grant is on its way. */
-static void tell_run(struct waiting *waiting, const struct dlock_row *row)
+static void print_other_run(struct waiting *waiting, const struct dlock_row *row)
 {
-        if (strcmp(row->owner, dlock_get_client(waiting->dlock)) != 0 && waiting_update_reason(waiting, row->owner) &&
-            !waiting->tool->quiet)
+        bool is_this_run = strcmp(row->owner, dlock_get_client(waiting->dlock)) == 0;
+
+        if (!is_this_run && waiting_update_reason(waiting, row->owner) && !waiting->tool->quiet)
                 tool_warn("%s: %s runs it for %s; waiting", row->lock, row->host, words_duration(row->held_ms));
 }
 
 /* Asks for one lock after the other, until one is not free. */
-static void ask_for_holder(struct waiting *waiting, size_t number)
+static void ask_for_holder(struct waiting *waiting, size_t index)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
-                                               .lock = terms_lock_of(waiting->terms, waiting->lock, number),
+                                               .lock = terms_lock_of(waiting->terms, waiting->lock, index),
                                                .timeout_ms = SILENT_MS };
 
-        waiting->looked_at = number;
+        waiting->lock_index = index;
         if (request.lock && dlock_submit(waiting->dlock, &request) >= 0)
                 (void)dlock_process(waiting->dlock);
 }
 
-static void explain_wait(struct waiting *waiting, const struct dlock_answer *answer)
+/* Prints what blocks the lock. If nothing does, it asks for the next lock. */
+static void explain_lock(struct waiting *waiting, const struct dlock_answer *answer, const char *advice)
 {
-        PHRASE_SCOPE;
-        const char *advice = callers_advise_holder(waiting->tool, answer);
-        const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
-        char text[WAITING_TEXT_BYTES], words[80], differ[LEASE_SLOTS_BYTES];
-        bool waits_for_itself = *advice && tree_is_below(getpid(), (pid_t)answer->rows->pid);
-        bool slots_differ =
-                answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, differ);
-        /* Without a terminal, a wait is silent, unless it comes from one of these two mistakes. */
-        bool names_holder =
-                waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_for_itself || slots_differ;
+        char text[WAITING_TEXT_BYTES], words[80];
 
-        /* Without any node, the request would have ended. But a starting node lets its clients wait. */
-        if (trouble && answer->outcome == DLOCK_UNREACHABLE) {
-                print_if_new(waiting, "no node has answered yet, for example because the cluster starts");
-        } else if (trouble) {
-                print_if_new(waiting, trouble);
-        } else if (!waiting->queues || !names_holder) {
-                /* A script looks only once for its own lock. */
-                if (!names_holder && waiting->terms->slots <= 1)
-                        waiting->look_ms = UINT64_MAX;
-        } else if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
-                tell_run(waiting, answer->rows);
+        if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
+                print_other_run(waiting, answer->rows);
         } else if (answer->count > 0) {
                 USER_TEXT_LEND(waiting->dlock);
 
@@ -125,8 +114,32 @@ static void explain_wait(struct waiting *waiting, const struct dlock_answer *ans
         } else if (answer->free_in_ms > 0) {
                 print_if_new(waiting, phrase("%s cannot be acquired yet, %s", answer->lock, tool_free(answer, words)));
         } else {
-                ask_for_holder(waiting, waiting->looked_at + 1);
+                ask_for_holder(waiting, waiting->lock_index + 1);
         }
+}
+
+static void explain_wait(struct waiting *waiting, const struct dlock_answer *answer)
+{
+        PHRASE_SCOPE;
+        const char *advice = callers_advise_holder(waiting->tool, answer);
+        const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
+        char ignored[LEASE_SLOTS_BYTES];
+        bool waits_for_itself = *advice && tree_is_below(getpid(), (pid_t)answer->rows->pid);
+        bool slots_differ =
+                answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, ignored);
+        /* Without a terminal, a wait is silent, unless it comes from one of these two mistakes. */
+        bool names_holder =
+                waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_for_itself || slots_differ;
+
+        /* Without any node, the request would have ended. But a starting node lets its clients wait. */
+        if (trouble && answer->outcome == DLOCK_UNREACHABLE)
+                print_if_new(waiting, "no node has answered yet, for example because the cluster starts");
+        else if (trouble)
+                print_if_new(waiting, trouble);
+        else if (names_holder && waiting->queues)
+                explain_lock(waiting, answer, advice);
+        else if (!names_holder && waiting->terms->slots <= 1)
+                waiting->look_at_ms = NEVER; /* the script does not wait for itself, so one look was enough */
 }
 
 /* Returns the timeout for poll(2). */
@@ -138,15 +151,15 @@ static int look_if_due(struct waiting *waiting)
 
         if (*reason)
                 print_if_new(waiting, reason);
-        if (now_ms >= waiting->look_ms) {
-                waiting->look_ms = now_ms + (waiting_is_watched(waiting->tool) ? LOOK_MS : LOOK_MS_UNWATCHED);
+        if (now_ms >= waiting->look_at_ms) {
+                waiting->look_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? LOOK_MS : LOOK_MS_UNWATCHED);
                 if (!*reason)
                         ask_for_holder(waiting, 0);
         }
         timeout = dlock_get_timeout(waiting->dlock);
-        if (waiting->look_ms == UINT64_MAX || (timeout >= 0 && (uint64_t)timeout < waiting->look_ms - now_ms))
+        if (waiting->look_at_ms == NEVER || (timeout >= 0 && (uint64_t)timeout < waiting->look_at_ms - now_ms))
                 return timeout;
-        return (int)(waiting->look_ms - now_ms);
+        return (int)(waiting->look_at_ms - now_ms);
 }
 
 int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)
@@ -157,17 +170,17 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
 
         waiting->id = (uint64_t)id;
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
-        waiting->looked_at = 0;
-        waiting->look_ms = UINT64_MAX;
+        waiting->lock_index = 0;
+        waiting->look_at_ms = NEVER;
         if (waiting_is_watched(waiting->tool) || (waiting->queues && (waiting->is_run || waiting->terms->slots > 1)))
-                waiting->look_ms = clock_boottime_ms() + SILENT_MS;
+                waiting->look_at_ms = clock_boottime_ms() + SILENT_MS;
         if (waiting->tells_at_once)
-                waiting->look_ms = 0;
+                waiting->look_at_ms = 0;
         while (r >= 0 && (r = dlock_process(waiting->dlock)) >= 0) {
                 while (dlock_next(waiting->dlock, ret_answer) > 0) {
                         if (ret_answer->id == waiting->id)
                                 return 0;
-                        if (waiting->look_ms != UINT64_MAX && ret_answer->operation == DLOCK_OP_SHOW)
+                        if (waiting->look_at_ms != NEVER && ret_answer->operation == DLOCK_OP_SHOW)
                                 explain_wait(waiting, ret_answer);
                 }
                 if (waiting->pause)

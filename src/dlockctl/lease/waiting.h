@@ -5,6 +5,7 @@
  * of a cluster that grants no locks for a while. */
 #pragma once
 
+#include "base/os/clock.h"
 #include "terms.h"
 
 /* A line that says who holds a lock, or why it was not acquired. */
@@ -22,14 +23,25 @@ struct waiting {
         int (*pause)(struct waiting *waiting, int timeout_ms);
         void *data; /* for pause */
 
-        uint64_t id;                   /* of the request */
-        bool queues;                   /* else the holder of the lock is no reason */
-        size_t looked_at;              /* which of the locks */
-        uint64_t look_ms;              /* when a node is asked next; UINT64_MAX: never */
-        char told[WAITING_TEXT_BYTES]; /* the last reason */
+        uint64_t id;                          /* of the request */
+        bool queues;                          /* the request waits in the queue of the lock */
+        size_t lock_index;                    /* of the lock whose holder was last asked for */
+        uint64_t look_at_ms;                  /* when a node is asked next; UINT64_MAX: never */
+        char last_reason[WAITING_TEXT_BYTES]; /* a sentence, or the client id of another run of this job */
 
         uint64_t lost_token; /* of the last hold whose host was said to be gone */
 };
+
+/* Returns 0 if that time of clock_boottime_ms has passed. */
+static inline uint64_t time_until_ms(uint64_t at_ms)
+{
+        return at_ms - MIN(clock_boottime_ms(), at_ms);
+}
+
+static inline bool answer_is_yes_or_no(const struct dlock_answer *answer)
+{
+        return answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
+}
 
 /* Somebody at a terminal reads standard error, and did not ask for silence. */
 bool waiting_is_watched(const struct tool *tool);

@@ -1,3 +1,4 @@
+/* mail.c - with MAILTO, the output of a job goes through pipes to the script job-mail, which mails it as cron would. */
 #include "mail.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+/* relay.c - passes the command's sd_notify(3) messages on to systemd, which listens only to the main process. */
 #include "relay.h"
 
 #include <limits.h>
@@ -19,23 +20,22 @@
 
 void relay_open(struct relay *ret_relay)
 {
-        struct relay relay = { .command = -1, .systemd = notify_open() };
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         socklen_t size = sizeof(address);
         const int on = 1;
 
-        if (relay.systemd >= 0)
-                relay.command = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        *ret_relay = (struct relay){ .command = -1, .systemd = notify_open() };
+        if (ret_relay->systemd >= 0)
+                ret_relay->command = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         /* The kernel chooses an abstract name. It needs no directory, and goes with this process. */
-        if (relay.command >= 0 && setsockopt(relay.command, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)) == 0 &&
-            bind(relay.command, (struct sockaddr *)&address, sizeof(address.sun_family)) == 0 &&
-            getsockname(relay.command, (struct sockaddr *)&address, &size) == 0) {
+        if (ret_relay->command >= 0 && setsockopt(ret_relay->command, SOL_SOCKET, SO_PASSCRED, &on, sizeof(on)) == 0 &&
+            bind(ret_relay->command, (struct sockaddr *)&address, sizeof(address.sun_family)) == 0 &&
+            getsockname(ret_relay->command, (struct sockaddr *)&address, &size) == 0) {
                 address.sun_path[0] = '@';
                 (void)setenv("NOTIFY_SOCKET", address.sun_path, 1);
         } else {
-                relay_close(&relay);
+                relay_close(ret_relay);
         }
-        *ret_relay = relay;
 }
 
 void relay_close(struct relay *relay)

@@ -194,9 +194,7 @@ int signals_take(struct signals *signals)
 
 void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms)
 {
-        uint64_t settled_ms = clock_boottime_ms() + SETTLE_MS_MAX;
-
-        end_ms = MIN(end_ms, settled_ms);
+        end_ms = MIN(end_ms, clock_boottime_ms() + SETTLE_MS_MAX);
         /* In this order: the parent sets passing_on while it is busy, and sleeps afterwards. */
         while ((tree_is_busy(plan->parent) || atomic_load(&plan->shared->passing_on)) && clock_boottime_ms() < end_ms)
                 (void)poll(NULL, 0, 1);

@@ -52,7 +52,7 @@ static bool leaves_for(const char *client, uint64_t held_ms)
 {
         const struct dlock_row row = { .owner = client, .unit = options.unit, .user = waiter, .host_verified = true };
 
-        hold.granted_ms = clock_boottime_ms() - held_ms;
+        hold.granted_at_ms = clock_boottime_ms() - held_ms;
         hold.leaves = false;
         (void)hold_read_marks(&hold);
         hold_hear(&hold, &(struct dlock_answer){
