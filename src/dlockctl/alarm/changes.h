@@ -52,8 +52,10 @@ struct message {
         const char *subject, *text; /* phrases */
 };
 
+#define NO_OUTAGE TOPICS
+
 /* Fills in the items from changes->problems and changes->told. With the outage TOPIC_MAJORITY or TOPIC_READING, it
- * looks only at that topic. With TOPICS, it looks at all others. */
+ * looks only at that topic. With NO_OUTAGE, it looks at all others. */
 void changes_find(struct changes *changes, enum problem_topic outage);
 /* A problem has begun or ended. */
 bool changes_exist(const struct changes *changes);
