@@ -1,3 +1,4 @@
+/* program.c - runs a program and collects its output, or explains why it cannot be run. */
 #include "program.h"
 
 #include <errno.h>

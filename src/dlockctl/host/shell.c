@@ -1,3 +1,4 @@
+/* shell.c - keeps a command from ending the user's own shell, if that uses the disk of a service that will stop. */
 #include "shell.h"
 
 #include <signal.h>
