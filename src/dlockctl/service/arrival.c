@@ -8,13 +8,14 @@
 #define UNWATCHED_MS 500
 #define SLOW_STOP_MS 5000
 
-static bool has_lasted(uint64_t *since_ms, uint64_t ms)
+/* The first call starts the timer. Returns true once it has run for duration_ms. */
+static bool run_timer(uint64_t *since_ms, uint64_t duration_ms)
 {
         uint64_t now_ms = clock_boottime_ms();
 
         if (*since_ms == 0)
                 *since_ms = now_ms;
-        return now_ms - *since_ms >= ms;
+        return now_ms - *since_ms >= duration_ms;
 }
 
 const char *departure_find_failure(struct departure *departure, const struct service *service,
@@ -25,7 +26,7 @@ const char *departure_find_failure(struct departure *departure, const struct ser
         if (*holder->state.faults[FAULT_STOP_FAILED])
                 return phrase("%s Until then, %s keeps the lock.",
                               service_describe_fault(service->name, holder, FAULT_STOP_FAILED).text, holder->name);
-        if (departure->is_told || !has_lasted(&departure->since_ms, SLOW_STOP_MS))
+        if (departure->is_told || !run_timer(&departure->since_ms, SLOW_STOP_MS))
                 return NULL;
         tool_warn("%s is still stopping on %s: %s", service->name, holder->name, holder->state.reason);
         departure->is_told = true;
@@ -37,11 +38,11 @@ bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
         enum service_phase phase = holder->state.phase;
 
         if (phase == SERVICE_NOT_WATCHED)
-                return has_lasted(&arrival->unwatched_ms, UNWATCHED_MS);
+                return run_timer(&arrival->unwatched_ms, UNWATCHED_MS);
         arrival->unwatched_ms = 0;
-        if (phase == SERVICE_RUNNING || has_lasted(&arrival->since_ms, SERVICE_START_MS))
+        if (phase == SERVICE_RUNNING || run_timer(&arrival->since_ms, SERVICE_START_MS))
                 return true;
-        return phase != SERVICE_STARTING && has_lasted(&arrival->trouble_ms, TROUBLE_MS);
+        return phase != SERVICE_STARTING && run_timer(&arrival->trouble_ms, TROUBLE_MS);
 }
 
 int arrival_tell(const struct tool *tool, const char *name, const struct service_host *holder, uint64_t begin_ms,
