@@ -1,3 +1,6 @@
+/* job_state.c - judges a job from its record: whether it is late, failing or unreliable, and which runs it has missed.
+ *
+ * job->runs has the newest run first. So run + 1 is the run before, and of two pointers the greater is the older. */
 #include "report/job_state.h"
 
 #include <stdlib.h>
@@ -21,7 +24,7 @@
 
 const struct job_run *job_last_ended(const struct job *job)
 {
-        size_t number = job->due.is_running;
+        size_t number = job->due.is_running ? 1 : 0;
 
         return number < job->run_count ? &job->runs[number] : NULL;
 }
@@ -114,7 +117,7 @@ uint64_t job_failing_since(const struct job *job)
 
 /* With --until-success, a failure is planned for. It counts only if no retry has done the work of its due time, or
  * with --every of its period. */
-static bool is_retried(const struct job *job, const struct job_run *run)
+static bool was_repaired_by_retry(const struct job *job, const struct job_run *run)
 {
         uint64_t end_wall_ms = job->expect_ms == 0 ? 0 : run->since_wall_ms + run_period_ms(RUN_EVERY, job->expect_ms);
 
@@ -139,7 +142,7 @@ struct job_record job_read_record(const struct job *job, const struct job_run *b
 {
         const struct job_run *last = job_last_ended(job);
         struct job_record record = { .reliability = JOB_RELIABLE };
-        size_t series = 0, counted = 0;
+        size_t series = 0, unrepaired = 0;
         bool is_in_series = false;
 
         for (const struct job_run *run = last; run && run < job->runs + job->run_count; run++) {
@@ -148,18 +151,19 @@ struct job_record job_read_record(const struct job *job, const struct job_run *b
                 if (!job_run_has_failed(run))
                         continue;
                 record.failed++;
-                counted += !is_retried(job, run);
+                unrepaired += !was_repaired_by_retry(job, run);
+                /* The failures of a broken host are a problem of their own, so they begin no series. */
                 if (!broken || run > broken || strcmp(run->host, broken->host) != 0) {
                         series += !is_in_series;
                         is_in_series = true;
                 }
-                record.newest = record.newest ? record.newest : run;
+                record.newest = record.newest ?: run;
                 record.oldest = run;
         }
-        if (!record.newest || series < UNRELIABLE_SERIES || counted < UNRELIABLE_FAILURES ||
+        if (!record.newest || series < UNRELIABLE_SERIES || unrepaired < UNRELIABLE_FAILURES ||
             job->unwatched_age_ms != 0 || record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
                 return record;
-        record.reliability = 4 * counted >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
+        record.reliability = 4 * unrepaired >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
         return record;
 }
 
@@ -206,7 +210,7 @@ enum job_output job_find_output(const struct job *job)
 }
 
 /* The due time after this one, in the zone of this host; 0: none. */
-static uint64_t find_next(const struct job *job, uint64_t wall_ms)
+static uint64_t find_next_due(const struct job *job, uint64_t wall_ms)
 {
         struct calendar calendar;
 
@@ -217,7 +221,7 @@ static uint64_t find_next(const struct job *job, uint64_t wall_ms)
 
 uint64_t jobs_next_wall_ms(const struct job *job)
 {
-        return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next(job, clock_wall_ms());
+        return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next_due(job, clock_wall_ms());
 }
 
 /* Lists at least the first one. */
@@ -229,7 +233,7 @@ static size_t list_due_times(const struct job *job, uint64_t first_wall_ms, uint
 
         do {
                 ret_wall_ms[found++] = wall_ms;
-                wall_ms = find_next(job, wall_ms);
+                wall_ms = find_next_due(job, wall_ms);
         } while (found < JOBS_MISSED_MAX && wall_ms != 0 && wall_ms <= last_wall_ms);
         return found;
 }

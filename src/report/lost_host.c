@@ -1,3 +1,4 @@
+/* lost_host.c - finds out whether the host of a lock's holder is away, or was removed from the cluster. */
 #include "report/lost_host.h"
 
 #include <inttypes.h>

@@ -1,3 +1,5 @@
+/* outage.c - replays the history of a service's lock, and adds up the time in which the service was down. Each entry
+ * goes through note_change, which accounts for the time since the entry before it. */
 #include "report/outage.h"
 
 #include <string.h>
@@ -5,7 +7,7 @@
 #include "base/os/clock.h"
 #include "base/text.h"
 
-/* In a move, the next holder tells its state sooner. */
+/* When a service moves, the next holder reports its state within this time. */
 #define MOVE_MS 60000
 
 /* The times come from different clocks, so the result is 0 if they are in the wrong order. */
@@ -14,6 +16,7 @@ static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
         return to_ms - MIN(from_ms, to_ms);
 }
 
+/* Adds the time from the last entry to until_wall_ms to each window that it overlaps. The first window ends now. */
 static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
 {
         uint64_t from_ms = outage->last_wall_ms, end_ms = clock_wall_ms(), before_ms = outage->sums_ms[0];
@@ -23,8 +26,12 @@ static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
                 if (from_ms < end_ms && end_ms < until_wall_ms + OUTAGE_STEP_MS)
                         outage->worst_ms = MAX(outage->worst_ms, outage->sums_ms[i]);
         }
-        if (outage->sums_ms[0] > before_ms && outage->present_ms == 0 && ++outage->count == 1)
-                outage->first_wall_ms = outage->since_wall_ms;
+        /* An outage is counted when it first adds time to the newest window. */
+        if (outage->sums_ms[0] > before_ms && outage->present_ms == 0) {
+                if (outage->count == 0)
+                        outage->first_wall_ms = outage->since_wall_ms;
+                outage->count++;
+        }
         outage->present_ms += outage->sums_ms[0] - before_ms;
         outage->longest_ms = MAX(outage->longest_ms, outage->present_ms);
 }
@@ -39,13 +46,14 @@ static void note_change(struct service_outage *outage, const struct service_stat
         uint64_t passed_ms = time_between(outage->last_wall_ms, wall_ms);
         /* If a holder has vanished during its stop, nobody knows how long that stop took. */
         bool was_down = outage->is_down && (outage->phase != SERVICE_STOPPING || token == outage->token);
+        bool follows_long_silence = !outage->serves && !was_down && passed_ms >= MOVE_MS;
 
         if (was_down)
                 add_time_down(outage, wall_ms);
         /* A history that begins with a state follows a long run. */
         if (outage->serves || (state && outage->since_wall_ms == 0))
                 outage->run_ms = time_between(outage->since_wall_ms, wall_ms);
-        if (outage->serves != service_phase_serves(phase) || (!outage->serves && !was_down && passed_ms >= MOVE_MS)) {
+        if (outage->serves != service_phase_serves(phase) || follows_long_silence) {
                 outage->since_wall_ms = wall_ms;
                 outage->present_ms = 0;
         }
@@ -77,9 +85,9 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
 void outage_follow_holder(struct service_outage *outage, const struct service_host *holder)
 {
         uint64_t now_ms = clock_wall_ms(), begin_ms = MAX(holder->since_wall_ms, outage->last_wall_ms);
+        bool history_has_its_state = holder->token == outage->token && (outage->serves || outage->is_down);
 
-        if (holder->state.pace != PACE_TIMELY &&
-            (holder->token != outage->token || !(outage->serves || outage->is_down)))
+        if (holder->state.pace != PACE_TIMELY && !history_has_its_state)
                 note_change(outage, &holder->state, holder->token, begin_ms);
         note_change(outage, &holder->state, holder->token, now_ms);
         /* A stop tells its own length, because a busy cluster may have dropped the entry with which it began. */
