@@ -1,3 +1,7 @@
+/* turns.c - makes the hosts take turns at rebooting. A host's "turn" is its hold of the reboot lock. It gets the lock
+ * before its reboot, and releases it when it is healthy again.
+ *
+ * Begin at reboot_take_turns, at the end. It calls try_reboot before the reboot, and end_turn after it. */
 #include "turns.h"
 
 #include <errno.h>
@@ -55,7 +59,7 @@
 /* Two looks at the jobs within this time belong to the same wait. The checks between them can take minutes. */
 #define JOBS_GAP_MS UINT64_C(600000)
 
-/* It outlives the scope of each round, so it keeps copies and no phrases. */
+/* Its texts are copies, because phrases are freed after each round of the main loop. */
 struct turns {
         const struct settings *settings;
         struct dlock *dlock;
@@ -66,13 +70,13 @@ struct turns {
         char machine[DLOCK_CLIENT_MAX + 1];
         char host[HOST_NAME_MAX + 1];
         struct record record;
-        char *said; /* the last reason to wait, which is logged once; or NULL */
+        char *status; /* the last reason to wait, which is logged once; or NULL */
         /* why this host was not healthy after its reboot; "": it was, or has not looked yet. It becomes a note */
         char problem[DLOCK_NOTE_MAX + 1];
         int64_t needed_since; /* the wall time in seconds from which a reboot is needed; 0: it has not looked yet */
         bool is_blocked;      /* an obstacle was reported. The window, jobs and the queue are no obstacles */
         bool apt_failed;      /* the last look has found an unfinished package */
-        uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
+        uint64_t jobs_since_ms, jobs_seen_at_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
 static bool exists(const char *path)
@@ -96,11 +100,11 @@ static uint64_t find_time_of_need(void)
 static void log_status(struct turns *turns, const char *reason)
 {
         (void)sd_notifyf(0, "STATUS=%s", reason);
-        if (turns->said && strcmp(turns->said, reason) == 0)
+        if (turns->status && strcmp(turns->status, reason) == 0)
                 return;
         diag_notice("%s", reason);
-        free(turns->said);
-        turns->said = alloc_text(reason, strlen(reason));
+        free(turns->status);
+        turns->status = alloc_text(reason, strlen(reason));
 }
 
 /* Each upgrade may write the file again, so the earliest time counts. */
@@ -136,8 +140,8 @@ void turns_report(uint64_t after_ms, const char *text, const char *repair)
         trouble_report((struct trouble_report){ TURNS_TROUBLE, command, "reboots-stopped", after_ms }, "%s", text);
 }
 
-/* True: there is an answer. Otherwise the reason was told. */
-static bool has_answer(struct turns *turns, int r, const struct dlock_answer *answer)
+/* Returns true if the answer is yes or no. Otherwise it logs the reason, which is then in turns->status. */
+static bool check_answer(struct turns *turns, int r, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE; /* for the loops that repeat a request, one of which has its own thread */
 
@@ -155,17 +159,12 @@ static bool has_answer(struct turns *turns, int r, const struct dlock_answer *an
 
 /* Its texts are phrases, or NULL. */
 struct holds {
-        uint64_t own;       /* token; 0: none */
+        uint64_t own_token; /* 0: this host has no turn */
         const char *client; /* the client id of that hold */
         unsigned before;    /* hosts that got their turn before this one. Some may still be up */
         const char *twin;   /* about the turn of another host with this machine id or this name */
         const char *late;   /* about a host that is away for too long */
 };
-
-static bool has_this_machine_id(const struct turns *turns, const struct dlock_row *row)
-{
-        return strcmp(row->owner, turns->machine) == 0;
-}
 
 /* Copies of a host have the same machine id, but not the same keys. A host without keys knows its turn by the token,
  * or by its name. */
@@ -174,7 +173,7 @@ static bool is_of_this_host(const struct turns *turns, const struct dlock_row *r
         for (size_t i = 0; i < turns->key_count; i++)
                 if (strcmp(row->owner, turns->keys[i]) == 0)
                         return true;
-        return has_this_machine_id(turns, row) &&
+        return strcmp(row->owner, turns->machine) == 0 &&
                (row->token == turns->record.token || !*row->host || strcmp(row->host, turns->host) == 0);
 }
 
@@ -246,7 +245,7 @@ static void check_other_turn(struct turns *turns, const struct other *other, str
         enum node_state state = find_node(turns->dlock, other->client);
 
         if (state == NODE_REMOVED && end_turn_of(turns, other))
-                holds->before -= holds->own == 0 || other->token < holds->own;
+                holds->before -= holds->own_token == 0 || other->token < holds->own_token;
         else if (other->is_late)
                 holds->late = name_lost_host(turns, other);
         else if (turns->key_count == 0 && strcmp(other->client, turns->machine) == 0)
@@ -256,27 +255,27 @@ static void check_other_turn(struct turns *turns, const struct other *other, str
 }
 
 /* Reads the holders as of now, and ends the turns of removed hosts. False: no answer. */
-static bool find_holds(struct turns *turns, struct holds *ret_holds)
+static bool tend_holds(struct turns *turns, struct holds *ret_holds)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = turns->settings->lock, .consistent = 1 };
         struct other others[OTHERS_MAX];
         struct dlock_answer answer;
         size_t count = 0;
 
-        *ret_holds = (struct holds){ .own = 0 };
+        *ret_holds = (struct holds){ .own_token = 0 };
         do {
-                if (!has_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
+                if (!check_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
                         return false;
                 for (size_t i = 0; i < answer.count; i++) {
                         const struct dlock_row *row = &answer.rows[i];
 
                         request.after_token = row->token;
                         if (is_of_this_host(turns, row)) {
-                                ret_holds->own = row->token;
+                                ret_holds->own_token = row->token;
                                 ret_holds->client = phrase("%s", row->owner);
                                 continue;
                         }
-                        ret_holds->before += ret_holds->own == 0;
+                        ret_holds->before += ret_holds->own_token == 0;
                         if (is_reboot_turn(row) && count < OTHERS_MAX)
                                 others[count++] = describe_other(turns, row);
                 }
@@ -288,13 +287,13 @@ static bool find_holds(struct turns *turns, struct holds *ret_holds)
 
 /* A host that goes down while it waits may be up again before the nodes notice, and still get its turn. False: no
  * answer. */
-static bool find_last_wait(struct turns *turns, bool *ret_waits)
+static bool find_old_wait(struct turns *turns, bool *ret_waits)
 {
         struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock, .consistent = 1 };
         struct dlock_answer answer;
 
         *ret_waits = false;
-        if (!has_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
+        if (!check_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
                 return false;
         for (size_t i = 0; i < answer.count; i++)
                 *ret_waits = *ret_waits || is_of_this_host(turns, &answer.rows[i]);
@@ -309,7 +308,7 @@ static bool find_complaint(struct turns *turns, const char **ret_complaint)
         struct dlock_answer answer;
 
         *ret_complaint = NULL;
-        if (!has_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
+        if (!check_answer(turns, dlock_ask(turns->dlock, &request, &answer), &answer))
                 return false;
         for (size_t i = 0; turns->settings->hosts > 1 && i < answer.count; i++)
                 if (answer.rows[i].slots == 0 && is_reboot_turn(&answer.rows[i]))
@@ -321,7 +320,7 @@ static void release(struct turns *turns, uint64_t token)
 {
         struct dlock_answer answer;
 
-        while (!has_answer(turns, dlock_release_token(turns->dlock, turns->settings->lock, token, &answer), &answer))
+        while (!check_answer(turns, dlock_release_token(turns->dlock, turns->settings->lock, token, &answer), &answer))
                 (void)sleep(PAUSE_S);
         (void)unlink(GRANTED);
 }
@@ -354,13 +353,11 @@ static bool window_is_open(const struct settings *settings)
 /* Why this host is not healthy. NULL: it is. */
 static const char *find_problem(const struct turns *turns)
 {
-        const char *fault = reboot_find_fault(CHECKS_DIRECTORY);
-
-        return fault ? fault : reboot_find_lag(turns->settings->lock);
+        return reboot_find_fault(CHECKS_DIRECTORY) ?: reboot_find_lag(turns->settings->lock);
 }
 
 /* NULL: the window is open, and a reboot interrupts nothing. */
-static const char *find_delay(const struct settings *settings)
+static const char *find_reason_to_wait(const struct settings *settings)
 {
         if (window_is_open(settings))
                 return reboot_find_activity();
@@ -403,7 +400,7 @@ static void note_job(const struct job *job, void *data)
 
 /* The patience begins anew only after as long a time without jobs. Otherwise frequent jobs could prevent all
  * reboots. NULL: this host need not wait. */
-static const char *wait_for_jobs(struct turns *turns)
+static const char *find_job_to_await(struct turns *turns)
 {
         struct running running = { .host = turns->host, .node = "" };
         uint64_t now_ms = clock_boottime_ms(), patience_ms = turns->settings->patience_ms;
@@ -415,9 +412,9 @@ static const char *wait_for_jobs(struct turns *turns)
         if (!running.job)
                 return NULL;
         sanitize_text(running.job);
-        if (turns->jobs_seen_ms == 0 || now_ms - turns->jobs_seen_ms > MAX(patience_ms, JOBS_GAP_MS))
+        if (turns->jobs_seen_at_ms == 0 || now_ms - turns->jobs_seen_at_ms > MAX(patience_ms, JOBS_GAP_MS))
                 turns->jobs_since_ms = now_ms;
-        turns->jobs_seen_ms = now_ms;
+        turns->jobs_seen_at_ms = now_ms;
         if (now_ms - turns->jobs_since_ms < patience_ms)
                 return phrase("waits for the job %s, which runs on this host", running.job);
         diag_notice("waits no longer for the job %s: its patience is over", running.job);
@@ -430,7 +427,7 @@ static const char *find_own_obstacle(struct turns *turns)
         /* Packages are unfinished during each upgrade. But another attempt of apt does not end the problem. */
         const char *reason = turns->apt_failed || !reboot_find_installer() ? reboot_find_unfinished_package() : NULL;
 
-        turns->apt_failed = reason;
+        turns->apt_failed = reason != NULL;
         /* O19: this does not pass by itself, so it is a problem even before the reboot is overdue. */
         if (reason) {
                 turns->is_blocked = true;
@@ -460,26 +457,28 @@ static const char *find_obstacle(struct turns *turns, uint64_t token)
                 /* An obstacle from the last window stays a problem until it ends. */
                 if (!turns->is_blocked || !find_own_obstacle(turns))
                         (void)report_obstacle(turns, turns->is_blocked ? reboot_find_danger(0) : NULL, patience_ms);
-                return find_delay(turns->settings);
+                return find_reason_to_wait(turns->settings);
         }
         if ((reason = find_own_obstacle(turns)))
                 return reason;
-        if (!find_holds(turns, &holds) || !find_complaint(turns, &reason))
-                return report_obstacle(turns, phrase("%s", turns->said), patience_ms);
+        if (!tend_holds(turns, &holds) || !find_complaint(turns, &reason))
+                return report_obstacle(turns, phrase("%s", turns->status), patience_ms);
         if (holds.late) {
                 (void)report_obstacle(turns, NULL, 0); /* the list has the late host already */
                 return holds.late;
         }
-        if (holds.own != token)
+        if (holds.own_token != token)
                 return "the turn of this host was taken away";
         if (!reason && !has_to_queue(turns->settings, &holds))
                 reason = reboot_find_danger(holds.before);
         if (reason)
                 return report_obstacle(turns, reason, patience_ms);
-        reason = find_delay(turns->settings); /* all this may have taken minutes */
-        if (reason || !(reason = wait_for_jobs(turns)))
+        reason = find_reason_to_wait(turns->settings); /* all this may have taken minutes */
+        if (reason)
                 return reason;
-        (void)report_obstacle(turns, NULL, 0);
+        reason = find_job_to_await(turns);
+        if (reason)
+                (void)report_obstacle(turns, NULL, 0);
         return reason;
 }
 
@@ -498,7 +497,7 @@ static bool await_answer(struct dlock *dlock, struct dlock_answer *ret_answer)
         return false;
 }
 
-/* The refusal was told. Returns when a rule refuses no longer, or the reboot was cancelled. */
+/* A rule has refused the lock, as turns->status says. Returns when it no longer does, or the reboot is cancelled. */
 static void wait_for_rule(struct turns *turns)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = turns->settings->lock };
@@ -507,7 +506,7 @@ static void wait_for_rule(struct turns *turns)
         do {
                 PHRASE_SCOPE;
 
-                (void)report_obstacle(turns, turns->said, 0);
+                (void)report_obstacle(turns, turns->status, 0);
                 (void)sleep(1);
         } while (is_needed() && dlock_ask(turns->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
 }
@@ -531,10 +530,10 @@ static uint64_t wait_for_turn(struct turns *turns)
                 PHRASE_SCOPE;
 
                 (void)report_obstacle(turns, NULL, 0);
-                if (find_holds(turns, &holds))
-                        log_status(turns, holds.late ? holds.late : "waits for its turn");
+                if (tend_holds(turns, &holds))
+                        log_status(turns, holds.late ?: "waits for its turn");
         }
-        if (!has_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES) {
+        if (!check_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES) {
                 if (DLOCK_IS_FORBIDDEN(&answer))
                         wait_for_rule(turns);
                 else
@@ -552,7 +551,8 @@ static int mark_granted(void)
         return fd < 0 ? -errno : close(fd);
 }
 
-/* So all hosts agree on when this one is overdue. A cluster with older nodes refuses, and takes the default. */
+/* Stores this host's patience with its hold, so that all hosts agree on when it is overdue. A cluster with older nodes
+ * refuses the request, and the default applies. */
 static void publish_patience(struct turns *turns, uint64_t token)
 {
         char state[NOTE_BYTES];
@@ -575,7 +575,7 @@ static void reboot_now(struct turns *turns)
         /* Without its record a host could reboot for ever. But a person may want a reboot to repair the disk. */
         if (r < 0 && !exists(TURNS_NOW)) {
                 log_status(turns, phrase("cannot write to its state directory: %s", strerror(-r)));
-                (void)report_obstacle(turns, turns->said, 0);
+                (void)report_obstacle(turns, turns->status, 0);
                 return;
         }
         log_status(turns, "reboots now");
@@ -584,7 +584,7 @@ static void reboot_now(struct turns *turns)
                         (void)pause();
         (void)record_save(&turns->record);
         log_status(turns, "systemctl cannot reboot this host");
-        (void)report_obstacle(turns, turns->said, 0);
+        (void)report_obstacle(turns, turns->status, 0);
 }
 
 /* token: of the lock, if this host holds it already. */
@@ -621,15 +621,14 @@ static void try_reboot(struct turns *turns, uint64_t token)
  * the lock. Returns after a while. False: the own hold is gone, because an operator took it away. */
 static bool publish_complaint(struct turns *turns, const char *problem)
 {
+        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
+                                               .lock = turns->settings->lock,
+                                               .wait_ms = COMPLAINT_S * 1000,
+                                               .note = problem };
         struct dlock_answer answer;
-        int r = dlock_ask(turns->dlock,
-                          &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
-                                                   .lock = turns->settings->lock,
-                                                   .wait_ms = COMPLAINT_S * 1000,
-                                                   .note = problem },
-                          &answer);
+        int r = dlock_ask(turns->dlock, &request, &answer);
 
-        if (!has_answer(turns, r, &answer))
+        if (!check_answer(turns, r, &answer))
                 (void)sleep(PAUSE_S);
         else if (answer.outcome == DLOCK_YES)
                 release(turns, answer.token);
@@ -724,7 +723,7 @@ static int open_client(struct turns *turns, const char *client, char error[SETTI
  * turn needs the key of a member, because other hosts would end it otherwise. */
 static const char *find_client(const struct turns *turns, const struct holds *holds)
 {
-        if (holds->own != 0)
+        if (holds->own_token != 0)
                 return holds->client;
         for (size_t i = 0; i < turns->key_count; i++) {
                 enum node_state state = find_node(turns->dlock, turns->keys[i]);
@@ -739,14 +738,6 @@ static void wait_for_change(struct turns *turns, const char *reason)
 {
         log_status(turns, reason);
         (void)sleep(PAUSE_S);
-}
-
-static void reset_reboot_count(struct record *record)
-{
-        if (record->in_a_row == 0)
-                return;
-        record->in_a_row = 0;
-        (void)record_save(record);
 }
 
 int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR_BYTES])
@@ -766,32 +757,34 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                 PHRASE_SCOPE;
 
                 find_name_and_keys(&turns);
-                if (!find_last_wait(&turns, &waits) || !find_holds(&turns, &holds)) {
-                        (void)report_obstacle(&turns, turns.said, settings->patience_ms);
+                if (!find_old_wait(&turns, &waits) || !tend_holds(&turns, &holds)) {
+                        (void)report_obstacle(&turns, turns.status, settings->patience_ms);
                         (void)sleep(PAUSE_S);
                         continue;
                 }
-                if (holds.own == 0 && !is_needed())
-                        reset_reboot_count(&turns.record);
+                if (holds.own_token == 0 && !is_needed() && turns.record.in_a_row != 0) {
+                        turns.record.in_a_row = 0;
+                        (void)record_save(&turns.record);
+                }
                 if (!is_needed())
                         (void)report_obstacle(&turns, NULL, 0);
                 client = find_client(&turns, &holds);
                 if (strcmp(turns.client, client) != 0)
                         r = open_client(&turns, client, error);
-                else if (holds.own != 0 && !exists(GRANTED))
-                        end_turn(&turns, holds.own);
+                else if (holds.own_token != 0 && !exists(GRANTED))
+                        end_turn(&turns, holds.own_token);
                 else if (waits)
                         wait_for_change(&turns, "waits until its old place in the queue expires");
                 else if (is_needed())
-                        try_reboot(&turns, holds.own);
-                else if (holds.own != 0)
-                        release(&turns, holds.own); /* nobody wants the reboot any more */
+                        try_reboot(&turns, holds.own_token);
+                else if (holds.own_token != 0)
+                        release(&turns, holds.own_token); /* nobody wants the reboot any more */
                 else if (holds.late || holds.twin)
-                        wait_for_change(&turns, holds.late ? holds.late : holds.twin);
+                        wait_for_change(&turns, holds.late ?: holds.twin);
                 else
                         break;
         }
         turns.dlock = dlock_free(turns.dlock);
-        free(turns.said);
+        free(turns.status);
         return r;
 }
