@@ -21,7 +21,7 @@ struct undo {
         char client_text[DLOCK_CLIENT_MAX + 1];
         struct dlock_doubt doubt;
         uint64_t token; /* to release; 0: the request in doubt is cancelled */
-        uint64_t give_up_ms;
+        uint64_t give_up_at_ms;
         cluster_undo_handler handler;
         void *context;
         size_t locks_left; /* they are released from the last to the first */
@@ -58,7 +58,7 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         } else if (is_certain && undo->token != 0 && undo->locks_left > 1) {
                 undo->locks_left--;
                 send_release_or_cancel(undo, 0);
-        } else if (is_certain || clock_monotonic_ms() >= undo->give_up_ms) {
+        } else if (is_certain || clock_monotonic_ms() >= undo->give_up_at_ms) {
                 end_undo(undo);
         } else {
                 loop_timer_set(undo->timer, clock_monotonic_ms() + RETRY_MS);
@@ -97,7 +97,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         undo->handler = handler;
         undo->context = context;
         /* By then any lease without renewals has expired. */
-        undo->give_up_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
+        undo->give_up_at_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
         if ((token != 0 || dlock_get_doubt(cluster_get_channel(cluster, client)->dlock, &undo->doubt)) &&
