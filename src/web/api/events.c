@@ -107,9 +107,9 @@ static void on_skipped(uint64_t changes, void *context)
 
 void events_answer(struct server_request *request)
 {
-        const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"),
-                   *last_id = server_header(request, "Last-Event-ID"), *keys = server_query(request, "keys"),
-                   *internal = server_query(request, "internal");
+        const char *prefix = server_query(request, "prefix") ?: "", *per_second = server_query(request, "per_second");
+        const char *keys = server_query(request, "keys"), *internal = server_query(request, "internal");
+        const char *last_id = server_header(request, "Last-Event-ID") ?: server_query(request, "after");
         struct listener *listener;
         uint64_t rate = UINT64_MAX, after = 0;
         bool wants_keys = true, wants_internal = true;
@@ -122,12 +122,10 @@ void events_answer(struct server_request *request)
                 server_problem(request, 400, "bad-query", "per_second must be a number above 0.");
                 return;
         }
-        if (!last_id)
-                last_id = server_query(request, "after");
         /* Without a valid id, "after" stays 0, and the subscription begins at the present. */
         (void)parse_u64(last_id ? last_id : "", &after);
         listener = alloc_zeroed(1, sizeof(*listener));
-        listener->prefix = alloc_text(prefix ? prefix : "", prefix ? strlen(prefix) : 0);
+        listener->prefix = alloc_text(prefix, strlen(prefix));
         listener->per_second = rate;
         listener->wants_keys = wants_keys;
         listener->wants_internal = wants_internal;

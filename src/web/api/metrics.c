@@ -39,7 +39,7 @@ static struct reading {
         struct node_metrics *nodes;
         struct cluster_call *call; /* NULL: none is in progress */
         char *remote;              /* metrics of a node on another host, when there is none on this one; NULL: none */
-        size_t prefix;             /* number of the prefix whose locks are read */
+        size_t prefix_index;       /* number of the prefix whose locks are read */
         struct merge_locks locks;
         struct cluster_look *view; /* first the services, then the jobs; NULL: neither is being read */
         /* The problems are read beside all else, so their timeouts do not add up. */
@@ -57,7 +57,7 @@ static void end_reading(void)
         bytes_done(&reading.tail);
         merge_free_locks(&reading.locks);
         free(reading.remote);
-        reading = (struct reading){ .prefix = 0 };
+        reading = (struct reading){ .prefix_index = 0 };
 }
 
 /* --- the answer --- */
@@ -192,12 +192,6 @@ static void on_services(const struct cluster_view *view, _unused_ void *context)
                 end_chain("", false);
 }
 
-static void read_services(void)
-{
-        if (cluster_look(reading.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &reading.view) < 0)
-                end_chain("", false);
-}
-
 /* --- locks --- */
 
 /* Another prefix has all locks of this one, too. They must not appear twice. */
@@ -216,33 +210,32 @@ static bool is_covered(size_t number)
 
 static void on_locks(const struct dlock_answer *answer, void *context);
 
-/* Reads the locks after this name, and then those of the other prefixes. */
+/* Reads the locks after this name, and then those of the other prefixes. After the last, it goes on to the services. */
 static void read_locks(const char *after)
 {
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .after = after, .timeout_ms = PATIENCE_MS };
 
-        while (reading.prefix < reading.settings->prefix_count && is_covered(reading.prefix))
-                reading.prefix++;
-        if (reading.prefix == reading.settings->prefix_count || reading.locks.lacks_some) {
-                read_services();
-                return;
-        }
-        request.lock = reading.settings->prefixes[reading.prefix];
-        if (cluster_ask(reading.cluster, NULL, &request, on_locks, NULL, &reading.call) < 0) {
+        while (reading.prefix_index < reading.settings->prefix_count && is_covered(reading.prefix_index))
+                reading.prefix_index++;
+        if (reading.prefix_index != reading.settings->prefix_count && !reading.locks.lacks_some) {
+                request.lock = reading.settings->prefixes[reading.prefix_index];
+                if (cluster_ask(reading.cluster, NULL, &request, on_locks, NULL, &reading.call) >= 0)
+                        return;
                 reading.locks.lacks_some = true;
-                read_services();
         }
+        if (cluster_look(reading.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &reading.view) < 0)
+                end_chain("", false);
 }
 
 static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
 {
         reading.call = NULL;
-        reading.locks.lacks_some =
-                reading.locks.lacks_some || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO);
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
+                reading.locks.lacks_some = true;
         for (size_t i = 0; i < answer->count; i++)
                 merge_add_lock(&reading.locks, &answer->rows[i]);
         if (!answer->more)
-                reading.prefix++;
+                reading.prefix_index++;
         read_locks(answer->more ? answer->rows[answer->count - 1].lock : NULL);
 }
 

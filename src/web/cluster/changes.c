@@ -119,14 +119,6 @@ static bool must_throttle(const struct changes *changes)
         return true;
 }
 
-static void throttle_watch(struct changes *changes)
-{
-        uint64_t index = dlock_watch_get_index(changes->watch);
-
-        stop_watch(changes);
-        changes->throttled_at = index;
-}
-
 static void end_throttle(struct changes *changes, uint64_t present_index)
 {
         struct cluster_subscription *subscription;
@@ -196,7 +188,10 @@ void changes_take(struct observer *observer)
                 if (changes->throttled_at == 0 || is_new_second)
                         start_watch_if_wanted(observer);
         } else if (must_throttle(changes)) {
-                throttle_watch(changes);
+                uint64_t index = dlock_watch_get_index(changes->watch);
+
+                stop_watch(changes);
+                changes->throttled_at = index;
         } else {
                 LIST_FOREACH(subscription, &changes->subscriptions, link)
                         if (subscription->is_new)
