@@ -1,4 +1,4 @@
-/* top.c - a picture of the cluster, each second. */
+/* top.c - the loops of dlockctl top: one redraws the screen every second, and one prints a single result for --once. */
 #include "top.h"
 
 #include <poll.h>
@@ -30,7 +30,8 @@ static bool all_have_answered(const struct top *top)
         return main_server_has_answered(top);
 }
 
-/* Returns when something has come, or at that time. screen: -1: there is none. */
+/* Waits for a server or the terminal, at most until until_ms, and then takes the answers that have arrived. "screen" is
+ * the descriptor from top_screen_begin, or -1. */
 static void wait_for_event(struct top *top, int screen, uint64_t until_ms)
 {
         struct pollfd ready[TOP_SERVERS_MAX + 1];
@@ -63,7 +64,7 @@ static int show_once(struct top *top)
         /* The first two rounds find the nodes, and the server that reaches each of them. */
         run_round(top);
         run_round(top);
-        /* Rates need two rounds. */
+        /* A rate is the difference between two rounds, so two more follow, a second apart. */
         next_round_at_ms = clock_boottime_ms() + ROUND_MS;
         run_round(top);
         while (clock_boottime_ms() < next_round_at_ms)
@@ -85,6 +86,8 @@ static bool draw(const struct top *top)
         return fflush(stdout) == 0;
 }
 
+/* Draws each round once, as soon as the main server has answered. So another node that hangs does not freeze the
+ * screen. It also draws when the terminal asks for it, as after a change of size. */
 static void run_screen(struct top *top, int screen)
 {
         uint64_t next_round_at_ms = 0;
@@ -121,7 +124,7 @@ static int show_always(struct top *top)
         if (screen >= 0)
                 run_screen(top, screen);
         top_screen_end();
-        /* The terminal may be gone. */
+        /* If the terminal has gone, the failed output must not be reported as an error at exit. */
         top->tool->reader_gone = ferror(stdout) != 0;
         return screen >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use the terminal: %s", strerror(-screen));
 }

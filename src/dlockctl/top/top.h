@@ -1,6 +1,7 @@
 /* top.h - dlockctl top and metrics, which show what the nodes count.
  *
- * Each second top.c lets top_poll.c ask the nodes. top_load.c computes rates, and top_rank.c picks the locks to show.
+ * Once a second, top.c lets top_poll.c ask the nodes. That is called a "round" here, and is no round of Raft.
+ * top_load.c computes rates, and top_rank.c picks the locks to show.
  * top_show.c draws them on the terminal of top_screen.c. samples.c reads a node's metrics, also for metrics.c. */
 #pragma once
 
@@ -54,12 +55,14 @@ struct top_load { /* -1: not known */
 
 extern const struct top_load top_load_unknown;
 
-/* text: what the node counts; "": it did not tell. own: how many of its requests are of this program. */
+/* Updates the load from the node's metrics in "text", which is "" if the node sent none. "own" is the number of
+ * requests that this program has sent to it. They do not count as load. */
 void top_load_take(struct top_load *load, const char *text, uint64_t own);
 
 /* --- top_poll.c: what the nodes say --- */
 
-/* A server that is asked in each round. The first one is the server of all other questions, too. */
+/* A connection to a node, which is asked for its status and metrics in each round. servers[0] is the "main server",
+ * which also gets all other requests. */
 struct top_server {
         struct dlock *dlock;
         char node[TOP_TEXT_BYTES]; /* which node answered last; "": none yet */
@@ -75,6 +78,7 @@ struct top_node {
         char host_text[LINKS_HOST_TEXT_BYTES]; /* the same for people */
         uint64_t id;
         const char *state; /* "leads", "votes", "learns", "stopped" or "not connected" */
+        /* Whether the node is connected, and whether it was stopped on purpose. */
         bool linked, away;
         bool behind_known;     /* the leader told it in this round or the last one */
         uint64_t behind;       /* log entries */

@@ -1,3 +1,5 @@
+/* top_load.c - computes a node's load. Its metrics are totals since its start, so the load is the difference between
+ * two readings. */
 #include <math.h>
 #include <string.h>
 
@@ -5,14 +7,15 @@
 
 const struct top_load top_load_unknown = { .answer_ms = -1, .requests = -1, .sync = { -1, -1 }, .commit = { -1, -1 } };
 
-/* --server can reach one node after another, and a node can start again. */
-static bool continues(const struct top_counts *now, const struct top_counts *before)
+/* Two readings cannot be compared if the connection has changed to another node, or if the node has restarted. */
+static bool is_same_process(const struct top_counts *now, const struct top_counts *before)
 {
         return strcmp(now->node, before->node) == 0 && now->uptime > before->uptime;
 }
 
-/* Times above the highest limit, 10 s, count as that. */
-static double milliseconds(const struct samples_histogram *times, unsigned percent)
+/* Returns -1 if nothing was measured. The last bucket has no upper limit, so a time in it counts as the limit before,
+ * which is 10 s. */
+static double percentile_ms(const struct samples_histogram *times, unsigned percent)
 {
         double seconds = samples_percentile(times, percent);
 
@@ -21,10 +24,10 @@ static double milliseconds(const struct samples_histogram *times, unsigned perce
         return 1e3 * (isinf(seconds) && times->count > 1 ? times->limits[times->count - 2] : seconds);
 }
 
-static struct top_times measure(struct samples_histogram now, const struct samples_histogram *before)
+static struct top_times times_between(struct samples_histogram now, const struct samples_histogram *before)
 {
         samples_subtract(&now, before);
-        return (struct top_times){ .median_ms = milliseconds(&now, 50), .p99_ms = milliseconds(&now, 99) };
+        return (struct top_times){ .median_ms = percentile_ms(&now, 50), .p99_ms = percentile_ms(&now, 99) };
 }
 
 void top_load_take(struct top_load *load, const char *text, uint64_t own)
@@ -40,11 +43,12 @@ void top_load_take(struct top_load *load, const char *text, uint64_t own)
         load->counts = now;
         load->requests = -1;
         load->sync = load->commit = top_load_unknown.sync;
-        if (!continues(&now, &before))
+        if (!is_same_process(&now, &before))
                 return;
-        /* A request of this program can have reached another node. */
+        /* All our own requests were subtracted, although some may have gone to another node. So the count can fall, and
+         * the rate is then 0. */
         load->requests =
                 now.requests > before.requests ? (now.requests - before.requests) / (now.uptime - before.uptime) : 0;
-        load->sync = measure(now.sync, &before.sync);
-        load->commit = measure(now.commit, &before.commit);
+        load->sync = times_between(now.sync, &before.sync);
+        load->commit = times_between(now.commit, &before.commit);
 }

@@ -6,6 +6,7 @@
 #include "format/rule.h"
 #include "top.h"
 
+/* Tokens rise with each grant, so the hold with the lower token is the older one. */
 static bool precedes(const struct top_ranking *ranking, const struct dlock_row *row, const struct dlock_row *other)
 {
         if (ranking->by_waiters && row->waiting != other->waiting)
@@ -21,7 +22,7 @@ static void drop_hold(struct top_ranking *ranking, size_t at)
                 ranking->holds[i] = ranking->holds[i + 1];
 }
 
-static void drop_known(struct top_ranking *ranking, const struct dlock_row *row)
+static void drop_earlier_copy(struct top_ranking *ranking, const struct dlock_row *row)
 {
         for (size_t i = ranking->count; i-- > 0;) {
                 const struct dlock_row *known = &ranking->holds[i]->row;
@@ -50,7 +51,7 @@ void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned
 {
         size_t at = 0;
 
-        drop_known(ranking, row);
+        drop_earlier_copy(ranking, row);
         if (rule_is_reserved(row->lock) || (ranking->by_waiters && row->waiting == 0))
                 return;
         while (at < ranking->count && !precedes(ranking, row, &ranking->holds[at]->row))

@@ -21,14 +21,14 @@
 
 static struct {
         struct termios before;
-        sigset_t mask; /* before */
+        sigset_t mask; /* the signal mask before top_screen_begin */
         int epoll, signals;
         bool has_keys; /* standard input is the terminal */
         bool taken;
 } screen = { .epoll = -1, .signals = -1 };
 
 /* Keys come one by one, and are not shown. */
-static void take_keys(void)
+static void set_key_mode(void)
 {
         struct termios now = screen.before;
 
@@ -37,8 +37,9 @@ static void take_keys(void)
                 (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &now);
 }
 
-/* In the background, tcdrain() stops this program until the shell's "fg". Meanwhile it cannot read its signals,
- * and has nothing to restore. So they have their usual effect, and "kill" ends it. */
+/* If this program is in the background, tcdrain() stops it until the shell's "fg". A stopped program cannot read
+ * signals from a descriptor. So they are unblocked meanwhile, and "kill" still works. The terminal is not changed yet,
+ * so nothing needs restoring. */
 static void wait_for_foreground(void)
 {
         sigset_t blocked;
@@ -53,7 +54,7 @@ static void take_terminal(void)
         wait_for_foreground();
         screen.has_keys = tcgetattr(STDIN_FILENO, &screen.before) == 0;
         screen.taken = true;
-        take_keys();
+        set_key_mode();
         (void)fputs(ENTER, stdout);
         (void)fflush(stdout);
 }
@@ -94,7 +95,7 @@ int top_screen_begin(void)
         return screen.epoll;
 }
 
-/* ^Z stops this program as any other, with its usual terminal. */
+/* Handles Ctrl-Z. SIGTSTP is blocked, so this restores the terminal, raises the signal again, and lets it through. */
 static void suspend_program(void)
 {
         sigset_t signals;
@@ -109,7 +110,7 @@ static void suspend_program(void)
         take_terminal();
 }
 
-static enum top_event hear_signals(void)
+static enum top_event read_signals(void)
 {
         struct signalfd_siginfo info;
         enum top_event event = TOP_NOTHING;
@@ -122,14 +123,14 @@ static enum top_event hear_signals(void)
                 if (number == SIGTSTP)
                         suspend_program();
                 else if (number == SIGCONT)
-                        take_keys(); /* the shell may have changed that */
+                        set_key_mode(); /* the shell may have reset the mode while this program was stopped */
                 event = TOP_REDRAW;
         }
         return event;
 }
 
 /* A terminal that is gone is always ready, and has nothing to read. */
-static enum top_event hear_keys(void)
+static enum top_event read_keys(void)
 {
         char keys[64];
         ssize_t count = read(STDIN_FILENO, keys, sizeof(keys));
@@ -141,12 +142,12 @@ static enum top_event hear_keys(void)
 
 enum top_event top_screen_hear(void)
 {
-        enum top_event event = hear_signals();
+        enum top_event event = read_signals();
         struct epoll_event ready;
 
-        /* Only the keys can be left. */
+        /* A read of the keys would block, so first ask whether there are any. */
         if (event == TOP_NOTHING && epoll_wait(screen.epoll, &ready, 1, 0) > 0 && ready.data.fd == STDIN_FILENO)
-                event = hear_keys();
+                event = read_keys();
         return event;
 }
 

@@ -1,4 +1,7 @@
-/* top_show.c - prints what "dlockctl top" has read: a summary, the problems, the nodes and two tables of locks. */
+/* top_show.c - prints what "dlockctl top" has read: a summary, the problems, the nodes and two tables of locks.
+ *
+ * "columns" and "lines" are the size of the terminal, or 0 if there is no limit, as in a pipe. If top->trouble is set,
+ * the cluster has not answered, and the states of the nodes are left out because they are old. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -52,10 +55,10 @@ static void print_summary(const struct top *top, int columns)
 }
 
 /* One line says how many there are, and a table has the worst ones. Returns the number of lines after the first. */
-static int print_problems(const struct problems *problems, int columns, size_t most)
+static int print_problems(const struct problems *problems, int columns, size_t rows_max)
 {
         struct table table = { .titles = (const char *const[]){ "PROBLEM", "TRY", NULL }, .spare = { 2 } };
-        size_t count = problems ? problems->count : 0, shown = MIN(count, most);
+        size_t count = problems ? problems->count : 0, shown = MIN(count, rows_max);
 
         if (count > 0)
                 color_print_bad(phrase("%zu problem%s: dlockctl status --problems", count, count == 1 ? "" : "s"));
@@ -73,7 +76,7 @@ static const char *format_times(const struct top_times *times)
         return times->median_ms >= 0 ? phrase("%g/%g", times->median_ms, times->p99_ms) : "-";
 }
 
-static void print_hidden(const struct top *top, int columns, size_t shown)
+static void print_hidden_count(const struct top *top, int columns, size_t shown)
 {
         char *line = phrase("%zu more nodes are not shown", top->node_count - shown);
         size_t lost = 0;
@@ -85,18 +88,18 @@ static void print_hidden(const struct top *top, int columns, size_t shown)
         (void)printf("%.*s\n", columns > 0 ? columns : (int)strlen(line), line);
 }
 
-/* If not all nodes fit, the last of the rows says so.
- * Scripts read the address as HOST, so a pipe gets the name of the host last. */
-static void print_nodes(const struct top *top, int columns, size_t most)
+/* If not all nodes fit, the last row says so. On a terminal, the column HOST has the host's name. In a pipe it has the
+ * address, which scripts expect there, and the name follows in a last column. */
+static void print_nodes(const struct top *top, int columns, size_t rows_max)
 {
         const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
                                  "REQ/S", "SYNC MS", "COMMIT MS", "HOST NAME", NULL };
         enum { NODE = 1, HOST, STATE, BEHIND, ANSWER, REQUESTS, SYNC, COMMIT };
         struct table table = { titles, .whole = NODE, .state = STATE,
                                .spare = { COMMIT, SYNC, REQUESTS, ANSWER, BEHIND } };
-        size_t shown = top->node_count <= most ? top->node_count : most - 1;
+        size_t shown = top->node_count <= rows_max ? top->node_count : rows_max - 1;
 
-        /* NULL ends the table after that column. */
+        /* The enum counts from 1, so titles[X] = NULL makes X the last column. */
         if (columns >= COLUMNS_OF_ALL)
                 titles[COMMIT] = NULL;
         else if (columns > 0)
@@ -117,11 +120,11 @@ static void print_nodes(const struct top *top, int columns, size_t most)
         }
         table_print(&table, columns);
         if (shown < top->node_count)
-                print_hidden(top, columns, shown);
+                print_hidden_count(top, columns, shown);
 }
 
 /* The holds of a ranking, with the number that they are ranked by in front. */
-static void print_holds(const struct top_ranking *ranking, int columns, size_t most, const char *none)
+static void print_holds(const struct top_ranking *ranking, int columns, size_t rows_max, const char *if_empty)
 {
         const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
                                  ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
@@ -131,7 +134,7 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
         (void)printf("\n");
         if (columns > 0 && columns < COLUMNS_OF_MOST)
                 titles[HOLDER] = NULL;
-        for (size_t i = 0; i < ranking->count && i < most; i++) {
+        for (size_t i = 0; i < ranking->count && i < rows_max; i++) {
                 const struct dlock_row *row = &ranking->holds[i]->row;
                 const char *waiting = phrase("%" PRIu32, row->waiting), *held = words_duration(row->held_ms);
 
@@ -140,15 +143,17 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
                                                  ranking->by_waiters ? held : waiting, row->note });
         }
         if (ranking->count == 0)
-                (void)printf("%s\n", none);
+                (void)printf("%s\n", if_empty);
         table_print(&table, columns);
 }
 
-/* A low terminal shows only the first tables. The problems get a third of the lines that two small tables leave. */
+/* Divides the lines of the terminal. The problems get up to a third of the lines that two minimal tables would leave.
+ * Then follow as many of the three tables as fit. Each gets up to half of the remaining rows, and the last gets all the
+ * rest. */
 void top_show(const struct top *top, int columns, int lines)
 {
         PHRASE_SCOPE;
-        size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited;
+        size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited_rows;
         size_t problems = lines == 0 ? SIZE_MAX : (size_t)MAX(lines - TWO_TABLES_LINES, 0) / 3;
 
         print_summary(top, columns);
@@ -160,12 +165,12 @@ void top_show(const struct top *top, int columns, int lines)
                 rows = (size_t)MAX(lines - HEAD_LINES - FRAME_LINES * (int)tables, 1);
         }
         nodes = MIN(top->node_count, tables > 1 ? rows / 2 : rows);
-        waited = tables < TABLES ? rows - nodes : MIN(top->waited.count, (rows - nodes) / 2);
+        waited_rows = tables < TABLES ? rows - nodes : MIN(top->waited.count, (rows - nodes) / 2);
         print_nodes(top, columns, nodes);
         if (tables > 1)
-                print_holds(&top->waited, columns, waited, "No client waits for a lock.");
+                print_holds(&top->waited, columns, waited_rows, "No client waits for a lock.");
         if (tables == TABLES)
-                print_holds(&top->oldest, columns, rows - nodes - waited,
+                print_holds(&top->oldest, columns, rows - nodes - waited_rows,
                             top->holds_read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
 }
 
