@@ -1,3 +1,4 @@
+/* watch.c - dlockctl watch: lists the held locks, and then prints each change. watch_exec.c handles --exec. */
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,6 +19,8 @@ static void print_change(const struct dlock_change *change)
                  *change->note ? "  " : "", change->note);
 }
 
+/* follow() calls this for each change. Returns true if it counts for --count, which only a real change of a lock does.
+ * The kinds from DLOCK_CHANGE_LISTED on are the rows of the list of held locks, and the marks around that list. */
 static bool report_change(const struct tool *tool, const struct dlock_change *change, _unused_ void *state)
 {
         if (tool->json)
@@ -43,20 +46,22 @@ static int command_watch(struct tool *tool, char **operands)
         return follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .tell = report_change });
 }
 
-/* A line in /etc/dlock/watch.d may end with a comment, which systemd takes as a part of the value. It then arrives in
- * the first operand, or in the command. After a closing quote, systemd also drops the space before "#". */
+/* The unit dlock-watch@ runs this command with --state, and takes PREFIX= and COMMAND= from a file in
+ * /etc/dlock/watch.d. If somebody ends such a line with a comment, systemd takes the comment as a part of the value.
+ * After a closing quote, systemd also drops the space before "#". The two patterns look for such a comment. */
 static int check_line(struct command_line *line)
 {
         const struct watch_options *options = line->options;
-        const char *first = line->count > 0 ? line->operands[0] : "", *exec = options->exec ? options->exec : "";
-        bool first_has_comment = fnmatch("@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", first, FNM_EXTMATCH) == 0;
+        const char *prefix = line->count > 0 ? line->operands[0] : "", *exec = options->exec ? options->exec : "";
+        bool prefix_has_comment = fnmatch("@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", prefix, FNM_EXTMATCH) == 0;
         bool exec_has_comment = fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0;
 
-        if (options->state && (first_has_comment || exec_has_comment))
+        if (options->state && (prefix_has_comment || exec_has_comment))
                 tool_warn("\"%s\" seems to end with a comment: in /etc/dlock/watch.d, a comment needs its own line",
-                          first_has_comment ? first : exec);
-        /* A prefix such as "issue #5" may be meant, so it gets only the warning. */
-        if (options->state && first_has_comment && getenv("COMMAND") && (line->count > 1 || strstr(first, "# ")))
+                          prefix_has_comment ? prefix : exec);
+        /* $COMMAND shows that the unit runs this. It fails if the comment is obvious. A prefix such as "issue #5" may
+         * be meant, so it gets only the warning. */
+        if (options->state && prefix_has_comment && getenv("COMMAND") && (line->count > 1 || strstr(prefix, "# ")))
                 return EXIT_USAGE;
         if (options->exec && line->count > 1)
                 return tool_fail(EXIT_USAGE,

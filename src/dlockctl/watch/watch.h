@@ -19,8 +19,9 @@ struct watch_state {
         int fd;
         const char *path, *prefix;
         struct dlock *dlock; /* knows the cluster */
-        uint64_t after;      /* everything up to this log entry is done; 0: the list of held locks is not */
-        /* number of changes behind that entry that are done, too. Without an entry: not 0 if a command has run */
+        uint64_t after;      /* all changes up to this log index are done; 0: the list of held locks is unfinished */
+        /* How many changes after that index are done too. While "after" is 0, it says only whether a command has
+         * run. */
         uint64_t done;
         bool is_entry_synced;  /* the file's directory entry is synced */
         bool write_has_failed; /* the last write failed, and the user was told */

@@ -1,8 +1,15 @@
-/* watch_exec.c - runs a command for each change, one after the other.
+/* watch_exec.c - dlockctl watch --exec: runs a shell command, the "hook", for each change of a lock, one at a time.
  *
- * The command gets the change only in its environment, never in its text, because clients choose the names and notes of
- * locks. While a command runs, the watch asks the cluster nothing. If the command is so slow that the cluster has
- * forgotten changes meanwhile, the watch begins anew and says so. */
+ * follow() has the loop, and passes each change to handle_change. A new watch first lists the locks that are held. The
+ * rows of that list and the marks around it also arrive as changes, with the kinds from DLOCK_CHANGE_LISTED on. All
+ * lower kinds are real changes, such as a grant.
+ *
+ * With --state, a file records the progress, and the next watch resumes there. A watch can resume only after a whole
+ * log entry, but one entry can change many locks. So the file has a log index (state.after), and the number of later
+ * changes that are done too (state.done). The node sends those changes again, and handle_change skips them.
+ *
+ * While the hook runs, the watch asks the cluster nothing. If the cluster forgets changes meanwhile, the hook gets the
+ * change DLOCK_CHANGE_ANEW, and then a new list. The same happens if the watch cannot resume from the file. */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -16,25 +23,26 @@
 #include "dlockctl/lease/spawn.h"
 #include "watch.h"
 
-#define PAUSE_MS 1000
+#define RETRY_MS 1000
 
 struct hook {
         const struct tool *tool;
-        sigset_t mask; /* for the command */
+        sigset_t mask; /* the signal mask for the command, saved before follow() blocks signals */
         struct watch_state state;
-        uint64_t left_to_skip; /* number of changes that an earlier watch has done */
-        bool must_tell_loss;   /* the command must be told first that changes are lost */
-        bool failed;           /* for at least one change */
+        uint64_t left_to_skip; /* changes that will arrive again, although the previous watch has done them */
+        bool must_tell_loss;   /* the watch could not resume from the file, and the hook does not know that yet */
+        bool has_failed;       /* the command has failed for at least one change */
 };
 
 /* --- the environment --- */
 
-/* 0 becomes empty. */
+/* Sets the variable to the number, or to "" if the number is 0. */
 static void set_number(const char *name, uint64_t value)
 {
         tool_setenv(name, value > 0 ? phrase("%" PRIu64, value) : "");
 }
 
+/* Clients choose the names and notes of locks. So these go into the environment, and never into the shell's text. */
 static void set_environment(const struct dlock_change *change)
 {
         tool_setenv("DLOCK_CHANGE", dlock_change_name(change->kind));
@@ -70,7 +78,8 @@ static int run_shell(const struct hook *hook, int *ret_status)
         return r;
 }
 
-/* The host can lack memory or processes for a while. False: a signal ended this program first. */
+/* If the host lacks memory or processes, the shell cannot start, so this tries again. Returns false if SIGINT or
+ * SIGTERM ends the watch first. */
 static bool run_with_retries(const struct hook *hook, int *ret_status)
 {
         bool has_warned = false;
@@ -80,7 +89,7 @@ static bool run_with_retries(const struct hook *hook, int *ret_status)
                 if (!has_warned)
                         tool_warn("cannot run the command: %s; trying again", strerror(-r));
                 has_warned = true;
-                (void)poll(NULL, 0, PAUSE_MS);
+                (void)poll(NULL, 0, RETRY_MS);
         }
         return r == 0;
 }
@@ -90,7 +99,7 @@ static bool run_with_retries(const struct hook *hook, int *ret_status)
 static bool run_hook(struct hook *hook, const struct dlock_change *change)
 {
         PHRASE_SCOPE;
-        const char *end;
+        const char *how_it_ended;
         int status = 0;
 
         set_environment(change);
@@ -98,15 +107,15 @@ static bool run_hook(struct hook *hook, const struct dlock_change *change)
                 return false;
         if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
                 return true;
-        end = WIFSIGNALED(status) ? phrase("was ended by signal %d", WTERMSIG(status))
-                                  : phrase("exited with %d", WEXITSTATUS(status));
-        (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", end,
+        how_it_ended = WIFSIGNALED(status) ? phrase("was ended by signal %d", WTERMSIG(status))
+                                           : phrase("exited with %d", WEXITSTATUS(status));
+        (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", how_it_ended,
                                   dlock_change_name(change->kind), *change->lock ? " " : "", change->lock);
-        hook->failed = true;
+        hook->has_failed = true;
         return !follow_must_end();
 }
 
-/* Returns true if the change counts for --count. */
+/* Returns true if the change counts for --count: it is a real change, and was not skipped. */
 static bool handle_change(_unused_ const struct tool *tool, const struct dlock_change *change, void *data)
 {
         static const struct dlock_change lost_changes = {
@@ -119,7 +128,8 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         hook->must_tell_loss = false;
         if (hook->left_to_skip > 0 && change->kind < DLOCK_CHANGE_LISTED) {
                 hook->left_to_skip--;
-                /* The node may tell of an entry in between. */
+                /* Changes of other locks may lie between the saved index and this change, so change->after can be
+                 * higher. Adopt it now, or watch_state_done would see a new index and reset state.done. */
                 hook->state.after = change->after;
                 return false;
         }
@@ -129,6 +139,8 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         return change->kind < DLOCK_CHANGE_LISTED;
 }
 
+/* follow() calls this before each change, and holds the change back while the result is false. Without --state,
+ * state.path is NULL. */
 static bool flush_state(void *data)
 {
         struct hook *hook = data;
@@ -136,7 +148,9 @@ static bool flush_state(void *data)
         return !hook->state.path || watch_state_flush(&hook->state);
 }
 
-static void on_passed(uint64_t index, void *data)
+/* follow() calls this when all changes up to this log index are handled, also if there were none. Saving an index
+ * resets state.done, so that must wait until the skipping is over. */
+static void save_index(uint64_t index, void *data)
 {
         struct hook *hook = data;
 
@@ -170,7 +184,7 @@ int watch_exec(struct tool *tool, const char *prefix)
                                               .silent = true,
                                               .ready = flush_state,
                                               .tell = handle_change,
-                                              .passed = on_passed,
+                                              .passed = save_index,
                                               .state = &hook });
-        return code == EXIT_YES && hook.failed ? EXIT_NO : code;
+        return code == EXIT_YES && hook.has_failed ? EXIT_NO : code;
 }

@@ -1,14 +1,15 @@
-/* watch_state.c - a watch remembers which changes are done.
+/* watch_state.c - the file of "dlockctl watch --exec --state", which records the changes whose command has run.
  *
- * The rule: before a command runs, the file records all earlier changes as done. So whatever ends a watch, the next
- * one misses no change, and repeats at most the last one. While the file cannot be written, no command runs.
+ * Before a command runs, the file records all earlier changes as done. So whatever ends a watch, the next one misses no
+ * change, and repeats at most the last one. While the file cannot be written, no command runs.
  *
- * One log entry can change many locks, such as the end of a session, and a watch can only begin behind a whole entry.
- * So the file also has the number of changes that are done behind that entry. They come again in the same order, and
- * are left out.
+ * A watch can resume only after a whole log entry, but one entry can change many locks. So the file has a pair of
+ * numbers: AFTER is the index up to which all entries are done, and DONE counts the later changes that are done too. A
+ * new watch first lists the held locks, and cannot resume within that list. AFTER is 0 until the list is complete.
  *
- * The file has one line, which is written over the old one: this needs no space on the disk. If a crash of the host
- * leaves a part of the new line and a part of the old one, their numbers differ, and the next watch begins anew. */
+ * The file has one line: "AFTER DONE AFTER DONE CLUSTER PREFIX". It is overwritten in place, which needs no free space
+ * on the disk. If a crash of the host mixes the new line with the old one, the two pairs differ, and the next watch
+ * begins anew. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -24,7 +25,7 @@
 #include "watch.h"
 
 #define LINE_BYTES 512
-/* Both numbers twice, each with a space behind it. */
+/* A pair has two numbers of 20 digits, each followed by a space. */
 #define PAIR_BYTES 42
 #define NUMBERS_BYTES (2 * PAIR_BYTES)
 #define PAUSE_MS 1000
@@ -54,12 +55,12 @@ static void write_state(struct watch_state *state)
         size_t size = format_state(state, line);
         bool done;
 
-        /* A full disk can take a part of the line, which is no error of the call. */
+        /* On a full disk, pwrite may write only a part of the line, and then sets no errno. */
         errno = ENOSPC;
         done = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 &&
                fdatasync(state->fd) == 0;
 
-        /* A power cut could remove a new file. */
+        /* A power cut could remove a new file, so the first write also syncs the directory. */
         if (done && !state->is_entry_synced)
                 done = state->is_entry_synced = file_sync_directory_of(state->path) == 0;
         if (!done)
@@ -75,13 +76,13 @@ static bool looks_like_state(const char *line, size_t size)
         return *line == 0 || strspn(line, "0123456789 ") >= (size < NUMBERS_BYTES ? size : NUMBERS_BYTES);
 }
 
-static bool is_intact_and_ours(const char *line, const char *own)
+static bool is_intact_and_ours(const char *line, const char *own_line)
 {
         return strlen(line) > NUMBERS_BYTES && memcmp(line, line + PAIR_BYTES, PAIR_BYTES) == 0 &&
-               strcmp(line + NUMBERS_BYTES, own + NUMBERS_BYTES) == 0;
+               strcmp(line + NUMBERS_BYTES, own_line + NUMBERS_BYTES) == 0;
 }
 
-/* No command has run yet, of any watch. */
+/* Returns true if all numbers are 0, which means that no watch with this file has run a command yet. */
 static bool is_unused(const char *line)
 {
         return strspn(line, "0 ") >= NUMBERS_BYTES;
@@ -105,7 +106,7 @@ static void open_file(struct watch_state *state)
 
 bool watch_state_begin(struct watch_state *state)
 {
-        char line[LINE_BYTES] = "", own[LINE_BYTES], *rest;
+        char line[LINE_BYTES] = "", own_line[LINE_BYTES], *rest;
         ssize_t size;
         bool has_lost_changes;
 
@@ -117,14 +118,17 @@ bool watch_state_begin(struct watch_state *state)
                 tool_die(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
         if (!looks_like_state(line, (size_t)size))
                 tool_die(EXIT_USAGE, "%s is not a state of dlockctl watch: expected another file", state->path);
-        /* The state belongs to one cluster, and at a new address only an answer tells which one is there. */
+        /* The file is valid for only one cluster. If the server's address is new, the library learns the id of its
+         * cluster only from an answer. So ask something before format_state needs that id. */
         if (size > 0)
                 (void)dlock_ask(state->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, NULL);
-        (void)format_state(state, own);
-        if (is_intact_and_ours(line, own)) {
+        (void)format_state(state, own_line);
+        if (is_intact_and_ours(line, own_line)) {
                 state->after = strtoull(line, &rest, 10);
                 state->done = strtoull(rest, NULL, 10);
         }
+        /* If an earlier watch has run commands but left no usable index, the command must learn that changes are lost.
+         * DONE is then set to 1, so that the next watch finds the same if this one ends early. */
         has_lost_changes = size > 0 && state->after == 0 && !is_unused(line);
         if (state->after == 0)
                 state->done = has_lost_changes ? 1 : 0;
@@ -139,6 +143,8 @@ bool watch_state_flush(struct watch_state *state)
         return !state->write_has_failed;
 }
 
+/* change->after is the index from which a new watch would miss nothing. It stays below change->index until the last
+ * change of that entry. */
 void watch_state_done(struct watch_state *state, const struct dlock_change *change)
 {
         bool completes_entry = change->index <= change->after;
@@ -146,7 +152,7 @@ void watch_state_done(struct watch_state *state, const struct dlock_change *chan
         if (completes_entry || change->after != state->after)
                 state->done = 0;
         state->after = change->after;
-        /* During the first list there is no entry yet. Then done only records that a command has run. */
+        /* During the list of held locks, change->after is 0. DONE then only records that a command has run. */
         if (!completes_entry || change->after == 0)
                 state->done++;
         write_state(state);
