@@ -1,3 +1,10 @@
+/* table.c - collects rows, and prints them in aligned columns.
+ *
+ * Each column begins as wide as its widest text. If the terminal is too narrow for that, narrow_columns takes these
+ * steps. It shortens the column of notes (table->prose), leaves out optional columns (table->spare), and cuts the
+ * widest of the others. The notes then get back the width that is still free.
+ *
+ * struct table numbers its columns from 1, but the arrays here begin at 0. */
 #include "table.h"
 
 #include <assert.h>
@@ -17,7 +24,7 @@
 /* A note is cut to this width before a column is left out. */
 #define NARROWEST_PROSE 12
 #define TEXT_COLUMNS 80
-#define CUT "..."
+#define ELLIPSIS "..."
 /* Wider than any text. */
 #define ANY_WIDTH (1 << 20)
 
@@ -40,7 +47,7 @@ int table_terminal_lines(void)
 }
 
 /* Returns how many bytes of the text fit into that many columns. *ret_columns: the columns that they take. */
-static size_t fit_text(const char *text, int most, int *ret_columns)
+static size_t fit_text(const char *text, int columns_max, int *ret_columns)
 {
         size_t bytes = 0;
         int columns = 0;
@@ -49,7 +56,7 @@ static size_t fit_text(const char *text, int most, int *ret_columns)
                 int width;
                 size_t size = tool_measure_letter(text + bytes, &width);
 
-                if (columns + width > most)
+                if (columns + width > columns_max)
                         break;
                 columns += width;
                 bytes += size;
@@ -90,8 +97,8 @@ static int print_cell(const struct table_cell *cell, int width)
         size_t bytes = fit_text(text, width, &columns);
 
         if (text[bytes]) {
-                bytes = fit_text(text, width - (int)strlen(CUT), &columns);
-                text = phrase("%.*s%s", (int)bytes, text, CUT);
+                bytes = fit_text(text, width - (int)strlen(ELLIPSIS), &columns);
+                text = phrase("%.*s%s", (int)bytes, text, ELLIPSIS);
         }
         if (cell->is_bad)
                 color_print_bad(text);
@@ -187,13 +194,14 @@ static void cut_columns(const struct table *table, struct layout *layout)
         }
 }
 
-/* The note shrinks first, and in the end gets back what is free. */
+/* If the table has no column of notes, "prose" points to a dummy width of 0. */
 static void narrow_columns(const struct table *table, struct layout *layout)
 {
         int *prose = table->prose > 0 ? &layout->widths[table->prose - 1] : &(int){ 0 }, wanted = *prose;
 
         *prose = MIN(wanted, NARROWEST_PROSE);
         leave_out_columns(table, layout);
+        /* A vital note must not be cut. If it does not fit, give up the least important column for it. */
         if (table->vital_width > *prose && table->vital_width - *prose > free_width(layout))
                 layout->widths[table->spare[0] - 1] = 0;
         cut_columns(table, layout);
@@ -205,13 +213,13 @@ static void narrow_columns(const struct table *table, struct layout *layout)
 static void print_row(const struct table_cell cells[], const struct layout *layout)
 {
         const int *widths = layout->widths;
-        const char *below = NULL;
+        const char *note_below = NULL;
         int owed_spaces = 0;
 
         for (size_t i = 0; i < layout->count; i++) {
                 if (cells[i].is_vital && width_of(cells[i].text) > widths[i])
-                        below = cells[i].text;
-                if (widths[i] == 0 || below == cells[i].text)
+                        note_below = cells[i].text;
+                if (widths[i] == 0 || note_below == cells[i].text)
                         continue;
                 if (*cells[i].text) {
                         (void)printf("%*s", owed_spaces, "");
@@ -220,8 +228,8 @@ static void print_row(const struct table_cell cells[], const struct layout *layo
                 owed_spaces += widths[i] + layout->gap;
         }
         (void)printf("\n");
-        if (below)
-                table_print_wrapped(phrase("  %s", below));
+        if (note_below)
+                table_print_wrapped(phrase("  %s", note_below));
 }
 
 void table_print(struct table *table, int columns)

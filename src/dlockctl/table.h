@@ -17,10 +17,10 @@ struct table {
         const char *const *titles;  /* the last one is NULL */
         struct table_cell *cells;   /* row by row */
         size_t count, capacity;     /* of cells */
-        int whole;                  /* this column is never cut: a part of a time tells nothing */
-        int state;                  /* nor is this one */
-        int prose;                  /* this column is cut first, because the beginning of a note still tells much */
-        int vital_width;            /* of the widest vital note */
+        int whole;                  /* this column is never cut, for example because half of a time is useless */
+        int state;                  /* a second column that is never cut */
+        int prose;                  /* the column of "notes": free text, which is cut first */
+        int vital_width;            /* the width of the widest note that table_mark_vital has marked */
         int spare[TABLE_SPARE_MAX]; /* these columns are left out, in this order, before any other text is cut */
         int extra_gap;              /* spaces between columns, beyond the usual two */
 };

@@ -1,3 +1,4 @@
+/* unit_status.c - makes the exit status of a job's unit say whether the job could begin. unit_status.h says why. */
 #include "unit_status.h"
 
 #include <stdlib.h>
@@ -9,11 +10,13 @@
 
 static bool is_job_unit, has_run;
 
+/* The unit of a job sets JOB_UNIT_VARIABLE, and systemd sets SYSTEMD_EXEC_PID to the process that it has started. The
+ * job's command may call dlockctl too. That call must keep its usual statuses, so it does not inherit our variable. */
 void unit_status_begin(void)
 {
-        const char *pid = getenv("SYSTEMD_EXEC_PID");
+        const char *main_pid = getenv("SYSTEMD_EXEC_PID");
 
-        is_job_unit = getenv(JOB_UNIT_VARIABLE) && pid && strtol(pid, NULL, 10) == getpid();
+        is_job_unit = getenv(JOB_UNIT_VARIABLE) && main_pid && strtol(main_pid, NULL, 10) == getpid();
         (void)unsetenv(JOB_UNIT_VARIABLE);
 }
 
@@ -32,9 +35,11 @@ int unit_status_translate(int code)
         bool is_failure = code == LEASE_EXIT_UNREACHABLE || code == LEASE_EXIT_FAILED || code == PROGRAM_EXIT_NOT_RUN ||
                           code == PROGRAM_EXIT_NOT_FOUND;
 
+        /* The command has not run, so the failure is that of dlockctl itself. */
         if (is_job_unit && !has_run && is_failure)
                 return JOB_UNIT_EXIT_NOT_BEGUN;
-        /* The record of the run has the true status. */
+        /* The command may happen to exit with one of the reserved statuses. The host would then report that the job
+         * could not begin, so exit with 1 instead. The cluster's record of the run still has the true status. */
         if (is_job_unit && job_unit_has_not_begun((uint64_t)code))
                 return tool_fail(EXIT_FAILURE, "the command has exited with status %d", code);
         return code;

@@ -1,15 +1,17 @@
-/* unit_status.h - the exit status of dlockctl as the main process of a job's unit. See format/job_unit.h.
+/* unit_status.h - chooses the exit status of dlockctl in the systemd unit of a job, which "dlockctl job add" writes.
  *
- * The command of a job can exit with any status, also with those by which "dlockctl run" tells of its own failures. So
- * this unit has a status for "could not begin", which no command can cause. Everywhere else, nothing is changed. */
+ * If "dlockctl run" fails before it starts the job's command, the host must report that. The host learns of it only
+ * from the exit status that systemd keeps (format/job_unit.h). But "run" also passes on the status of the command,
+ * which can be any number. So in such a unit, the statuses 200 to 243 are reserved to mean "the job could not begin".
+ * Outside such a unit, no status is changed. */
 #pragma once
 
 #include <stdbool.h>
 
-/* Finds out whether systemd has started this process for a job. Programs that it starts do not inherit that. */
+/* Call it at the start of dlockctl. It finds out whether this is the main process of a job's unit. */
 void unit_status_begin(void);
 bool unit_status_is_job(void);
-/* The command has run, so the status may be its own. */
+/* Records that "dlockctl run" has run the job's command. */
 void unit_status_note_run(void);
-/* Returns the status to exit with. */
+/* Call it at the end of dlockctl, with the usual exit status. Returns the status to exit with. */
 int unit_status_translate(int code);
