@@ -1,4 +1,11 @@
-/* events.c - changes of locks, as server-sent events. */
+/* events.c - /v1/events sends the changes of locks to a client, as server-sent events.
+ *
+ * Each client is a listener, for which cluster/changes.c calls on_change. The id of an event is a log index. A client
+ * that reconnects sends its last id, and the stream resumes there. If it cannot, the event "anew" tells the client to
+ * read the list of locks again.
+ *
+ * With ?per_second=N, a client gets at most N changes a second. The event "skipped" then says how many were left
+ * out. */
 #include <inttypes.h>
 #include <json-c/json.h>
 #include <stdio.h>
@@ -27,7 +34,7 @@ struct listener {
         bool wants_internal;                     /* dlock's own locks */
         uint64_t per_second;                     /* UINT64_MAX: all changes */
         uint64_t second_began_ms, sent, skipped; /* in the second that began then */
-        struct loop_source *timer;               /* calls tell_skipped */
+        struct loop_source *timer;               /* calls send_skipped_count */
 };
 
 static void listener_free(void *context)
@@ -51,7 +58,7 @@ static void send_object(struct listener *listener, const char *event, uint64_t a
         (void)json_object_put(object);
 }
 
-static void tell_skipped(void *context, _unused_ uint32_t events)
+static void send_skipped_count(void *context, _unused_ uint32_t events)
 {
         struct listener *listener = context;
 
@@ -96,7 +103,7 @@ static void on_change(const struct dlock_change *change, void *context)
         send_object(listener, is_anew ? "anew" : "change", change->after, object);
 }
 
-static void on_skipped(uint64_t changes, void *context)
+static void on_gap_in_watch(uint64_t changes, void *context)
 {
         struct listener *listener = context;
 
@@ -129,15 +136,17 @@ void events_answer(struct server_request *request)
         listener->per_second = rate;
         listener->wants_keys = wants_keys;
         listener->wants_internal = wants_internal;
-        if (loop_add_timer(request->loop, tell_skipped, listener, &listener->timer) < 0)
+        if (loop_add_timer(request->loop, send_skipped_count, listener, &listener->timer) < 0)
                 abort();
         listener->stream = server_stream_open(request, listener_free, listener);
         if (!listener->stream) {
                 listener_free(listener);
                 return;
         }
-        /* The shared watch may skip changes only for a client that wants a small sample of all locks anyway. */
-        listener->subscription =
-                cluster_subscribe(request->cluster, after, on_change,
-                                  rate <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_skipped : NULL, listener);
+        /* All listeners share one watch of the cluster. Under high load, that watch leaves changes out, but only if
+         * each listener has a handler for such gaps. A listener gets one if it wants just a small sample of all locks
+         * anyway. */
+        listener->subscription = cluster_subscribe(
+                request->cluster, after, on_change,
+                rate <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_gap_in_watch : NULL, listener);
 }

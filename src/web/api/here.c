@@ -1,4 +1,8 @@
-/* here.c - /here/NAME tells a load balancer whether a service runs on this host, or whether it holds a lock. */
+/* here.c - /here/NAME tells a load balancer whether this host runs the service NAME, or holds the lock NAME. The status
+ * is 200 if it does, and otherwise 503 with a reason.
+ *
+ * The answer takes two callbacks. on_node_status finds the name of this host, and asks for the holders of the lock.
+ * on_holders then searches them for this host. Each why_not function returns the reason for a 503, or NULL. */
 #include <json-c/json.h>
 #include <string.h>
 
@@ -29,7 +33,8 @@ static void send_answer(struct question *question, const char *reason)
         free(question);
 }
 
-/* The reason of a state is not for other hosts: it may have the output of the check. */
+/* If the holder is the hold unit of a service, the service must also run. The text leaves out state.reason, which may
+ * have the output of the service's check, because other hosts can read the answer. */
 static const char *why_not_running(const struct dlock_answer *answer, size_t row)
 {
         static char text[64];
@@ -55,7 +60,8 @@ static const char *why_not_here(const struct dlock_answer *answer, const char *h
 
                 if (!*host || strcmp(row->host, host) != 0 || row->broken)
                         continue;
-                /* A node that is cut off would report its old state for ever. */
+                /* A node that is cut off from the leader would show this hold for ever. So it is not believed after a
+                 * silence as long as the lease. */
                 if (answer->leader_age_ms < 0 || answer->leader_age_ms >= (row->ttl_ms ? row->ttl_ms : WEB_TTL_MS))
                         return UNKNOWN;
                 return why_not_running(answer, i);
@@ -85,7 +91,7 @@ static void on_holders(const struct dlock_answer *answer, void *context)
                 send_answer(question, why_not_here(answer, question->host));
 }
 
-static void on_gone(_unused_ struct server_request *request, void *context)
+static void on_client_left(_unused_ struct server_request *request, void *context)
 {
         struct question *question = context;
 
@@ -93,8 +99,9 @@ static void on_gone(_unused_ struct server_request *request, void *context)
         free(question);
 }
 
-/* A guest gives its own name as the host of its users (K4). Every other host has its host name. */
-static void on_view(const struct cluster_view *view, void *context)
+/* A hold normally has the host name of its holder. But if the node of this host is a guest, the holds of this host have
+ * that node's name instead (K4). */
+static void on_node_status(const struct cluster_view *view, void *context)
 {
         struct question *question = alloc_zeroed(1, sizeof(*question));
         struct server_request *request = context;
@@ -105,7 +112,7 @@ static void on_view(const struct cluster_view *view, void *context)
         struct address server;
 
         question->request = request;
-        request->gone = on_gone;
+        request->gone = on_client_left;
         request->context = question;
         if (!status) {
                 send_answer(question, view->status->reason);
@@ -120,5 +127,5 @@ static void on_view(const struct cluster_view *view, void *context)
 
 void here_answer(struct server_request *request)
 {
-        outcome_look(request, VIEW_NODES, on_view);
+        outcome_look(request, VIEW_NODES, on_node_status);
 }

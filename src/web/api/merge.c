@@ -69,6 +69,8 @@ void merge_texts(struct bytes *out, const char *const texts[], size_t count)
                 while (next_metric(&text, &metric)) {
                         const char *begin = metric.name - strlen(HELP);
 
+                        /* The first text that has a metric writes its help, followed by the samples from all later
+                         * texts. */
                         if (is_in_one_of(texts, i, &metric))
                                 continue;
                         bytes_put(out, begin, (size_t)(metric.end - begin));

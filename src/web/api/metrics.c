@@ -1,10 +1,18 @@
-/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, the services, jobs and
- * problems.
+/* metrics.c - /metrics, for Prometheus.
  *
- * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask.
+ * Collecting the metrics once is a "reading". HTTP requests that arrive during a reading share its result, so more
+ * clients cause no more work for the nodes.
  *
- * A reading is a chain of callbacks, which runs from the end of this file upwards: the nodes, the locks, the services,
- * the jobs. The problems are read beside that chain. The answer is sent when both have ended. */
+ * metrics_answer starts a chain of callbacks. The event loop calls each with an answer, and each asks for the next
+ * part:
+ *
+ * 1. on_local_metrics: the metrics of this host's nodes. On a host without a node, on_remote_metrics gets those of
+ *    another node.
+ * 2. on_locks: a page of the locks whose prefixes web.ini names.
+ * 3. on_services: the services.
+ * 4. on_jobs: the jobs.
+ *
+ * The problems are fetched at the same time as that chain. The answer is sent when both have ended. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -74,6 +82,7 @@ static void put_reachability(struct bytes *out)
                         line_put(out, "\n");
                 }
                 merge_put_value(out, "dlock_up{server=", node->server);
+                /* A node that rejects the request has answered, so it is up. */
                 line_printf(out, "} %d\n", node->outcome == DLOCK_YES || node->outcome == DLOCK_REJECTED);
         }
 }
@@ -174,7 +183,7 @@ static void end_chain(const char *jobs, bool has_all_jobs)
         answer_when_complete();
 }
 
-/* A node of version 1.0.0 refuses the question, and has no jobs. */
+/* A node of version 1.0.0 answers DLOCK_REJECTED, because it knows no jobs. The empty list is then complete. */
 static void on_jobs(const struct cluster_view *view, _unused_ void *context)
 {
         reading.view = NULL;
@@ -194,8 +203,9 @@ static void on_services(const struct cluster_view *view, _unused_ void *context)
 
 /* --- locks --- */
 
-/* Another prefix has all locks of this one, too. They must not appear twice. */
-static bool is_covered(size_t number)
+/* Returns true if another prefix covers all locks of this one, as "db" covers "db/". Of two equal prefixes, the first
+ * one counts. No lock may appear twice in the metrics. */
+static bool is_redundant_prefix(size_t number)
 {
         const char *prefix = reading.settings->prefixes[number];
 
@@ -215,7 +225,7 @@ static void read_locks(const char *after)
 {
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .after = after, .timeout_ms = PATIENCE_MS };
 
-        while (reading.prefix_index < reading.settings->prefix_count && is_covered(reading.prefix_index))
+        while (reading.prefix_index < reading.settings->prefix_count && is_redundant_prefix(reading.prefix_index))
                 reading.prefix_index++;
         if (reading.prefix_index != reading.settings->prefix_count && !reading.locks.lacks_some) {
                 request.lock = reading.settings->prefixes[reading.prefix_index];
@@ -241,7 +251,7 @@ static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
 
 /* --- nodes --- */
 
-static void on_remote(const struct dlock_answer *answer, _unused_ void *context)
+static void on_remote_metrics(const struct dlock_answer *answer, _unused_ void *context)
 {
         reading.call = NULL;
         if (answer->outcome == DLOCK_YES && answer->data)
@@ -249,18 +259,19 @@ static void on_remote(const struct dlock_answer *answer, _unused_ void *context)
         read_locks(NULL);
 }
 
-static void on_nodes(void)
+static void on_local_metrics(void)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
 
+        /* Only a host that has no node of its own asks a remote one. */
         if (node_metrics_get(reading.nodes, 0) ||
-            cluster_ask(reading.cluster, NULL, &request, on_remote, NULL, &reading.call) < 0)
+            cluster_ask(reading.cluster, NULL, &request, on_remote_metrics, NULL, &reading.call) < 0)
                 read_locks(NULL);
 }
 
 /* --- requests --- */
 
-static void on_gone(_unused_ struct server_request *request, void *context)
+static void on_client_left(_unused_ struct server_request *request, void *context)
 {
         struct asker *asker = context;
 
@@ -277,7 +288,7 @@ void metrics_answer(struct server_request *request)
         if (LIST_EMPTY(&reading.askers)) {
                 reading.cluster = request->cluster;
                 reading.settings = request->settings;
-                if (node_metrics_query(&reading.nodes, request->loop, on_nodes) < 0) {
+                if (node_metrics_query(&reading.nodes, request->loop, on_local_metrics) < 0) {
                         server_problem(request, 503, "busy",
                                        "This program has no memory or descriptor left to ask the nodes.");
                         return;
@@ -286,7 +297,7 @@ void metrics_answer(struct server_request *request)
         }
         asker = alloc_zeroed(1, sizeof(*asker));
         asker->request = request;
-        request->gone = on_gone;
+        request->gone = on_client_left;
         request->context = asker;
         LIST_INSERT_HEAD(&reading.askers, asker, link);
 }

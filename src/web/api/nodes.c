@@ -56,7 +56,8 @@ static void show_nodes(const struct cluster_view *view, void *context)
         object = tool_json_status(view->status, view->members);
         for (size_t i = 0; i < ARRAY_SIZE(unused); i++)
                 json_object_object_del(object, unused[i]);
-        /* Here it is a number, also if the node does not lead. */
+        /* may_fail says how many more voters may fail. In this answer it is always a number, even if the node is not
+         * the leader. */
         json_object_object_add(object, "may_fail", json_object_new_int(MAX(members_spare(view->members, NULL), 0)));
         nodes = json_object_new_array();
         for (size_t i = 0; i < view->members->count; i++) {

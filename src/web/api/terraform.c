@@ -1,9 +1,15 @@
 /* terraform.c - locks for the state of Terraform and OpenTofu, as their "http" backend asks for them.
  *
- * The lock is named after the state, as in "terraform/shop?env=prod", and held until it is unlocked, because Terraform
- * renews nothing. Its note has the lock info, so dlock-web on any host can tell who holds it.
+ * The lock is named after the state, as in "terraform/shop?env=prod". Terraform describes each of its runs in a "lock
+ * info", a JSON object with an ID. That is stored as the note of the hold, so dlock-web on any host can tell who has
+ * the lock.
  *
- * Until Terraform is told, the lock is a lease, which ends even if dlock-web ends before. */
+ * Terraform renews nothing, so its hold must last until it is released. But such a hold would stay for ever if
+ * dlock-web died while acquiring it. So the lock is first acquired as a lease, and made permanent just before the
+ * answer.
+ *
+ * A struct holding is one HTTP request (holding.h). The event loop calls the on_ functions with the cluster's
+ * answers. */
 #include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,7 +80,8 @@ static void unlock(struct holding *holding, const struct dlock_row *row)
                 holding_ask(holding, row->owner, &release, on_unlocked);
 }
 
-/* Version 1.0.0 left the query out of the name, and Terraform may have run during the upgrade. */
+/* Version 1.0.0 left the query, such as "?env=prod", out of the lock's name. Terraform may have locked its state before
+ * an upgrade. So if the full name is free, the name without the query is tried too. */
 static void on_found_without_query(const struct dlock_answer *found, void *context)
 {
         struct holding *holding = context;
@@ -85,7 +92,7 @@ static void on_found_without_query(const struct dlock_answer *found, void *conte
                 send_answer(holding, 200, NULL);
 }
 
-static void on_found(const struct dlock_answer *found, void *context)
+static void on_hold_to_unlock(const struct dlock_answer *found, void *context)
 {
         struct holding *holding = context;
         size_t path_size = strlen(PREFIX) + strlen(holding->request->name);
@@ -107,12 +114,12 @@ void terraform_unlock(struct server_request *request)
         struct holding *holding = begin_holding(request, request->body_size > 0);
 
         if (holding)
-                find_holder(holding, on_found);
+                find_holder(holding, on_hold_to_unlock);
 }
 
 /* --- lock --- */
 
-static void on_kept(const struct dlock_answer *kept, void *context)
+static void on_made_permanent(const struct dlock_answer *kept, void *context)
 {
         struct holding *holding = context;
 
@@ -128,16 +135,16 @@ static void on_kept(const struct dlock_answer *kept, void *context)
 }
 
 /* Makes the lease a lock that lasts until it is released. */
-static void keep_lock(struct holding *holding, uint64_t token)
+static void make_permanent(struct holding *holding, uint64_t token)
 {
         const struct dlock_request question = { .operation = DLOCK_OP_KEEP, .lock = holding->lock, .token = token };
 
         holding->token = token;
-        holding_ask(holding, holding->client, &question, on_kept);
+        holding_ask(holding, holding->client, &question, on_made_permanent);
 }
 
 /* The preempt was refused. If this client holds the lock itself, the answer to its earlier request was lost. */
-static void on_holder(const struct dlock_answer *holder, void *context)
+static void on_blocking_hold(const struct dlock_answer *holder, void *context)
 {
         struct holding *holding = context;
         const struct dlock_row *row = holder->outcome == DLOCK_YES && holder->count > 0 ? holder->rows : NULL;
@@ -148,7 +155,7 @@ static void on_holder(const struct dlock_answer *holder, void *context)
                 if (holding_detach_if_left(holding))
                         holding_undo(holding, row->token);
                 else
-                        keep_lock(holding, row->token);
+                        make_permanent(holding, row->token);
         } else if (holding_detach_if_left(holding)) {
                 holding_free(holding);
         } else if (row) {
@@ -161,12 +168,12 @@ static void on_holder(const struct dlock_answer *holder, void *context)
         }
 }
 
-static void on_decided(const struct dlock_answer *locked, void *context)
+static void on_preempt_decided(const struct dlock_answer *locked, void *context)
 {
         if (locked->outcome == DLOCK_YES)
-                keep_lock(context, locked->token);
+                make_permanent(context, locked->token);
         else
-                find_holder(context, on_holder);
+                find_holder(context, on_blocking_hold);
 }
 
 static bool is_same(const struct holding *a, const struct holding *b)
@@ -181,7 +188,7 @@ void terraform_lock(struct server_request *request)
         if (!holding)
                 return;
         holding->ttl_ms = TTL_MS;
-        holding->decided = on_decided;
+        holding->decided = on_preempt_decided;
         holding->is_same = is_same;
         holding_take_turn(holding, holding_acquire);
 }

@@ -1,10 +1,18 @@
-/* changes.c - one watch that all subscriptions share.
+/* changes.c - follows the changes of locks with one watch of libdlock, and passes them to all subscriptions. Each
+ * client of /v1/events has one subscription. Begin at changes_take, which the event loop calls whenever the node may
+ * have sent something.
  *
- * It begins where the first subscription wants to continue, or at the present, and ends with the last subscription. It
- * never lists the held locks: there may be millions.
+ * The watch exists only while somebody subscribes. To start it, this file first asks the node for its present log
+ * index. A watch that begins at an index does not list the held locks, of which there may be millions.
  *
- * When more happens than anybody wants to read, the watch is throttled for a part of each second, and then begins at
- * the present. Otherwise a page that shows ten changes a second would cost the nodes some thousand. */
+ * A client that reconnects names the index at which it wants to resume. For that, the ring buffer changes->kept has all
+ * changes after the index changes->kept_after. If the client has missed older ones, it gets DLOCK_CHANGE_ANEW, which
+ * tells it to read the list of locks again.
+ *
+ * A busy cluster has thousands of changes a second, while the dashboard shows only a few. So if all subscriptions
+ * accept gaps, the watch is "throttled": it is closed after WEB_CHANGES_PER_SECOND changes, and opened at the present
+ * index in the next second. In between, changes->throttled_at is the last index that it saw. Otherwise that field is
+ * 0. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,10 +28,11 @@ struct cluster_subscription {
         LIST_ENTRY(cluster_subscription) link;
         struct changes *changes;
         cluster_change_handler handler;
+        /* Gets the estimated size of each gap. If it is NULL, the subscription accepts no gaps. */
         void (*skipped)(uint64_t changes, void *context);
         void *context;
-        bool is_new;    /* it was told nothing yet */
-        uint64_t after; /* where it wants to continue; 0: nowhere */
+        bool must_begin; /* it gets no changes until begin_subscription has run */
+        uint64_t after;  /* the index after which it wants to resume; 0: at the present */
 };
 
 /* The copy and its texts are one allocation. */
@@ -52,27 +61,30 @@ static void stop_watch(struct changes *changes)
         changes->throttled_at = 0;
 }
 
-/* The node has forgotten where the watch was. Everybody begins anew. */
+/* The node no longer has the changes that the watch needs next. changes_take will open a new watch at the present, and
+ * each subscription then gets DLOCK_CHANGE_ANEW. */
 static void restart_watch(struct changes *changes)
 {
         struct cluster_subscription *subscription;
 
         stop_watch(changes);
         LIST_FOREACH(subscription, &changes->subscriptions, link) {
-                subscription->is_new = true;
+                subscription->must_begin = true;
                 subscription->after = 0;
         }
 }
 
-static void take_change(struct changes *changes, const struct dlock_change *change)
+static void keep_and_publish(struct changes *changes, const struct dlock_change *change)
 {
         struct dlock_change **slot = &changes->kept[changes->count % WEB_CHANGES_KEPT];
         struct cluster_subscription *subscription;
 
-        /* The keys of dlock-redis must not throttle the watch, or it would miss the changes of other locks. */
+        /* Each key of dlock-redis is a lock, and they can change very often. They do not count for the throttle,
+         * because the changes of other locks would be lost in the gaps. */
         if (!rule_is_redis_key(change->lock))
                 changes->taken_in_second++;
 
+        /* If the ring buffer is full, this change replaces the oldest one. */
         if (*slot)
                 changes->kept_after = (*slot)->index;
         free(*slot);
@@ -80,7 +92,7 @@ static void take_change(struct changes *changes, const struct dlock_change *chan
         changes->count++;
 
         LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->is_new)
+                if (!subscription->must_begin)
                         subscription->handler(*slot, subscription->context);
 }
 
@@ -97,7 +109,7 @@ static void begin_subscription(struct changes *changes, struct cluster_subscript
                                            .index = index,
                                            .after = MAX(index, changes->kept_after) };
 
-        subscription->is_new = false;
+        subscription->must_begin = false;
         if (after == 0 || after < changes->kept_after || after > anew.after) {
                 subscription->handler(&anew, subscription->context);
                 return;
@@ -124,14 +136,15 @@ static void end_throttle(struct changes *changes, uint64_t present_index)
         struct cluster_subscription *subscription;
 
         LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->is_new && present_index > changes->throttled_at)
+                if (!subscription->must_begin && present_index > changes->throttled_at)
                         subscription->skipped(present_index - changes->throttled_at, subscription->context);
         changes->kept_after = MAX(present_index, changes->throttled_at);
         changes->throttled_at = 0;
 }
 
-/* The watch begins where one of the subscriptions wants to continue, or at the present. */
-static void on_status(const struct dlock_answer *answer, void *context)
+/* Gets the status that start_watch_if_wanted has asked for. After a throttle, the watch begins at the present.
+ * Otherwise it begins where the newest subscription wants to resume, if that names an index. */
+static void open_watch(const struct dlock_answer *answer, void *context)
 {
         struct observer *observer = context;
         struct changes *changes = &observer->changes;
@@ -155,7 +168,7 @@ static void start_watch_if_wanted(struct observer *observer)
         struct changes *changes = &observer->changes;
 
         if (!changes->is_starting && !LIST_EMPTY(&changes->subscriptions))
-                changes->is_starting = cluster_ask(observer->cluster, NULL, &request, on_status, observer, NULL) == 0;
+                changes->is_starting = cluster_ask(observer->cluster, NULL, &request, open_watch, observer, NULL) == 0;
 }
 
 int changes_get_timeout(const struct changes *changes)
@@ -182,8 +195,8 @@ void changes_take(struct observer *observer)
         while (changes->watch && !must_throttle(changes) && dlock_watch_next(changes->watch, &change) > 0)
                 if (change.kind == DLOCK_CHANGE_ANEW)
                         restart_watch(changes);
-                else if (change.kind < DLOCK_CHANGE_LISTED) /* the later kinds are no changes of locks */
-                        take_change(changes, &change);
+                else if (change.kind < DLOCK_CHANGE_LISTED) /* a grant, or the end of a hold */
+                        keep_and_publish(changes, &change);
         if (!changes->watch) {
                 if (changes->throttled_at == 0 || is_new_second)
                         start_watch_if_wanted(observer);
@@ -194,7 +207,7 @@ void changes_take(struct observer *observer)
                 changes->throttled_at = index;
         } else {
                 LIST_FOREACH(subscription, &changes->subscriptions, link)
-                        if (subscription->is_new)
+                        if (subscription->must_begin)
                                 begin_subscription(changes, subscription);
         }
 }
@@ -209,7 +222,7 @@ struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t
                                                        .handler = handler,
                                                        .skipped = skipped,
                                                        .context = context,
-                                                       .is_new = true,
+                                                       .must_begin = true,
                                                        .after = after };
         LIST_INSERT_HEAD(&changes->subscriptions, subscription, link);
         cluster_wake(cluster);

@@ -24,12 +24,12 @@ struct node_metrics {
         struct loop *loop;
         struct loop_source *timer;
         node_metrics_handler handler;
-        struct node items[NODE_METRICS_MAX];
+        struct node nodes[NODE_METRICS_MAX];
         size_t count;
         bool is_over; /* the handler was called */
 };
 
-static void end_question(struct node *node, enum dlock_outcome outcome, const char *text, const char *reason)
+static void finish_node(struct node *node, enum dlock_outcome outcome, const char *text, const char *reason)
 {
         node->answer.outcome = outcome;
         node->answer.text = alloc_text(text, strlen(text));
@@ -46,7 +46,7 @@ static void read_answer(struct node *node)
                 return;
         (void)dlock_process(node->dlock);
         if (dlock_next(node->dlock, &answer) > 0)
-                end_question(node, answer.outcome, answer.data ? answer.data : "", answer.reason);
+                finish_node(node, answer.outcome, answer.data ? answer.data : "", answer.reason);
 }
 
 /* Runs when a node has sent something, and at each timeout. The handler comes last, because it may free everything. */
@@ -56,7 +56,7 @@ static void process_nodes(void *context, _unused_ uint32_t events)
         int timeout_ms = PATIENCE_MS;
         bool is_waiting = false;
 
-        for (struct node *node = reports->items; node < reports->items + reports->count; node++) {
+        for (struct node *node = reports->nodes; node < reports->nodes + reports->count; node++) {
                 read_answer(node);
                 is_waiting = is_waiting || node->dlock;
                 if (node->dlock && dlock_get_timeout(node->dlock) >= 0)
@@ -73,7 +73,7 @@ static void process_nodes(void *context, _unused_ uint32_t events)
 static void query_node(struct node_metrics *reports, const char *server)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
-        struct node *node = &reports->items[reports->count];
+        struct node *node = &reports->nodes[reports->count];
         char error[256] = "no memory left";
 
         if (reports->count == NODE_METRICS_MAX)
@@ -82,10 +82,11 @@ static void query_node(struct node_metrics *reports, const char *server)
         node->answer.server = alloc_text(server, strlen(server));
         if (dlock_new(&node->dlock, server, error, sizeof(error)) < 0 || dlock_submit(node->dlock, &request) < 0 ||
             loop_add_io(reports->loop, dlock_get_fd(node->dlock), EPOLLIN, process_nodes, reports, &node->ready) < 0)
-                end_question(node, DLOCK_UNREACHABLE, "", node->dlock ? dlock_get_error(node->dlock) : error);
+                finish_node(node, DLOCK_UNREACHABLE, "", node->dlock ? dlock_get_error(node->dlock) : error);
 }
 
-static void ask_named(struct node_metrics *reports, const char *servers)
+/* The list may have TCP addresses too. Only a path, which is a Unix socket, is certain to be a node of this host. */
+static void query_listed_sockets(struct node_metrics *reports, const char *servers)
 {
         _cleanup_free_ char *list = alloc_text(servers, strlen(servers));
         char *rest = list, *server;
@@ -95,7 +96,7 @@ static void ask_named(struct node_metrics *reports, const char *servers)
                         query_node(reports, server);
 }
 
-static void ask_all(struct node_metrics *reports)
+static void query_default_sockets(struct node_metrics *reports)
 {
         _cleanup_(globfree) glob_t found = { 0 };
 
@@ -117,17 +118,18 @@ int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, nod
                 return r;
         }
         if (servers && *servers && strcmp(servers, "local") != 0)
-                ask_named(reports, servers);
+                query_listed_sockets(reports, servers);
         else
-                ask_all(reports);
-        loop_timer_set(reports->timer, clock_monotonic_ms()); /* the library connects then */
+                query_default_sockets(reports);
+        /* Let process_nodes run at once, because libdlock connects only in dlock_process. */
+        loop_timer_set(reports->timer, clock_monotonic_ms());
         *ret_reports = reports;
         return 0;
 }
 
 const struct node_metrics_answer *node_metrics_get(const struct node_metrics *reports, size_t number)
 {
-        return number < reports->count ? &reports->items[number].answer : NULL;
+        return number < reports->count ? &reports->nodes[number].answer : NULL;
 }
 
 struct node_metrics *node_metrics_free(struct node_metrics *reports)
@@ -135,7 +137,7 @@ struct node_metrics *node_metrics_free(struct node_metrics *reports)
         if (!reports)
                 return NULL;
         for (size_t i = 0; i < reports->count; i++) {
-                struct node *node = &reports->items[i];
+                struct node *node = &reports->nodes[i];
 
                 loop_source_free(node->ready);
                 dlock_free(node->dlock);

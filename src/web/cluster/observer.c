@@ -1,3 +1,5 @@
+/* observer.c - creates dlock-web's handle of the cluster, and attaches the state that all HTTP clients share: the lists
+ * of view.c, and the watch of changes.c. */
 #include "web/cluster/observer.h"
 
 #include <stdlib.h>
@@ -6,7 +8,7 @@
 #include "base/alloc.h"
 #include "format/client_id.h"
 
-/* A random constant. It hides the id of the machine itself. */
+/* The machine id must not appear in client ids. So it is hashed with this random constant. */
 #define APPLICATION SD_ID128_MAKE(5b, 0c, 3e, 71, d2, 4a, 4f, 8e, 9b, 16, a7, e4, 08, 3d, 62, cf)
 
 uint32_t cluster_machine(void)
@@ -17,6 +19,8 @@ uint32_t cluster_machine(void)
         return (uint32_t)id.bytes[0] << 24 | (uint32_t)id.bytes[1] << 16 | (uint32_t)id.bytes[2] << 8 | id.bytes[3];
 }
 
+/* gateway/cluster.c calls this each time that it has processed the connection for reads. It hands the cached list of
+ * nodes and any new changes to those who wait for them. Returns the milliseconds until it must run again, or -1. */
 static int observe(void *context)
 {
         struct observer *observer = context;

@@ -1,6 +1,16 @@
-/* view.c - reads the nodes, jobs, problems or services. All who look during one reading share it.
+/* view.c - fetches the list of nodes, jobs, problems or services, and shares it among the HTTP requests that want it.
+ * So each list is fetched once and is in memory once, however many clients ask at the same time.
  *
- * So the nodes answer one question at a time, and each list is in memory once, however many clients ask. */
+ * Each kind of list has one struct view. Fetching a list takes several requests to the node, one after the other:
+ *
+ * 1. cluster_look adds its caller to view->looking, the callers that wait for the list. The first caller starts the
+ *    fetch.
+ * 2. The event loop passes each answer to on_answer, which sends the next request. view->call is the open request, so
+ *    it is NULL when no fetch is in progress.
+ * 3. After the last answer, view_show calls the handler of each waiting caller.
+ *
+ * The list is then freed. Only the list of nodes is cached for a moment. Callers that find it in the cache get it at
+ * the end of the iteration, when observer.c calls view_show. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,9 +19,11 @@
 #include "report/problems.h"
 #include "web/cluster/observer.h"
 
-/* For each request. A reading of problems ends after two that fail, and Prometheus waits for 10 s. */
+/* The timeout of each request. Prometheus waits for 10 s, and the fetch of the problems gives up only after two
+ * requests have failed. */
 #define TIMEOUT_MS 3000
 
+/* A caller that waits for a list. */
 struct cluster_look {
         LIST_ENTRY(cluster_look) link;
         struct view *view;
@@ -19,12 +31,17 @@ struct cluster_look {
         void *context;
 };
 
-static const struct dlock_answer busy_answer = { .outcome = DLOCK_UNKNOWN,
-                                                 .reason = "Too many requests wait for the cluster." };
+/* Takes the place of the answer to a request that could not be sent. */
+static const struct dlock_answer not_sent = { .outcome = DLOCK_UNKNOWN,
+                                              .reason = "Too many requests wait for the cluster." };
 
-/* Each step_ function takes an answer, or NULL at the start, and fills in the next request. It returns false when the
- * reading is over. This one asks for the status, the members and the links, in that order. */
-static bool step_nodes(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+/* Each fetch_ function makes one step of a fetch: it stores the answer to the previous request in the view, and fills
+ * in the next request. At the start of a fetch, the answer is NULL. The function returns false if no request is left to
+ * send.
+ *
+ * This one asks for the status, the members and the links, in that order. So the answer belongs to the first of these
+ * that the view still lacks. The links are left out if a member is too old to report them. */
+static bool fetch_nodes(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
         if (!answer) {
                 request->operation = DLOCK_OP_STATUS;
@@ -35,7 +52,7 @@ static bool step_nodes(struct view *view, const struct dlock_answer *answer, str
                 request->operation = DLOCK_OP_MEMBERS;
                 return answer->outcome == DLOCK_YES;
         }
-        if (answer == &busy_answer)
+        if (answer == &not_sent)
                 return false;
         if (!view->members) {
                 view->members = members_take(cluster_get_reader(view->cluster));
@@ -46,7 +63,9 @@ static bool step_nodes(struct view *view, const struct dlock_answer *answer, str
         return false;
 }
 
-static bool step_jobs(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+/* The jobs come as pages of text, which are joined in view->jobs. Each page begins after the last job of the previous
+ * one. */
+static bool fetch_jobs(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
         const char *text = answer && answer->data ? answer->data : "", *end = text;
 
@@ -62,7 +81,7 @@ static bool step_jobs(struct view *view, const struct dlock_answer *answer, stru
         return !answer || (answer->more && *view->after);
 }
 
-static bool step_problems(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+static bool fetch_problems(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
         if (answer)
                 problems_take(view->problems, cluster_get_reader(view->cluster), answer);
@@ -71,7 +90,7 @@ static bool step_problems(struct view *view, const struct dlock_answer *answer, 
         return problems_next(view->problems, request);
 }
 
-static bool step_services(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+static bool fetch_services(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
         unsigned pages = view->kind == VIEW_SERVICES ? WEB_SEARCH_ROWS_MAX / DLOCK_PAGE_MAX : 1;
 
@@ -85,13 +104,13 @@ static bool step_services(struct view *view, const struct dlock_answer *answer, 
 }
 
 static const struct {
-        bool (*step)(struct view *view, const struct dlock_answer *answer, struct dlock_request *request);
+        bool (*fetch_step)(struct view *view, const struct dlock_answer *answer, struct dlock_request *request);
         uint32_t timeout_ms; /* 0: the default */
-        uint32_t kept_ms;    /* the result is reused for this time, and the reading goes on if nobody looks */
+        uint32_t cache_ms;   /* 0: the list is not cached */
 } kinds[VIEW_KINDS] = {
-        [VIEW_NODES] = { step_nodes, TIMEOUT_MS, WEB_VIEW_MS },     [VIEW_JOBS] = { step_jobs, TIMEOUT_MS, 0 },
-        [VIEW_PROBLEMS] = { step_problems, TIMEOUT_MS, 0 },         [VIEW_SERVICES] = { step_services, 0, 0 },
-        [VIEW_SERVICES_QUICKLY] = { step_services, TIMEOUT_MS, 0 },
+        [VIEW_NODES] = { fetch_nodes, TIMEOUT_MS, WEB_VIEW_MS },     [VIEW_JOBS] = { fetch_jobs, TIMEOUT_MS, 0 },
+        [VIEW_PROBLEMS] = { fetch_problems, TIMEOUT_MS, 0 },         [VIEW_SERVICES] = { fetch_services, 0, 0 },
+        [VIEW_SERVICES_QUICKLY] = { fetch_services, TIMEOUT_MS, 0 },
 };
 
 void view_clear(struct view *view)
@@ -106,26 +125,26 @@ void view_clear(struct view *view)
 
 void view_show(struct view *view, const struct dlock_answer *last)
 {
-        const struct cluster_view shown = { view->status,   view->members ? view->members : &members_none,
-                                            last,           (const char *)view->jobs.data,
-                                            view->problems, view->services };
+        const struct cluster_view result = { view->status,   view->members ? view->members : &members_none,
+                                             last,           (const char *)view->jobs.data,
+                                             view->problems, view->services };
         struct cluster_look *look;
 
         while (!view->call && (look = LIST_FIRST(&view->looking))) {
                 LIST_REMOVE(look, link);
-                look->handler(&shown, look->context);
+                look->handler(&result, look->context);
                 free(look);
         }
 }
 
 static void on_answer(const struct dlock_answer *answer, void *context);
 
-/* Returns 0 if it has sent the next request, or if the reading is over. */
-static int advance(struct view *view, const struct dlock_answer *answer)
+/* Returns 0 if it has sent the next request, or if none is left. Returns -errno if it could not send the request. */
+static int send_next_request(struct view *view, const struct dlock_answer *answer)
 {
         struct dlock_request request = { 0 };
 
-        if (!kinds[view->kind].step(view, answer, &request))
+        if (!kinds[view->kind].fetch_step(view, answer, &request))
                 return 0;
         request.timeout_ms = kinds[view->kind].timeout_ms;
         return cluster_ask(view->cluster, NULL, &request, on_answer, view, &view->call);
@@ -136,15 +155,14 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         struct view *view = context;
 
         view->call = NULL;
-        /* If the next request cannot be sent, the step gets a made-up answer for it. */
-        while (advance(view, answer) < 0)
-                answer = &busy_answer;
+        while (send_next_request(view, answer) < 0)
+                answer = &not_sent;
         if (view->call)
                 return;
         bytes_put_u8(&view->jobs, '\0');
-        view->fresh_until_ms = clock_monotonic_ms() + kinds[view->kind].kept_ms;
+        view->fresh_until_ms = clock_monotonic_ms() + kinds[view->kind].cache_ms;
         view_show(view, answer);
-        if (kinds[view->kind].kept_ms == 0)
+        if (kinds[view->kind].cache_ms == 0)
                 view_clear(view);
 }
 
@@ -160,7 +178,7 @@ int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_hand
                 view_clear(view);
                 view->cluster = cluster;
                 view->kind = kind;
-                r = advance(view, NULL);
+                r = send_next_request(view, NULL);
                 if (r < 0)
                         return r;
         }
@@ -176,7 +194,8 @@ void cluster_forget_look(struct cluster_look *look)
         if (!look)
                 return;
         LIST_REMOVE(look, link);
-        if (look->view->call && LIST_EMPTY(&look->view->looking) && kinds[look->view->kind].kept_ms == 0)
+        /* If the last caller leaves during a fetch, the fetch is cancelled, unless its result will be cached. */
+        if (look->view->call && LIST_EMPTY(&look->view->looking) && kinds[look->view->kind].cache_ms == 0)
                 view_clear(look->view);
         free(look);
 }

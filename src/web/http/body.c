@@ -31,7 +31,7 @@ static struct json_object *parse(const char *text, size_t size, int flags, enum 
 }
 
 /* 30000.0 and 3e4 are whole numbers, too. */
-static bool is_whole(struct json_object *value)
+static bool is_whole_number(struct json_object *value)
 {
         double number = json_object_get_double(value);
 
@@ -53,7 +53,7 @@ static bool read_field(const struct value *field, struct json_object *value, voi
 {
         bool is_good = json_object_is_type(value, json_type_array);
 
-        if (field->kind == VALUE_NUMBER && is_whole(value))
+        if (field->kind == VALUE_NUMBER && is_whole_number(value))
                 return json_object_get_int64(value) >= 0 && value_set(field, json_object_get_uint64(value), target);
         if (field->kind != VALUE_LIST)
                 return (field->kind == VALUE_TEXT || field->parse) && read_text(field, value, target);
@@ -93,8 +93,8 @@ static bool refuse_name(struct server_request *request, const char *name)
 }
 
 /* False: the request is answered. */
-static bool read_members(struct server_request *request, const struct value *fields, struct json_object *object,
-                         void *target)
+static bool read_fields_in_body(struct server_request *request, const struct value *fields, struct json_object *object,
+                                void *target)
 {
         json_object_object_foreach(object, name, value)
         {
@@ -154,12 +154,12 @@ bool body_read(struct server_request *request, const struct value *fields, void 
 
         if (object)
                 return read_fields_in_query(request, fields, object, target) &&
-                       read_members(request, fields, object, target);
-        /* From json-c 0.18 on, a number above 2^64 is an error of the text. Read leniently, the text shows which field
-         * has it. */
+                       read_fields_in_body(request, fields, object, target);
+        /* From json-c 0.18 on, a number above 2^64 makes the strict parser refuse the whole body. The body is then
+         * parsed again leniently, only so that the refusal can name the field. */
         if (error == json_tokener_error_parse_number)
                 lenient = parse(request->body, request->body_size, 0, &error);
-        if (!lenient || read_members(request, fields, lenient, target))
+        if (!lenient || read_fields_in_body(request, fields, lenient, target))
                 server_problem(request, 400, "bad-json", "The body must be a JSON object.");
         return false;
 }

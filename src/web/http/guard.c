@@ -7,7 +7,8 @@
 
 #include "base/parse.h"
 
-/* No other site can have a numeric address as its name. */
+/* Returns true if the Host header names this host. Any IP address is accepted, because the attack in guard.h needs a
+ * name in the DNS. */
 static bool is_this_host(const char *header, const struct web_settings *settings)
 {
         struct address address = { .kind = ADDRESS_TCP };
