@@ -1,3 +1,5 @@
+/* ended.c - to free the disk of a stopped service, dlock-disk signals all processes that use it (struct users). That
+ * can take down an unrelated system service. This file polls such a service, and reports a trouble while it is down. */
 #include "ended.h"
 
 #include <poll.h>
@@ -10,7 +12,7 @@
 #include "trouble/report.h"
 
 #define UNIT_PREFIX "dlock-ended@"
-#define LOOK_MS 1000
+#define POLL_MS 1000
 /* If the service keeps running for this time, the signal has only ended one of its children, such as a job of cron. */
 #define SURVIVES_MS 30000
 /* A service that was down is well again when it has run for this time. The runs in a crash loop are shorter. */
@@ -28,6 +30,7 @@ void ended_start_units(struct systemd *systemd, const struct users *users)
         for (const struct user *user = users->all; user < users->all + users->count; user++) {
                 bool is_repeated = user > users->all && strcmp(user->unit, user[-1].unit) == 0;
 
+                /* Only a service with a lasting unit file (FragmentPath) can be started again. */
                 if (!is_repeated && is_system_service(user->unit) && *unit_get(systemd, user->unit, "FragmentPath") &&
                     !unit_get_number(systemd, user->unit, "Transient"))
                         systemd_restart(systemd, phrase(UNIT_PREFIX "%s", user->unit));
@@ -41,18 +44,18 @@ void ended_report(struct systemd *systemd, const char *service)
         const struct trouble_report report = {
                 .key = phrase("ended/%s", service),
                 .command = trouble_command("systemctl stop", phrase(UNIT_PREFIX "%s", service), command),
-                .after_ms = STEADY_MS + 3 * LOOK_MS,
+                .after_ms = STEADY_MS + 3 * POLL_MS,
         };
         struct unit unit = { 0 };
 
         (void)snprintf(unit.name, sizeof(unit.name), "%s", service);
-        for (;; (void)poll(NULL, 0, LOOK_MS)) {
+        for (;; (void)poll(NULL, 0, POLL_MS)) {
                 bool runs, has_run;
 
                 systemd_retry(systemd);
                 systemd_get_units(systemd, &unit, 1);
                 runs = unit.phase == UNIT_ACTIVE || unit.phase == UNIT_STARTING;
-                /* A short task can run between two looks. */
+                /* A short task may have started and finished since the last poll. That counts as running again. */
                 has_run = unit.phase == UNIT_INACTIVE &&
                           unit_get_number(systemd, service, "InactiveExitTimestampMonotonic") / 1000 > begin_ms;
                 if (!systemd->error && (has_run || (runs && clock_monotonic_ms() >= well_at_ms)))

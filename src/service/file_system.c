@@ -219,7 +219,8 @@ static void close_directory(DIR **directory)
                 (void)closedir(*directory);
 }
 
-/* Only the mounts of the host count. In a container, all that it has bound from the host may lie below the disk. */
+/* Mounts below the disk are taken only from process 1, which has the mounts of the host. A container may have its root
+ * on the disk, and everything that it has bound from the host would then count as below the disk. */
 static void learn_submounts_and_sockets(struct file_system *system)
 {
         const char *below = list_mounts_below(1, system->mounts);

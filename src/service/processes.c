@@ -162,7 +162,8 @@ void processes_signal(const char *cgroup, int number)
         (void)visit_cgroup(cgroup, (struct pass){ .signal = number });
 }
 
-/* Processes that hang on a disk stay in the cgroup. More passes over them would only delay the kill of other units. */
+/* Stops when a pass finds the same processes as the one before. Processes that hang on a disk survive SIGKILL, and more
+ * passes over them would only delay the kill of other units. */
 void processes_kill(const char *cgroup)
 {
         uint64_t before = 0;

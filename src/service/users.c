@@ -1,3 +1,9 @@
+/* users.c - signals the "users" of a disk: the processes that keep it busy after its service has stopped. dlock-disk
+ * calls this file again and again until the disk is free, first with SIGTERM and later with SIGKILL.
+ *
+ * One kind of user needs care. "dlockctl run" holds a lock for a command. If dlockctl were killed first, the command
+ * would go on without its lock. So the command is killed first, and dlockctl only in a later call, when the command has
+ * been gone for a moment (V23). */
 #include "users.h"
 
 #include <string.h>
@@ -13,9 +19,11 @@
 
 /* After the end of its command, dlockctl gets this time to release its lock. */
 #define RELEASE_MS 1000
-/* In a hurry, the guard only waits for its next attempt, which confirms that no process was overlooked. */
+/* If the lease of the service is about to end, dlockctl gets only this time. It is enough for one more search, which
+ * confirms that no process of the command was overlooked. */
 #define CONFIRM_MS 50
-/* Any program can have the name dlockctl. One that keeps starting new processes must not keep the disk busy. */
+/* Any program can call itself dlockctl, and could put off its own end for ever by starting new processes. So new
+ * processes put it off only this many times. */
 #define ATTEMPTS_MAX 10
 
 const char *user_find_unit(pid_t pid)
@@ -98,6 +106,8 @@ static uint64_t kill_command(struct users *users, pid_t dlockctl)
         struct user *user = find_or_add_user(users, dlockctl);
         uint64_t now_ms = clock_monotonic_ms();
 
+        /* A process that has survived SIGKILL is waited for without a limit. New processes, or a failed search, count
+         * against ATTEMPTS_MAX. */
         if (attempt.has_survivor || user->command_seen_ms == 0)
                 user->command_seen_ms = now_ms;
         if (!attempt.has_survivor && (attempt.has_found_process || !is_complete) && user->attempts < ATTEMPTS_MAX) {
@@ -119,7 +129,6 @@ void users_signal_one(pid_t pid, void *data)
 
         if (pid == 1 || !file_system_confirm_user(users->system, pid) || group_has(users->group, user_find_unit(pid)))
                 return;
-        /* V23: if dlockctl were killed first, its command would go on while the lock expires. */
         command_goes_first = process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal;
         if (command_goes_first && users->signal == SIGKILL) {
                 uint64_t gone_for_ms = kill_command(users, pid);
