@@ -1,7 +1,12 @@
-/* request_table.c - the body of each type of request, and the type of its reply.
+/* request_table.c - the body of each type of request, and the type of its reply. Begin at the table "formats", at the
+ * end.
  *
- * One function both writes and reads a body (base/codec.h). A released body never changes, but it may get optional
- * fields at its end. codec.out is set while a body is written, and codec.in while one is read. */
+ * Each code_ function names the fields of a body in order, and serves both to write and to read it (base/codec.h).
+ * codec.out is set while a body is written, and codec.in while one is read. codec_check marks a body that is being read
+ * as malformed if its condition is false.
+ *
+ * A released body never changes, but it may get optional fields at its end. A reader knows that they are there if bytes
+ * are left. */
 #include <assert.h>
 #include <string.h>
 
@@ -175,7 +180,9 @@ static void code_limit(struct codec codec, struct wire_request *request)
         codec_check(codec, request->limit > 0 && request->limit <= LIMIT_PAGE_ROWS);
 }
 
-/* An exact LIST or HISTORY ends with two more bytes: the version of the protocol that introduced it. */
+/* LIST and HISTORY got the flag "exact" after their release. It limits a LIST to locks with waiters, and adds entries
+ * to a HISTORY (struct wire_page). If it is set, the body ends with two more bytes, which have the version of the
+ * protocol that introduced the flag. */
 static void code_exact(struct codec codec, struct wire_request *request)
 {
         uint16_t version = WIRE_VERSION_HOSTS;
@@ -267,6 +274,8 @@ static void code_invite(struct codec codec, struct wire_request *request)
         codec_u64(codec, &request->invite_ms);
         codec_u16(codec, &request->limit);
         code_role(codec, request);
+        /* The field "node" normally names a member that the new node replaces. With the optional flag is_stem, it is
+         * what the names of the new nodes begin with. */
         if (codec.out ? request->is_stem : codec.in->left > 0) {
                 codec_bool(codec, &request->is_stem);
                 codec_check(codec, request->is_stem && *request->node && strlen(request->node) <= LIMIT_STEM_BYTES);
