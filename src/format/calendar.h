@@ -1,8 +1,11 @@
 /* calendar.h - the due times of a schedule that is written as in Debian's crontab(5).
  *
  * Times are seconds since 1970. A schedule may begin with its zone, as in "CRON_TZ=Europe/Paris @daily". Otherwise the
- * zone is that of /etc/localtime, whatever TZ says. If the minute or the hour begins with "*", the schedule follows a
- * change of the clock. Otherwise a repeated time counts once, and a missing 02:30 is due at 03:00. */
+ * zone is that of /etc/localtime, whatever TZ says.
+ *
+ * Daylight saving time makes the local clock skip or repeat some times. If the minute or the hour begins with "*", the
+ * schedule is simply due whenever the clock shows a matching time. Any other schedule has fixed times of day. A
+ * repeated 02:30 is then due only the first time, and a skipped 02:30 is due at 03:00. */
 #pragma once
 
 #include <stdbool.h>
@@ -29,7 +32,7 @@ struct calendar {
         uint64_t values[CALENDAR_FIELDS];   /* a bit for each value that matches; Sunday is 0 */
         bool has_star[CALENDAR_FIELDS];     /* the field begins with "*" */
         char own_zone[CALENDAR_ZONE_BYTES]; /* of CRON_TZ=; "": /etc/localtime */
-        const char *zone;                   /* as in TZ. It replaces both, unless it is NULL */
+        const char *zone;                   /* a value for TZ that overrides own_zone; normally NULL */
 };
 
 /* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too.
@@ -44,12 +47,14 @@ int64_t calendar_latest(const struct calendar *calendar, int64_t time_s);
 
 /* The two texts are equal, or they are two spellings of one schedule. */
 bool calendar_same_schedule(const char *one, const char *other);
-/* The schedule is the same on all days, and a shift by these minutes gives the same due times. */
+/* True if the schedule is the same on all days, and a shift by these minutes gives the same due times. For example, two
+ * hosts whose zones are 60 minutes apart agree on the due times of "@hourly". */
 bool calendar_repeats_after(const struct calendar *calendar, int minutes);
-/* The zone in the next January and the next July after time_s. */
+/* Returns the zone's offsets from UTC in the next January and the next July after time_s. */
 struct due_zone calendar_zone(const struct calendar *calendar, int64_t time_s);
 
-/* The minutes of its due times in UTC, a bit for each, in all seasons of the year after time_s. */
+/* Returns a bit for each minute of the hour, in UTC, at which the schedule can be due in the year after time_s. The
+ * systemd timer of a job fires at these minutes. */
 uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s);
 /* "Sun 2027-03-28 03:00 CEST". Returns buffer. */
 const char *calendar_format(const struct calendar *calendar, int64_t time_s, char buffer[48]);

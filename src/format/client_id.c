@@ -1,7 +1,11 @@
 /* client_id.c - makes and recognizes the client ids that dlock's own programs use.
  *
- * A holder on the web has the id "web-MACHINE-UID-HOLDER", such as "web-1a2b3c4d-1000-deploy". In its randomized form,
- * "~" and four random letters replace the dash before the holder: "web-1a2b3c4d-1000~Xy3kdeploy". */
+ * dlock-web acquires locks for its users, who may give a name for the "holder". The client id is then
+ * "web-MACHINE-UID-HOLDER", such as "web-1a2b3c4d-1000-deploy".
+ *
+ * A client id belongs to the user who uses it first, and another user could take such an id in advance. dlock-web then
+ * tries again with a "randomized" id, in which "~" and four random letters replace the dash before the holder:
+ * "web-1a2b3c4d-1000~Xy3kdeploy". */
 #include "format/client_id.h"
 
 #include <inttypes.h>
@@ -115,7 +119,7 @@ static size_t user_part_size(const char *client)
 {
         size_t size = strcspn(client, "-");
 
-        for (unsigned part = 0; part < 2 && client[size]; part++) /* host and user */
+        for (unsigned part = 0; part < 2 && client[size]; part++) /* skip "-MACHINE", then "-UID" */
                 size += 1 + strcspn(client + size + 1, "-~");
         return size;
 }

@@ -5,21 +5,21 @@
 
 #include "base/text.h"
 
-#define FIRST "with "
-#define NEXT ", "
+#define LIST_START "with "
+#define SEPARATOR ", "
 
 void event_detail_add_lock(char detail[EVENT_DETAIL_BYTES], const char *lock)
 {
-        text_add(detail, EVENT_DETAIL_BYTES, "%s%s", *detail ? NEXT : FIRST, lock);
+        text_add(detail, EVENT_DETAIL_BYTES, "%s%s", *detail ? SEPARATOR : LIST_START, lock);
 }
 
 bool event_detail_next_lock(const char **rest, char ret_lock[LIMIT_LOCK_NAME_BYTES + 1])
 {
-        const char *name = text_after(*rest, **rest == *NEXT ? NEXT : FIRST), *end;
+        const char *name = text_after(*rest, **rest == *SEPARATOR ? SEPARATOR : LIST_START), *end;
 
         if (!name)
                 return false;
-        end = strstr(name, NEXT);
+        end = strstr(name, SEPARATOR);
         *rest = end ? end : name + strlen(name);
         (void)snprintf(ret_lock, LIMIT_LOCK_NAME_BYTES + 1, "%.*s", (int)(*rest - name), name);
         return true;

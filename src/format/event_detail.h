@@ -1,9 +1,10 @@
-/* event_detail.h - two details of events in the history that dlockctl reads as well as people.
+/* event_detail.h - writes and parses the "detail" of two kinds of event. A detail is a short text in the history.
  *
  *   with b, c                          a request for several locks names its other locks
  *   web1 at 10.0.0.1:7310, stopped     a node has a new address, or has stopped
  *
- * Released nodes send these texts, and have no fields for the names. requester.h has the third such detail. */
+ * The texts are meant for people. But released nodes send the names in no other form, so dlockctl has to parse them.
+ * requester.h has a third such detail. */
 #pragma once
 
 #include <stdbool.h>

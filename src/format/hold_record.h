@@ -17,7 +17,8 @@
 #include "base/id128.h"
 #include "format/hold_unit.h"
 
-/* For printf, with the name of the service. The gate is a link to the record. */
+/* Formats for printf, which take the name of the service. The "gate" is a symbolic link to the record. The units of the
+ * service can start only while it leads to a file. */
 #define HOLD_RECORD_FILE HOLD_UNIT_PREFIX "%s.hold"
 #define HOLD_RECORD_PATH HOLD_UNIT_DIRECTORY "/" HOLD_RECORD_FILE
 #define HOLD_RECORD_GATE HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.gate"

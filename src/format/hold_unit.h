@@ -1,7 +1,8 @@
 /* hold_unit.h - the name of the unit that holds the lock of a service: "dlock-hold@nginx.service".
  *
- * Hosts give their services up to such a unit, and any user can report its name. If a node doubts the claim, it appends
- * a "?". The result is not the name of a hold unit any more. */
+ * A host may give its service up to another hold unit that waits for the lock. But each client reports the name of its
+ * own unit, so any user could claim to be one. If the client runs as the wrong user, its node "doubts" the name, and
+ * appends a "?". The result is not the name of a hold unit any more. */
 #pragma once
 
 #include <stdbool.h>

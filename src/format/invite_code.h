@@ -24,11 +24,13 @@ char *invite_code_format(const struct invite_code *code, char buffer[INVITE_CODE
 /* Spaces, dashes and upper or lower case don't matter, and O, I and L are read as 0 and 1. False: it was mistyped. */
 bool invite_code_parse(const char *text, struct invite_code *ret_code);
 
-/* K6: a member can invite its own successor. The secret of such a code has so many zeros, and then the first bytes of
- * that member's key, which must also sign the request. */
+/* A member can make a code for the node that replaces it, its "successor" (K6). The secret of such a code is not
+ * random: it has this many zero bytes, and then the first bytes of that member's key. So the request to join must also
+ * be signed with that key. */
 #define INVITE_ZEROS 5
 
-/* asked: the key of the node that the successor asks. */
+/* Makes such a code. "own" is the key of the replaced member, and "asked" is that of the node that the successor
+ * dials. */
 static inline struct invite_code invite_code_of_successor(const struct digest *asked, const struct digest *own)
 {
         struct invite_code code = { .secret = { 0 } };
@@ -38,7 +40,7 @@ static inline struct invite_code invite_code_of_successor(const struct digest *a
         return code;
 }
 
-/* The secret is that of such a code. own: the key that it must name; NULL: any. */
+/* True if the secret is for the successor of the member with the key "own". Pass NULL to accept any member. */
 static inline bool invite_code_replaces(const uint8_t secret[INVITE_SECRET_BYTES], const struct digest *own)
 {
         return memcmp(secret, (const uint8_t[INVITE_ZEROS]){ 0 }, INVITE_ZEROS) == 0 &&

@@ -1,4 +1,8 @@
-/* principal.c - builds, splits and compares principals, such as "uid:1000@web1.1a2b3c4d" (user, host and tag). */
+/* principal.c - builds, splits and compares principals, such as "uid:1000@web1.1a2b3c4d" (user, host and tag).
+ *
+ * The same uid can mean different people on two hosts, and a host can be renamed. So comparisons use the tag, the last
+ * eight characters, which identifies the host. The exception is a "relayed" client, which comes through ssh and
+ * "dlockctl relay". Its tag is a hash of the user's name. */
 #include "format/principal.h"
 
 #include <assert.h>
@@ -88,8 +92,8 @@ bool principal_is_remote(const char *principal)
         return principal_has_same_number(principal, PRINCIPAL_TCP);
 }
 
-/* A socket for both families has IPv4 addresses as ::ffff:a.b.c.d. */
-static const char *unmapped(const char *address)
+/* An IPv6 socket reports an IPv4 client as ::ffff:a.b.c.d. */
+static const char *strip_ipv6_prefix(const char *address)
 {
         return text_after(address, "::ffff:") ?: address;
 }
@@ -97,7 +101,7 @@ static const char *unmapped(const char *address)
 bool principal_is_from(const char *principal, const char *address)
 {
         return text_after(principal, PRINCIPAL_TCP "@") &&
-               strcmp(unmapped(principal_host(principal)), unmapped(address)) == 0;
+               strcmp(strip_ipv6_prefix(principal_host(principal)), strip_ipv6_prefix(address)) == 0;
 }
 
 /* Returns the tag with its point, such as ".1a2b3c4d", or NULL if the principal has none. */
@@ -126,7 +130,8 @@ size_t principal_untagged_size(const char *principal)
         return tag ? (size_t)(tag - principal) : principal_user_size(principal);
 }
 
-/* The first letter of a tag tells its kind. The tags of all other hosts are hexadecimal. */
+/* The tag of a guest, and that of a relayed client, is one of these letters and a number in base 36. All other tags are
+ * hexadecimal, so they cannot begin with these letters. */
 #define GUEST 'g'
 #define RELAY 's'
 
@@ -166,6 +171,7 @@ struct principal principal_account(const struct principal *principal)
 {
         struct principal account = *principal;
 
+        /* The shared account of a guest is named by its tag alone, and that of all remote clients is "tcp". */
         if (principal_is_guest(principal->text))
                 (void)principal_set(&account, host_tag(principal->text), DOT_AND_TAG_BYTES);
         else if (principal_is_remote(principal->text))
@@ -196,9 +202,11 @@ bool principal_reaches(const char *principal, const char *user)
 bool principal_is_same_user(const char *a, const char *b)
 {
         bool has_guest = principal_is_guest(a) || principal_is_guest(b);
+        /* A principal without a tag, such as "uid:1000", stands for that user on all hosts except guests. */
         bool is_anywhere = !has_guest && (!host_tag(a) || !host_tag(b));
 
-        /* Y5: behind a relay, the tag stands for the name of the user. */
+        /* A relayed client may reconnect through another member, where its user has another uid. So only the tags
+         * count, which stand for the user's name (Y5). */
         if (is_relayed(a) && is_relayed(b))
                 return strcmp(host_tag(a), host_tag(b)) == 0;
         /* If only one came through a relay, the tags cannot be compared. All that precedes them must be equal. */
@@ -218,6 +226,7 @@ bool principal_pattern_matches(const char *pattern, const char *principal)
 
         if (!strchr(pattern, '@'))
                 return principal_has_same_number(pattern, principal);
+        /* The pattern names a host. It must be the whole principal, or lack only the tag. */
         return strncmp(pattern, principal, size) == 0 &&
                (principal[size] == '\0' || strlen(principal + size) == DOT_AND_TAG_BYTES);
 }

@@ -36,7 +36,7 @@ const char *principal_host(const char *principal);
 size_t principal_user_size(const char *principal);
 size_t principal_untagged_size(const char *principal);
 
-/* A local user is a user of any node's host. The same holds for root. */
+/* "Local" means a Unix user on the host of any node, and not only of this one. Root, too, may be that of any host. */
 bool principal_is_local(const char *principal);
 bool principal_is_root(const char *principal);
 bool principal_is_remote(const char *principal);
@@ -45,7 +45,8 @@ bool principal_is_of_machine(const char *principal, uint32_t machine);
 bool principal_is_guest(const char *principal);
 bool principal_is_of_guest(const char *principal, uint64_t node);
 
-/* The first ignores the hosts. The second is false if the hosts differ, unless both came through relays. */
+/* principal_has_same_number compares only the part before the "@". principal_is_same_user also requires the same host,
+ * unless both clients came through relays, or one principal has no host. */
 bool principal_has_same_number(const char *a, const char *b);
 bool principal_is_same_user(const char *a, const char *b);
 /* An operator on a guest may act only for the users of that guest. Other operators reach all users. */

@@ -28,7 +28,7 @@ bool rule_is_reserved(const char *name)
         return strncmp(name, RULE_RESERVED, strlen(RULE_RESERVED)) == 0;
 }
 
-/* The name of a domain user contains "@", so the hosts begin after the last "@". */
+/* A user's name may itself contain "@", as in a Windows domain. So the hosts begin after the last "@". */
 bool rule_take_word(const char **who, struct rule_word *ret_word)
 {
         const char *text = *who;
@@ -44,7 +44,8 @@ bool rule_take_word(const char **who, struct rule_word *ret_word)
         return size > 0;
 }
 
-/* After a mismatch only the last "*" takes one more letter, so no pattern takes long. */
+/* Matches the text against a pattern in which "*" stands for any text. After a mismatch, it goes back to the last "*",
+ * and lets that cover one more letter. It never goes back to an earlier "*", so no pattern takes long. */
 static bool glob_matches(const char *pattern, const char *end, const char *text)
 {
         const char *after_star = NULL, *star_match_end = NULL;
