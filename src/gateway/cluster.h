@@ -1,7 +1,8 @@
-/* cluster.h - asks the cluster for everybody who asks this program.
+/* cluster.h - sends requests to the cluster for a gateway, which is a program that locks for its own clients.
  *
- * At most two connections to the nodes serve all clients. All functions return at once, and all handlers are called
- * from the event loop, never before the function that names them has returned. */
+ * A "call" is a request that waits for its answer. At most two connections to the nodes serve all clients. All
+ * functions return at once. A handler is called later from the event loop, never from the function that it was passed
+ * to. */
 #pragma once
 
 #include <stdbool.h>
@@ -26,10 +27,12 @@ struct cluster_call *cluster_forget(struct cluster_call *call);
 /* Ends the wait of a call for a lock. Its handler is still called, because the lock may have been granted meanwhile. */
 void cluster_end_wait(struct cluster_call *call);
 
-/* Undoes a request for a lock that nobody was told about, so that its client does not hold the lock. token: of the
- * grant, which is released. 0: this is called from the handler of the answer; if that is "unknown", the request is
- * cancelled. Both are tried until the cluster is certain. Each attempt that fails calls the handler with false. The
- * last call, with true, may come before this function returns. locks ends with NULL. */
+/* A client may leave before it learns that it has got a lock. This function makes sure that the lock does not stay
+ * held. If the request was granted, pass its token, and the locks are released. Otherwise pass 0, from within the
+ * handler of the answer. If that answer is "unknown", the request is cancelled.
+ *
+ * Both are repeated until the outcome is certain. Each attempt that fails calls the handler with false. The last call,
+ * with true, may come before this function returns. The array "locks" ends with NULL. */
 typedef void (*cluster_undo_handler)(bool is_undone, void *context);
 void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
                   cluster_undo_handler handler, void *context);
@@ -56,7 +59,7 @@ void *cluster_get_context(const struct cluster *cluster);
 struct dlock *cluster_get_reader(const struct cluster *cluster);
 /* Lets the handle of reads work, and calls observe, at the end of this round of the loop. */
 void cluster_wake(struct cluster *cluster);
-/* A call or an undo is still open. */
+/* True while a call or an undo is open. */
 bool cluster_is_asked(const struct cluster *cluster);
-/* Ends the loop when the cluster is not asked any more, or after five seconds. */
+/* Prepares the exit: ends the event loop when no call or undo is open any more, or after five seconds. */
 void cluster_settle(struct cluster *cluster);

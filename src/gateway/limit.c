@@ -25,14 +25,14 @@ bool gateway_may_log(const char *kind)
         static struct {
                 const char *kind;
                 uint64_t quiet_until_ms;
-        } told[KINDS_MAX];
+        } logged[KINDS_MAX];
         size_t i = 0;
 
-        while (i < KINDS_MAX - 1 && told[i].kind && told[i].kind != kind)
+        while (i < KINDS_MAX - 1 && logged[i].kind && logged[i].kind != kind)
                 i++;
-        if (clock_monotonic_ms() < told[i].quiet_until_ms)
+        if (clock_monotonic_ms() < logged[i].quiet_until_ms)
                 return false;
-        told[i].kind = kind;
-        told[i].quiet_until_ms = clock_monotonic_ms() + QUIET_MS;
+        logged[i].kind = kind;
+        logged[i].quiet_until_ms = clock_monotonic_ms() + QUIET_MS;
         return true;
 }

@@ -1,7 +1,10 @@
-/* undo.c - undoes requests for locks whose answers nobody was told.
+/* undo.c - frees a lock that a gateway has asked for, if its client will never learn of the grant.
  *
- * A grant is released. A request that ended "unknown" is cancelled, because it may still be granted (A5). Both are
- * tried until the cluster is certain. */
+ * That happens if the client has left, or if the request has ended as "unknown". A known grant is released by its
+ * token. An unknown request may still be granted, so it is cancelled (A5). A "doubt" is the data that identifies it.
+ *
+ * send_release_or_cancel sends one request, and on_answer chooses the next step. A timer repeats the request until its
+ * outcome is certain. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -100,6 +103,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         undo->give_up_at_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
+        /* Without a token and without a doubt, the request has surely failed, and there is nothing to undo. */
         if ((token != 0 || dlock_get_doubt(cluster_get_channel(cluster, client)->dlock, &undo->doubt)) &&
             loop_add_timer(cluster->loop, send_release_or_cancel, undo, &undo->timer) == 0)
                 send_release_or_cancel(undo, 0);
