@@ -1,4 +1,10 @@
-/* dial.c - decides when this node dials a member or the join address, and starts these connections. */
+/* dial.c - decides when this node dials another node, and starts these connections.
+ *
+ * The "hub" has all links of this node, and calls hub_dial at each tick. A member is dialled if it has no link, or if
+ * its link must be replaced. After each failure, the pause before the next attempt grows.
+ *
+ * The hub can also dial one "join address", whose node need not be a known member. A new node uses that to ask a
+ * cluster to admit it. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -7,7 +13,8 @@
 
 /* The first pause between two dials. It doubles up to PEER_REDIAL_MS_MAX. Jitter shortens it by up to half. */
 #define REDIAL_FIRST_MS 50
-/* After this time, the kernel of the other end has resumed a stuck link, or has ended it. */
+/* A link is "stuck" if TCP gets no answer for the bytes that it has sent. It then counts as suspect for this long. By
+ * that time, the kernel of the other end has resumed the link, or has ended it. */
 #define SUSPECT_MS 6000
 
 void hub_schedule_redial(struct peer_hub *hub, struct member *member)
@@ -68,6 +75,7 @@ static void dial_join(struct peer_hub *hub)
         const char *reason;
 
         hub->join = dial(hub, hub->join_address, "", &hub->join_error, &reason);
+        /* The host name is still being looked up. join_due stays set, so the next tick tries again. */
         if (!hub->join && !reason)
                 return;
         hub->join_due = false;
@@ -104,14 +112,18 @@ void peer_hub_set_urgent(struct peer_hub *hub, uint64_t node)
         hub->urgent_node = node;
 }
 
+/* A member is "urgent" if leases depend on the link to it (D4). That is so if both nodes vote. It is also so for the
+ * leader of a learner that has clients. Such a learner stores its leader in urgent_node. */
 bool hub_is_urgent(const struct peer_hub *hub, const struct member *member)
 {
         return member->need == PEER_NEED_VOTERS || member->node == hub->urgent_node;
 }
 
 /* After a network cut, TCP resumes each direction of a link separately, and this node sees only its own direction. So a
- * link that was stuck stays suspect for a while, even if bytes flow again (D4). A node that has an urgent member checks
- * all its links, because any voter may become the urgent one. */
+ * link that was stuck stays suspect for a while, even if bytes flow again (D4).
+ *
+ * Normally only the links between two voters are checked: all others have is_probed_seldom. A learner with an
+ * urgent_node checks all its links, because any voter may become its leader. */
 static void mark_stuck_links(struct peer_hub *hub)
 {
         struct peer_link *link;
@@ -124,11 +136,13 @@ static void mark_stuck_links(struct peer_hub *hub)
 
 static bool needs_new_link(struct peer_hub *hub, const struct member *member)
 {
+        /* A member is "exposed" if its links should be encrypted, but none is. A new link will use TLS. */
         if (member->links_up == 0 || (member->was_exposed && hub_is_exposed(hub, member)))
                 return true;
         if (!hub_is_urgent(hub, member))
                 return false;
-        /* D4: after a cut of 3.5 s, TCP would stay silent for two more seconds. A new link is up sooner. */
+        /* Replace a suspect link. TCP doubles its pauses during a network cut, so after a cut of 3.5 s the old link
+         * would stay silent for two more seconds. A new link is up sooner (D4). */
         const struct peer_link *link = hub_link_to(hub, member->node);
         return link && hub->now < link->suspect_until_ms;
 }
