@@ -14,9 +14,9 @@
 #include "base/os/clock.h"
 
 /* How often the thread checks whether the main thread is still at the same work. */
-#define LOOK_MS 10
+#define CHECK_MS 10
 /* After this many checks without new work, the thread sleeps until the main thread wakes it. */
-#define IDLE_LOOKS_MAX 100
+#define IDLE_CHECKS_MAX 100
 
 struct standby_thread {
         void (*step)(void *context);
@@ -30,9 +30,9 @@ struct standby_thread {
         atomic_bool wants_loop_back; /* the work has ended; set without the mutex, which the thread may hold */
 };
 
-static void wait_for_look(struct standby_thread *standby)
+static void wait_for_next_check(struct standby_thread *standby)
 {
-        uint64_t at_ms = clock_monotonic_ms() + LOOK_MS;
+        uint64_t at_ms = clock_monotonic_ms() + CHECK_MS;
         struct timespec at = { .tv_sec = (time_t)(at_ms / 1000), .tv_nsec = (long)(at_ms % 1000) * 1000000 };
 
         (void)pthread_cond_timedwait(&standby->wake, &standby->mutex, &at);
@@ -42,20 +42,20 @@ static void wait_for_look(struct standby_thread *standby)
 static void *run_thread(void *argument)
 {
         struct standby_thread *standby = argument;
-        unsigned idle_looks = 0;
+        unsigned idle_checks = 0;
         uint64_t previous_number = 0;
 
         (void)pthread_mutex_lock(&standby->mutex);
         while (!standby->must_end) {
                 while (standby->is_main_busy && standby->work_number == previous_number && !standby->wants_loop_back)
                         standby->step(standby->context);
-                idle_looks = standby->work_number == previous_number ? idle_looks + 1 : 0;
+                idle_checks = standby->work_number == previous_number ? idle_checks + 1 : 0;
                 previous_number = standby->work_number;
-                standby->is_asleep = idle_looks > IDLE_LOOKS_MAX;
+                standby->is_asleep = idle_checks > IDLE_CHECKS_MAX;
                 if (standby->is_asleep)
                         (void)pthread_cond_wait(&standby->wake, &standby->mutex);
                 else
-                        wait_for_look(standby);
+                        wait_for_next_check(standby);
         }
         (void)pthread_mutex_unlock(&standby->mutex);
         return NULL;
@@ -124,6 +124,8 @@ void standby_thread_during(struct standby_thread *standby, void (*work)(void *co
                 (void)pthread_cond_signal(&standby->wake);
         (void)pthread_mutex_unlock(&standby->mutex);
         work(context);
+        /* If the standby thread is running the loop, it holds the mutex. The flag makes it stop after its current step,
+         * and taking the mutex waits for that. */
         standby->wants_loop_back = true;
         (void)pthread_mutex_lock(&standby->mutex);
         standby->is_main_busy = false;

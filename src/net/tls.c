@@ -1,5 +1,10 @@
-/* tls.c - keys, signatures and TLS sessions, with GnuTLS. A session reads and writes the caller's buffers, and never a
- * socket. */
+/* tls.c - keys, signatures and TLS sessions, with GnuTLS.
+ *
+ * A session reads and writes the caller's buffers, and never a socket. tls_take splits the received bytes into TLS
+ * records, and keeps an incomplete one for the next call. For each whole record it calls GnuTLS, which fetches the
+ * record through on_read. Whatever GnuTLS wants to send, it passes to on_write.
+ *
+ * There is no certificate authority. Each node signs a certificate for its own key, only because TLS requires one. */
 #include "net/tls.h"
 
 #include <assert.h>
@@ -26,7 +31,7 @@
 enum { AT_TYPE, AT_MAJOR, AT_MINOR, AT_SIZE_HIGH, AT_SIZE_LOW, AT_BODY };
 #define RECORD_START_BYTES (RECORD_HEADER_BYTES + 1)
 /* RFC 8446, section 5.5 allows 2^24.5 records for a key. Links stay up for weeks, so they change their keys. */
-#define KEY_RECORDS 65536
+#define RECORDS_PER_KEY 65536
 /* A node's handshake has about 600 bytes. The limit keeps strangers from wasting time: GnuTLS needs 40 ms for some
  * certificates of 15 KB, and 1.5 ms for 16 KB in the smallest records. */
 #define HANDSHAKE_BYTES_MAX 2048
@@ -191,7 +196,8 @@ int tls_key_load(const char *path, struct tls_key **ret_key)
         if (gnutls_x509_privkey_init(&secret) < 0)
                 return -ENOMEM;
         datum = datum_of(text, (size_t)size);
-        /* GnuTLS tries several formats, and returns only the last error. */
+        /* GnuTLS tries several formats, and returns only the last error. So only errno tells a lack of memory from a
+         * damaged file. */
         errno = 0;
         r = gnutls_x509_privkey_import2(secret, &datum, GNUTLS_X509_FMT_PEM, NULL, 0);
         gnutls_memset(text, 0, sizeof(text));
@@ -244,7 +250,10 @@ const struct digest *tls_key_digest(const struct tls_key *key)
 
 /* --- vouchers --- */
 
-/* No other signed data has this prefix: a handshake begins with spaces, and a certificate with 0x30. */
+/* A voucher is a signed statement that a key belongs to a node of a cluster. This function writes the bytes to sign.
+ *
+ * The signer also uses its key for handshakes and for its certificate, and none of those signatures may pass for a
+ * voucher. The prefix ensures that: the signed data of a handshake begins with spaces, and a certificate with 0x30. */
 static void write_statement(struct bytes *statement, struct id128 cluster, uint64_t node, const struct digest *key)
 {
         static const char purpose[] = "dlock: this key belongs to this node of this cluster";
@@ -404,7 +413,7 @@ static void continue_handshake(struct tls *tls)
 
 static void decrypt(struct tls *tls, struct bytes *plain)
 {
-        /* The text is smaller than its record. */
+        /* The plain text is smaller than its record, so this much room is enough. */
         size_t size = tls->received_size;
         ssize_t count = gnutls_record_recv(tls->session, bytes_reserve(plain, size), size);
 
@@ -418,7 +427,7 @@ static void decrypt(struct tls *tls, struct bytes *plain)
 
 /* Checks the start of a record (RFC 8446, sections 4 and 5). The first record must be a hello or an alert. Given
  * anything else, GnuTLS would wait for the end of the message before it fails. */
-static bool is_record(const struct tls *tls, const uint8_t start[RECORD_START_BYTES])
+static bool is_allowed_record(const struct tls *tls, const uint8_t start[RECORD_START_BYTES])
 {
         enum { ALERT = 21, HANDSHAKE = 22, DATA = 23, MAJOR = 3, MINOR = 3, CLIENT_HELLO = 1, SERVER_HELLO = 2 };
         bool is_hello =
@@ -438,7 +447,7 @@ static size_t check_first_record(struct tls *tls, const uint8_t *data, size_t si
         if (size < RECORD_START_BYTES)
                 return 0;
         record_size = RECORD_HEADER_BYTES + (size_t)(data[AT_SIZE_HIGH] << 8 | data[AT_SIZE_LOW]);
-        if (!is_record(tls, data) || record_size > size_max)
+        if (!is_allowed_record(tls, data) || record_size > size_max)
                 fail_session(tls, GNUTLS_E_UNEXPECTED_PACKET);
         return tls->failed || record_size > size ? 0 : record_size;
 }
@@ -488,7 +497,7 @@ int tls_take(struct tls *tls, const void *data, size_t size, struct bytes *plain
 
 static void send_record(struct tls *tls, const uint8_t *data, size_t size)
 {
-        if (tls->records == KEY_RECORDS) {
+        if (tls->records == RECORDS_PER_KEY) {
                 tls->failed = gnutls_session_key_update(tls->session, 0) < 0;
                 tls->records = 0;
         }
