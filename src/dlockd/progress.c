@@ -38,7 +38,7 @@ static bool has_stalled(const struct daemon *daemon, const struct stall *stall)
 
 /* Updates how long "number" has been stuck. step_ms is the time since the last call. The count starts again from zero
  * if the number has changed, or if should_rise is false because there is no work to do. */
-static void time_stall(struct stall *stall, uint64_t number, bool should_rise, uint64_t step_ms)
+static void update_stall(struct stall *stall, uint64_t number, bool should_rise, uint64_t step_ms)
 {
         stall->lasted_ms = should_rise && number == stall->seen ? stall->lasted_ms + step_ms : 0;
         stall->seen = number;
@@ -107,7 +107,7 @@ bool progress_can_commit(const struct daemon *daemon)
 
 /* Logs each change of the set of hung disks. A host whose disk hangs may be unable to write its journal. So each node
  * logs the disks of all voters, and not only its own. */
-static void log_disks(struct daemon *daemon)
+static void report_hung_disks(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
@@ -135,7 +135,7 @@ static void log_disks(struct daemon *daemon)
 }
 
 /* Measures how long the current write has lasted, and makes an idle voter test its disk. */
-static void time_disk(struct daemon *daemon, uint64_t step_ms)
+static void check_disk(struct daemon *daemon, uint64_t step_ms)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         struct node_progress *progress = &daemon->progress;
@@ -150,19 +150,19 @@ static void time_disk(struct daemon *daemon, uint64_t step_ms)
                 progress->probe_at = daemon->now + PROBE_MS;
         if (daemon->now >= progress->probe_at)
                 store_probe(daemon->store);
-        time_stall(&progress->disk, last_write, is_writing, step_ms);
+        update_stall(&progress->disk, last_write, is_writing, step_ms);
 }
 
 /* Warns if this node knows of newer entries, but applies none. Time without a leader does not count, because members.c
  * has its own warning for that. */
-static void time_log(struct daemon *daemon, uint64_t step_ms)
+static void check_log(struct daemon *daemon, uint64_t step_ms)
 {
         struct stall *log = &daemon->progress.log;
         uint64_t applied = replica_applied(daemon->replica);
         bool had_stalled = has_stalled(daemon, log);
 
-        time_stall(log, applied, applied < replica_newest_index(daemon->replica),
-                   raft_has_quorum(replica_raft(daemon->replica)) ? step_ms : 0);
+        update_stall(log, applied, applied < replica_newest_index(daemon->replica),
+                     raft_has_quorum(replica_raft(daemon->replica)) ? step_ms : 0);
         if (has_stalled(daemon, log) && !had_stalled)
                 diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
                                "there is a leader, but no change has been completed here for %" PRIu64
@@ -178,7 +178,7 @@ void progress_tick(struct daemon *daemon)
         uint64_t step_ms = MIN(daemon->now - daemon->progress.ticked_at, (uint64_t)STEP_MS);
 
         daemon->progress.ticked_at = daemon->now;
-        time_disk(daemon, step_ms);
-        time_log(daemon, step_ms);
-        log_disks(daemon);
+        check_disk(daemon, step_ms);
+        check_log(daemon, step_ms);
+        report_hung_disks(daemon);
 }

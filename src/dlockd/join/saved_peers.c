@@ -15,10 +15,8 @@
 #include "base/os/file.h"
 #include "base/path.h"
 
-/* LOOK_MS is the time between two checks of whether the file is up to date. AGAIN_MS is the pause after a failed
- * write. */
-#define LOOK_MS 100
-#define AGAIN_MS 5000
+#define CHECK_INTERVAL_MS 100
+#define RETRY_WRITE_MS 5000
 
 #define HEAD                                                                                           \
         "# dlock-leader keeps the addresses of other members here. If it loses its state directory,\n" \
@@ -135,7 +133,7 @@ void saved_peers_tick(struct saved_peers *saved, const struct config *config, st
 
         if (now < saved->next && !is_urgent)
                 return;
-        saved->next = now + LOOK_MS;
+        saved->next = now + CHECK_INTERVAL_MS;
         if (!saved->is_writing) {
                 start_writer(saved, config, replica);
                 return;
@@ -145,7 +143,7 @@ void saved_peers_tick(struct saved_peers *saved, const struct config *config, st
         saved->is_writing = pthread_tryjoin_np(saved->writer, NULL) != 0;
         if (saved->is_writing || saved->error == 0)
                 return;
-        saved->next = now + AGAIN_MS;
+        saved->next = now + RETRY_WRITE_MS;
         if (saved->is_needed && !saved->has_warned)
                 diag_warning(
                         "cannot write to %s: %s; so that a lost disk makes no second cluster, name other members "

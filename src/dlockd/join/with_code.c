@@ -1,6 +1,13 @@
 /* with_code.c - runs the exchange of with_code.h, in an event loop of its own.
  *
- * joining.c times the connections, and the hub (peer/hub.h) makes them. Both report to the callbacks in this file. */
+ * The "hub" (peer/hub.h) makes the connections, and joining.c decides when to try again. A timer drives both, and they
+ * call back into this file. One attempt has these steps:
+ *
+ * 1. choose_first_member sets the address to dial, unless a redirect has named the leader.
+ * 2. on_join_up sends the request, when the dialled node has answered.
+ * 3. on_join_message gets the reply: a redirect to the leader, an offer, the admission or a refusal.
+ *
+ * If a step fails, on_failed decides whether to give up. end_exchange ends the loop. */
 #include "dlockd/join/with_code.h"
 
 #include <err.h>
@@ -54,7 +61,7 @@ static void end_exchange(struct exchange *exchange, enum with_code_outcome outco
 /* Chooses the node to dial after a failure, and at the start. That is always the member at options->address, because
  * the leader may have changed meanwhile. The "pin" comes from the code: it is the first bytes of the hash of that
  * member's public key. */
-static bool choose_code_node(void *context)
+static bool choose_first_member(void *context)
 {
         struct exchange *exchange = context;
 
@@ -188,6 +195,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         memcpy(request->secret, options->code.secret, sizeof(request->secret));
         if (!options->only_asks)
                 neighbour_followers(options->join, welcome->cluster, request->followers);
+        /* Older nodes do not know the following fields. */
         if (welcome->level >= LEVEL_ENTRANCE) {
                 request->host = hash_host(local_host);
                 request->machine = host_machine();
@@ -346,7 +354,7 @@ enum with_code_outcome with_code_join(const struct with_code *options, struct wi
         int r;
 
         ret_answer->incarnation = options->incarnation ? *options->incarnation : incarnation_of(options->key);
-        exchange.joining = (struct joining){ .context = &exchange, .choose = choose_code_node, .failed = on_failed };
+        exchange.joining = (struct joining){ .context = &exchange, .choose = choose_first_member, .failed = on_failed };
         r = start_exchange(&exchange);
         if (r >= 0) {
                 on_timer(&exchange, 0);

@@ -26,7 +26,7 @@
 #define TICK_MS 20
 /* After a recovery is undone, all nodes may start at the same moment, so the recovered node may not answer yet.
  * ask_if_undone() therefore keeps dialling it for this long. */
-#define LOOK_MS 2000
+#define KEEP_DIALLING_MS 2000
 #define CALL_AGAIN_MS 500
 
 /* Writes the message that says why this node does not run. Keep it short, because clients get it too, in a refusal
@@ -63,9 +63,9 @@ struct look {
         uint64_t give_up_at_ms;
 };
 
-/* Runs every TICK_MS, and drives look->call, the connection to the recovered node. If the node has answered with its
- * cluster id, the loop ends. If the connection has failed, this function dials again, at most once in CALL_AGAIN_MS. A
- * failure after give_up_at_ms ends the loop too. */
+/* Runs every TICK_MS, and drives the connection to the recovered node. If the node has answered with its cluster id,
+ * the loop ends. If the connection has failed, this function dials again, at most once in CALL_AGAIN_MS. A failure
+ * after give_up_at_ms ends the loop too. */
 static void on_timer(void *context, _unused_ uint32_t events)
 {
         struct look *look = context;
@@ -84,7 +84,7 @@ static bool ask_if_undone(const struct daemon *daemon, const struct successor *s
 {
         struct look look = { .caller = { .key = daemon->key, .name = daemon->config.name },
                              .address = successor->address,
-                             .give_up_at_ms = clock_monotonic_ms() + LOOK_MS };
+                             .give_up_at_ms = clock_monotonic_ms() + KEEP_DIALLING_MS };
 
         if (loop_new(&look.caller.loop) >= 0 && loop_add_timer(look.caller.loop, on_timer, &look, &look.timer) >= 0) {
                 on_timer(&look, 0);
@@ -126,6 +126,8 @@ int ended_wait_for_undo(struct daemon *daemon)
         if (is_read && store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster))
                 return 0;
         r = daemon_take_key(daemon);
+        /* Wait until the file is gone or the recovery is undone. If the file is damaged, there is nobody to ask, and
+         * only its removal helps. failure_try_again reports the reason, and makes the pause between two attempts. */
         while (r >= 0 && may_exist(path) && !(is_read && ask_if_undone(daemon, &successor))) {
                 enum failure_next next =
                         failure_try_again(MESSAGE_REPLACED, is_read ? explain(&successor, text) : UNREADABLE);

@@ -26,7 +26,7 @@
 /* After a node has got the proof that it was replaced, it waits this long before it stops. A leader does not wait.
  * rival_end_if_replaced gives the reason. */
 #define HEAR_MEMBERS_MS 3000
-/* A twin that has not given way ends this long before its first grant. */
+/* If both twins still run this long before this one's first grant, this one ends. See end_if_twin_wins. */
 #define LAST_MOMENT_MS 500
 
 static struct caller caller_of(const struct daemon *daemon)
@@ -147,8 +147,9 @@ static void record_whether_twin(struct daemon *daemon, size_t voter)
         rival->twins[voter] = is_twin && waits_to_grant(daemon, 0) ? call->cluster : (struct id128){};
 }
 
-/* The twin with the lower cluster id ends at once (B7). But it stays if it has begun to grant before the two met. So if
- * it still answers just before the first grant of the higher twin, the higher twin ends. */
+/* Only one of two twins may grant locks (B7). Normally the one with the lower cluster id ends at once, so the higher
+ * one just waits. But the lower one stays if it has begun to grant before the two met. So if it still answers just
+ * before the higher one's first grant, the higher one ends instead. */
 static void end_if_twin_wins(struct daemon *daemon, size_t voter)
 {
         const struct rival *rival = &daemon->rival;
@@ -177,7 +178,8 @@ static void call_former_voter(struct daemon *daemon, size_t voter)
         bool has_ended = call_tick(call, daemon->now);
         bool is_due = !call->is_open && daemon->now >= call->started_at + CALL_AGAIN_MS;
 
-        /* A node that others have joined never gives way. */
+        /* Once other nodes have joined this cluster, it no longer ends in favour of a twin. Otherwise check the result
+         * of the call. A call with is_of_member is the second kind below, which gets no answer to check. */
         if (replica_members(daemon->replica)->count > 1)
                 daemon->rival.twins[voter] = (struct id128){};
         else if (has_ended && !call->is_of_member)
