@@ -131,6 +131,8 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
                 known = address;
                 cluster = id;
         }
+        /* No address has a file. Fall back on the single file of older versions, unless root has moved this host to
+         * another cluster, which a generation shows. */
         if (!known)
                 return id128_is_null(generation) ? recall_unplaced(ret_id, problem) : -ENOENT;
         *ret_id = cluster;
@@ -163,8 +165,9 @@ static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 
 /* --- the handle --- */
 
-/* Reads the user's files, and sets dlock->cluster to the cluster that the handle must expect. If the files name
- * different clusters for the handle's addresses, it sets dlock->mixes_clusters instead. */
+/* Reads the user's files, and sets dlock->cluster to the cluster that the handle must expect. cluster_kept says that a
+ * file names this cluster. If the files name different clusters for the handle's addresses, it sets mixes_clusters
+ * instead. */
 static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         int r;

@@ -255,6 +255,7 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
 /* Checks and copies the fields that choose the rows of an answer. */
 static int set_row_selection(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
+        /* A list can ask for only the locks that have waiters. That flag is a bit in the caller's limit. */
         bool only_waited = asked->operation == DLOCK_OP_LIST && (asked->limit & DLOCK_LIST_WAITED);
         uint32_t limit = only_waited ? asked->limit - DLOCK_LIST_WAITED : asked->limit;
 
