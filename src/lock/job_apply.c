@@ -1,11 +1,18 @@
 /* job_apply.c - applies the entries that change periods and jobs: runs begin and end, and schedules change (L3 to L15).
  *
- * A DUE without a token begins no run. It can "declare" the job, which sets the job's schedule. It can also pause or
- * resume the job, or change its list of hosts. job.h explains the words "reset", "repeat" and "taken back".
+ * A client that holds a job's lock begins a run with a BEGIN entry, or with a DUE entry if the run is for a due time.
+ * The release ends the run. A DUE without the token of a hold begins no run. It "declares" the job, which sets its
+ * schedule, or "amends" it, which pauses or resumes it, or changes its list of hosts.
  *
- * The table stores each job as bytes. So every change decodes the job with lock_job_read, changes the copy, and stores
- * it again with lock_job_write. When a run begins, job->undo saves the earlier state, so that the run can be taken
- * back. */
+ * A run begins a "period", in which the job must not run again. A failed run may get a "retry". A person can also
+ * "reset" the period, which allows one extra run, a "repeat". A job with a schedule or --every is "watched": if no run
+ * succeeds in time, the job is "late", and the alarm tells people.
+ *
+ * The table stores each job as bytes, attached to the record of its period. So every change decodes the job with
+ * lock_job_read, changes the copy, and stores it again with lock_job_write. job->runs[0] is the newest run.
+ *
+ * If a release says that the command never started, its run is "taken back". For that, job->undo saves the earlier
+ * state whenever a run begins. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -245,7 +252,8 @@ static struct period_record *begin_due(struct lock_table *table, const struct lo
                 job->undo.client = period->client;
                 job->undo.token = period->token;
         }
-        /* A repeat continues the period that was reset. If none was, as for most retries, the length is KEEP_PERIOD. */
+        /* A repeat continues the period that was reset, with its old length. If there was no reset, as for most
+         * retries, both times are 0, which gives KEEP_PERIOD. */
         resume_period(table, period, &job->state,
                       is_first ? KEEP_PERIOD : job->state.reset_end_ms - job->state.reset_age_ms);
         add_run(table, job, hold, is_for_other_user);
@@ -268,7 +276,7 @@ static struct period_record *begin_due(struct lock_table *table, const struct lo
 
 /* Clears the record of a removed job that is declared again. The job may have been removed on one host only, so the
  * list of the other hosts stays. If there are such hosts, a paused job also stays paused. */
-static void begin_afresh(struct lock_job *job)
+static void clear_removed_job(struct lock_job *job)
 {
         struct lock_job fresh = { .state.unwatched_ms = job->state.unwatched_ms, .hosts = job->hosts };
 
@@ -294,7 +302,7 @@ static struct period_record *declare_job(struct lock_table *table, const struct 
                 return NULL;
         /* A removed job keeps its runs only if a REVIVE brings it back with the same schedule. */
         if (was_removed && (is_add || !lock_job_has_schedule_of(job, &change->fields)))
-                begin_afresh(job);
+                clear_removed_job(job);
         else if (!is_add && !was_removed && lock_job_is_scheduled(&job->state))
                 return NULL;
         /* Root can add a job for another user, who then owns it. */

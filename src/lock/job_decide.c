@@ -1,10 +1,12 @@
 /* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry (L3 to L7, L13).
  *
- * Nothing here changes the table. A run begins in one of two ways:
+ * After a run, a job must not run again for some time, called its period. There are two exceptions: a "retry" follows a
+ * failed run, and a "repeat" follows "dlockctl reset-period". job.runs[0] is the last run.
  *
- * - With BEGIN, if the client's command line has no schedule. The leader accepts it when the period is over, or as a
- *   retry after a failure.
- * - With DUE, if it has a schedule. The client sends the due time that it has computed, and the leader accepts one run
+ * Nothing here changes the table. A client that holds the lock asks to begin a run with one of two requests:
+ *
+ * - BEGIN, if its command line has no schedule. The leader accepts it when the period is over, or as a retry.
+ * - DUE, if it has a schedule. The client sends the due time that it has computed, and the leader accepts one run
  *   for each due time, plus retries and repeats. */
 #include <string.h>
 
@@ -27,6 +29,7 @@ bool lock_job_is_repeated(const struct lock_table *table, const struct period_re
         if (begin->run & RUN_ONCE_FOR)
                 return (job->state.kind & RUN_ONCE_FOR) && lock_table_age_ms(table, cluster_ms) < period->end_ms &&
                        has_same_note(job->state.holder, lock_record_holder(lock));
+        /* Asking is "in vain" while the stored period lasts, unless the request has a shorter period that is over. */
         return lock_record_is_in_vain(table, period, run_period_ms(begin->run, begin->period_ms), cluster_ms);
 }
 
@@ -43,6 +46,7 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
         struct lock_job job;
 
         (void)lock_job_read(period, &job);
+        /* A paused job must not run. The pause no longer counts once the job was removed on all its hosts. */
         if (job.pause_id != 0 && !lock_job_is_gone(&job))
                 return false;
         if (!lock_job_is_repeated(table, period, &job, lock, begin, cluster_ms))
