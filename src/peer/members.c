@@ -1,14 +1,15 @@
-/* members.c - keeps the hub's list of members, and closes the links of removed ones.
+/* members.c - keeps the list of members in the hub, which is the object that owns all links of this node.
  *
- * The node renews the list with peer_hub_members_begin, one peer_hub_member for each member, and peer_hub_members_end.
- * A member that was listed before, and is not listed now, was removed. */
+ * The node regularly renews the list with peer_hub_members_begin, one peer_hub_member for each member, and
+ * peer_hub_members_end. A member that was listed before (was_listed), and is not listed now, was removed from the
+ * cluster. Its links are then closed. */
 #include <stdio.h>
 #include <string.h>
 
 #include "peer/internal.h"
 
 /* The links of a removed node stay up for this time, because it may wait for an answer, such as to its removal. */
-#define GONE_MS 700
+#define REMOVED_LINGER_MS 700
 
 /* The search begins at the last match: callers ask for the same member again, or for the next one. */
 struct member *hub_find_member(struct peer_hub *hub, uint64_t node)
@@ -62,6 +63,8 @@ void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, cons
         }
 }
 
+/* "need" says why this node wants a link to the member. "hint" is an address at which another member has found it. A
+ * new hint is dialled next, without the usual pause. */
 void peer_hub_advise(struct peer_hub *hub, uint64_t node, enum peer_need need, const char *hint)
 {
         struct member *member = hub_find_member(hub, node);
@@ -98,7 +101,8 @@ void peer_hub_set_host(struct peer_hub *hub, uint64_t node, const char *host)
                 (void)snprintf(member->host, sizeof(member->host), "%s", host);
 }
 
-/* If "reason" is NULL, the handler judges each link again, and only the links that it rejects are refused. */
+/* Refuses the links of a node for this reason. If "reason" is NULL, the callback handler.judge checks again whether
+ * each link comes from a member, and only the links that fail are refused. */
 static void refuse_links(struct peer_hub *hub, uint64_t node, const char *reason)
 {
         struct peer_link *link, *next;
@@ -115,6 +119,8 @@ static void refuse_links(struct peer_hub *hub, uint64_t node, const char *reason
         }
 }
 
+/* Sets a time for closing each link that is "exposed", which means that it should be encrypted but is not
+ * (tls_policy.c), and each link that is not needed (spare.c). */
 static void review_links(struct peer_hub *hub)
 {
         struct peer_link *link;
@@ -139,7 +145,7 @@ void peer_hub_members_end(struct peer_hub *hub)
 
                 if (is_removed && member->removed_ms == 0)
                         member->removed_ms = hub->now;
-                if (is_removed && hub->now - member->removed_ms >= GONE_MS)
+                if (is_removed && hub->now - member->removed_ms >= REMOVED_LINGER_MS)
                         refuse_links(hub, member->node, PEER_REASON_GONE);
                 else if (!member->was_listed) /* it has linked before this node knew it as a member */
                         refuse_links(hub, member->node, NULL);

@@ -42,6 +42,7 @@ void hub_review_link(struct peer_link *link, const struct member *member)
                 link->spare_until_ms = 0;
         else if (link->spare_until_ms == 0)
                 link->spare_until_ms = link->hub->now + lifetime_ms;
+        /* The kernel probes idle connections to notice a dead host. Only links between two voters are probed often. */
         if (link->is_probed_seldom != is_probed_seldom)
                 stream_probe_seldom(link->stream.fd, is_probed_seldom);
         link->is_probed_seldom = is_probed_seldom;

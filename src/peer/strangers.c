@@ -1,6 +1,8 @@
-/* strangers.c - limits the connections that have not yet proved to be members.
+/* strangers.c - limits the "strangers": accepted connections that have not yet proved to be members.
  *
- * Anyone who reaches the port can flood it with connections and TLS handshakes. A member must still get in. */
+ * Anyone who reaches the port can flood it with connections and TLS handshakes, but a member must still get in. So
+ * there is a fixed number of places for strangers, and a new one can push out a slow one. Each iteration of the event
+ * loop also accepts only a few connections and TLS handshakes. hub_begin_iteration renews these two budgets. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdarg.h>
@@ -217,6 +219,7 @@ static void on_accept(void *context, _unused_ uint32_t events)
                 hub->accepts_left--;
         }
         listen_for(hub, 0);
+        /* The budget is used up, and more connections may wait. Ask the node to begin its next iteration soon. */
         hub->handler.crowded(hub->handler.context);
 }
 

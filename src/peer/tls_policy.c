@@ -48,8 +48,8 @@ static bool must_encrypt(const struct peer_link *link, bool is_local)
         return knows_both_keys && (!is_local || link->hub->encrypts_all);
 }
 
-/* Returns true if TLS was requested for this attempt, and clears the request. If the attempt fails, the next one is
- * plain again. */
+/* If the other end has refused a plain link, hub_redial_with_tls has requested TLS for the next attempt. This returns
+ * true in that case, and clears the request. So if that attempt fails, the one after it is plain again. */
 static bool take_tls_request(struct peer_link *link)
 {
         struct member *member = hub_member_of(link);
@@ -92,6 +92,8 @@ static void warn_and_close(struct peer_link *link, const char *reason)
         hub_close_link(link, reason);
 }
 
+/* Sends the hello once the TLS handshake has proved the expected key. For another key, it closes the link and returns
+ * false. */
 bool hub_greet_if_key_fits(struct peer_link *link)
 {
         struct peer_pin pin = expected_key(link);
@@ -141,6 +143,8 @@ bool hub_lacks_proof(const struct peer_link *link)
         return link->dialled && !link->stream.tls && must_encrypt(link, link->proof.is_local);
 }
 
+/* The other end has refused the link for this reason. If it only demands encryption, this closes the link, arranges a
+ * new attempt with TLS, and returns true. hub->join is the link on which this node asks to join a cluster. */
 bool hub_redial_with_tls(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
