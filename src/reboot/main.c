@@ -15,7 +15,7 @@
 
 #define SETTINGS_FILE "/etc/dlock/reboot.ini"
 /* The time between two checks of wrong settings. */
-#define REPAIR_S 10
+#define RETRY_S 10
 
 static const char help[] =
         "Usage: dlock-reboot now\n"
@@ -64,14 +64,14 @@ static int ask_for_reboot(const struct settings *settings)
         return EXIT_SUCCESS;
 }
 
-/* systemd would start this program again and again, and log it each time. So it says once what is wrong, and waits
- * until it is repaired. */
+/* If this program exited because of wrong settings, systemd would start it again and again, and log that each time. So
+ * it says once what is wrong, and waits until somebody repairs it. */
 static void serve_reboots(void)
 {
-        char error[SETTINGS_ERROR_BYTES], said[SETTINGS_ERROR_BYTES] = "";
+        char error[SETTINGS_ERROR_BYTES], logged[SETTINGS_ERROR_BYTES] = "";
         struct settings settings;
 
-        /* A host may have this package alone. */
+        /* The directory is missing if this is the only dlock package on the host. */
         (void)mkdir(trouble_directory(), 0755);
         trouble_open("root");
         while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
@@ -79,10 +79,10 @@ static void serve_reboots(void)
 
                 turns_report(0, phrase("reboots are stopped: %s", error), NULL);
                 (void)sd_notifyf(0, "STATUS=%s", error);
-                if (strcmp(said, error) != 0)
+                if (strcmp(logged, error) != 0)
                         (void)print_failure(error);
-                (void)strcpy(said, error);
-                (void)sleep(REPAIR_S);
+                (void)strcpy(logged, error);
+                (void)sleep(RETRY_S);
         }
 }
 

@@ -1,3 +1,5 @@
+/* nodes.c - finds out which members of the cluster run on this host. Before a reboot, it checks that the other members
+ * keep a majority. After a reboot, it checks that those of this host have caught up. */
 #include "nodes.h"
 
 #include <glob.h>
@@ -15,7 +17,8 @@
 /* A node that has just started gets this time to catch up. */
 #define CATCH_UP_MS 60000
 
-/* Returns why there is no handle, or NULL. */
+/* Replaces *dlock by a handle for these servers, or for those of client.ini if "servers" is NULL. Returns the text of
+ * an error, or NULL. */
 static const char *open_handle(struct dlock **dlock, const char *servers)
 {
         char error[256];
@@ -26,7 +29,8 @@ static const char *open_handle(struct dlock **dlock, const char *servers)
 
 /* --- which nodes are of this host --- */
 
-/* The kernel sends to an address of its own host from that address, or from 127.0.0.1. Nothing is sent here. */
+/* Connecting a UDP socket sends nothing, but makes the kernel choose a source address. If the destination is on this
+ * host, the source is that same address, or 127.0.0.1. */
 static bool is_own_address(const struct addrinfo *address)
 {
         _cleanup_close_ int fd = socket(address->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -49,7 +53,7 @@ enum place {
         UNKNOWN /* the name in its address cannot be resolved */
 };
 
-static enum place find_node(const struct member *member)
+static enum place locate_node(const struct member *member)
 {
         struct addrinfo *found = NULL, hints = { .ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICSERV };
         struct address address;
@@ -57,7 +61,8 @@ static enum place find_node(const struct member *member)
 
         if (strcmp(member->link.kind, "this-host") == 0)
                 return HERE;
-        /* 127.0.0.1 is the host of the node that answers. */
+        /* A loopback address means the host of the node that has answered. If that were this host, the test above would
+         * have found it. */
         if (!address_parse(member->address, 0, &address) || address_is_local(&address))
                 return ELSEWHERE;
         if (getaddrinfo(address.host, "9", &hints, &found) != 0)
@@ -68,7 +73,8 @@ static enum place find_node(const struct member *member)
         return is_own ? HERE : ELSEWHERE;
 }
 
-/* These links tell of hung disks, but their "this-host" means the host that answers. */
+/* The handle is connected to a node on another host. That node's list of links is still useful, because it says which
+ * disks hang. But the kind "this-host" would mean the wrong host, so the kinds are erased. */
 static void add_links_of_other_host(struct members *members, struct dlock *dlock)
 {
         members_ask_links(members, dlock);
@@ -77,9 +83,10 @@ static void add_links_of_other_host(struct members *members, struct dlock *dlock
         members->has_links = false;
 }
 
-/* Asks a node of this host. If none serves clients, such as a witness, asks the servers of client.ini, and the members
- * have no links. NULL: there is no answer, and *ret_problem says why. */
-static struct members *read_nodes(const char **ret_problem)
+/* Reads the members and their links from a node of this host. If none can be reached, as on a host that has only a
+ * witness, it asks the servers of client.ini, and members->has_links is false. Returns NULL if nobody answers, and
+ * *ret_problem then says why. */
+static struct members *read_members(const char **ret_problem)
 {
         _cleanup_dlock_ struct dlock *dlock = NULL;
         _cleanup_answer_ struct dlock_answer *links = NULL;
@@ -114,8 +121,9 @@ static struct members *read_nodes(const char **ret_problem)
 
 /* --- after a reboot --- */
 
-/* Without a listener there is no node. */
-static const char *check_node(const char *socket, const char *lock)
+/* A node answers a consistent read only when it has caught up. DLOCK_UNREACHABLE means that no node listens on this
+ * socket, so there is none to wait for. */
+static const char *check_caught_up(const char *socket, const char *lock)
 {
         _cleanup_dlock_ struct dlock *dlock = NULL;
         const char *problem = open_handle(&dlock, socket);
@@ -129,15 +137,15 @@ static const char *check_node(const char *socket, const char *lock)
         return phrase("the dlock node at %.64s has not caught up", socket);
 }
 
-static const char *check_links(void)
+static const char *check_own_voters_linked(void)
 {
         const char *problem;
-        _cleanup_members_ struct members *members = read_nodes(&problem);
+        _cleanup_members_ struct members *members = read_members(&problem);
 
         for (size_t i = 0; members && i < members->count; i++) {
                 const struct member *member = &members->all[i];
 
-                if (member->voter && !member->linked && find_node(member) == HERE)
+                if (member->voter && !member->linked && locate_node(member) == HERE)
                         return phrase("the dlock node %.64s of this host is not connected to the others", member->name);
         }
         return problem;
@@ -150,10 +158,10 @@ const char *reboot_find_lag(const char *lock)
 
         if (glob(SOCKETS, 0, NULL, &sockets) == 0) {
                 for (size_t i = 0; !problem && i < sockets.gl_pathc; i++)
-                        problem = check_node(sockets.gl_pathv[i], lock);
+                        problem = check_caught_up(sockets.gl_pathv[i], lock);
                 globfree(&sockets);
         }
-        return problem ? problem : check_links();
+        return problem ? problem : check_own_voters_linked();
 }
 
 /* --- before a reboot --- */
@@ -167,17 +175,17 @@ static bool is_majority(unsigned left, unsigned voters)
 const char *reboot_find_danger(unsigned others)
 {
         const char *problem;
-        _cleanup_members_ struct members *members = read_nodes(&problem);
+        _cleanup_members_ struct members *members = read_members(&problem);
         unsigned voters = 0, here = 0, left = 0;
 
         for (size_t i = 0; members && i < members->count; i++) {
                 const struct member *member = &members->all[i];
-                enum place place = find_node(member);
+                enum place place = locate_node(member);
 
                 voters += member->voter != 0;
                 here += member->voter && place == HERE;
                 left += member_is_working(member) && place != HERE;
-                /* If no node of this host serves clients, this one may be its witness. */
+                /* The list came from another host, so only the address could tell whether this voter runs here. */
                 if (member->voter && place == UNKNOWN && !members->has_links)
                         return phrase("the dlock node %.64s may be on this host: cannot resolve its address %.100s",
                                       member->name, member->address);

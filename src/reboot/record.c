@@ -1,3 +1,4 @@
+/* record.c - stores the last reboots of this host, to detect a loop in which each boot asks for another reboot. */
 #include "record.h"
 
 #include <errno.h>
@@ -7,10 +8,11 @@
 
 #include "base/phrase.h"
 
-/* A need that comes later than this after a reboot is a new one. */
+/* A reboot that is asked for within this time after the last one may be part of a loop. */
 #define SOON_S 3600
 #define IN_A_ROW_MAX 2
-/* A program that asks some minutes after each boot looks like several upgrades, which get more reboots. */
+/* A program may ask for a reboot only some minutes after each boot. That looks the same as several real upgrades, so
+ * more of these reboots are allowed. */
 #define LATELY_MAX 5
 
 static FILE *open_record(const char *mode)
@@ -50,7 +52,8 @@ int record_save(const struct record *record)
         return fclose(file) == 0 ? 0 : -errno;
 }
 
-/* A host without a battery boots with a time in the past, so an earlier need is soon, too. */
+/* A host without a battery for its clock boots with a time in the past. So a time before the last reboot also counts as
+ * soon after it. */
 static bool is_soon(const struct record *record, uint64_t needed_at)
 {
         return needed_at < record->time + SOON_S;

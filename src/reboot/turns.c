@@ -1,5 +1,12 @@
 /* turns.c - makes the hosts take turns at rebooting. A host's "turn" is its hold of the reboot lock. It gets the lock
- * before its reboot, and releases it when it is healthy again.
+ * before its reboot, and releases it when it is healthy again. If several hosts may reboot at a time (settings->hosts),
+ * they share the lock.
+ *
+ * The hold has no lease, so it outlives the reboot. After the boot, a new process recognizes the hold by its client id,
+ * which is made from the key of a node on this host, or else from the machine id.
+ *
+ * An "obstacle" is a reason why this host must not reboot now. A "complaint" is a request in the lock's queue, with
+ * which a host says that it is unhealthy after its reboot.
  *
  * Begin at reboot_take_turns, at the end. It calls try_reboot before the reboot, and end_turn after it. */
 #include "turns.h"
@@ -39,24 +46,27 @@
 #include "trouble/report.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
-/* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
-#define GRANTED MARK_REBOOT
+/* This file is created just before the reboot, which deletes it. So a host that holds the lock and lacks the file is
+ * taken to have rebooted. */
+#define REBOOT_PENDING MARK_REBOOT
 #define CONFIG_DIRECTORY "/etc/dlock"
-/* Nodes of this host whose keys count. */
+/* The most nodes of this host whose keys are read. */
 #define KEYS_MAX 16
 /* The most turns of other hosts that are checked, oldest first. */
 #define OTHERS_MAX 32
 /* The time between two checks of an obstacle. */
 #define PAUSE_S 10
 /* Nodes notice within 5 seconds that a host is lost (TCP_USER_TIMEOUT in net/stream.c). */
-#define LOSS_S 6
+#define NOTICE_LOSS_S 6
 /* A reboot is overdue so long after it was asked for. */
 #define OVERDUE_S 86400
-/* A failed unit or check may be one that restarts. It then counts only if two looks see it. */
+/* A unit or check may fail only for a moment, during a restart. So it is reported only after this time, which is longer
+ * than PAUSE_S. */
 #define FAULT_MS 15000
-/* After its last check, a host is in the queue for up to this time. */
+/* How long one complaint stays in the queue. */
 #define COMPLAINT_S 10
-/* Two looks at the jobs within this time belong to the same wait. The checks between them can take minutes. */
+/* If a running job is seen twice within this time, both belong to one wait. The health checks in between can take
+ * minutes. */
 #define JOBS_GAP_MS UINT64_C(600000)
 
 /* Its texts are copies, because phrases are freed after each round of the main loop. */
@@ -75,7 +85,7 @@ struct turns {
         char problem[DLOCK_NOTE_MAX + 1];
         int64_t needed_since; /* the wall time in seconds from which a reboot is needed; 0: it has not looked yet */
         bool is_blocked;      /* an obstacle was reported. The window, jobs and the queue are no obstacles */
-        bool apt_failed;      /* the last look has found an unfinished package */
+        bool apt_failed;      /* the last check has found an unfinished package */
         uint64_t jobs_since_ms, jobs_seen_at_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
@@ -89,7 +99,8 @@ static bool is_needed(void)
         return exists(TURNS_REQUIRED) || exists(TURNS_NOW);
 }
 
-/* When the reboot was asked for. A person who asks has a new reason each time. */
+/* Returns when the reboot was asked for. If a person has asked, it returns UINT64_MAX, so that the reboot never counts
+ * as part of a loop. */
 static uint64_t find_time_of_need(void)
 {
         struct stat status;
@@ -107,7 +118,8 @@ static void log_status(struct turns *turns, const char *reason)
         turns->status = alloc_text(reason, strlen(reason));
 }
 
-/* Each upgrade may write the file again, so the earliest time counts. */
+/* True if a reboot has been needed for OVERDUE_S. Each upgrade may write TURNS_REQUIRED again, so this remembers the
+ * earliest time that the files have had. */
 static bool is_overdue(struct turns *turns)
 {
         static const char *const files[] = { TURNS_REQUIRED, TURNS_NOW };
@@ -122,7 +134,8 @@ static bool is_overdue(struct turns *turns)
         return now - turns->needed_since >= OVERDUE_S;
 }
 
-/* The obstacle is a problem once the reboot is overdue, and the host has been blocked for least_ms. Returns reason. */
+/* If the reboot is overdue, this reports the obstacle as a trouble of this host, which shows up once it has lasted for
+ * least_ms. Otherwise, or if "reason" is NULL, it withdraws the report. Returns "reason". */
 static const char *report_obstacle(struct turns *turns, const char *reason, uint64_t least_ms)
 {
         turns->is_blocked = is_overdue(turns) && reason;
@@ -157,17 +170,17 @@ static bool check_answer(struct turns *turns, int r, const struct dlock_answer *
 
 /* --- the lock --- */
 
-/* Its texts are phrases, or NULL. */
+/* What the holders of the reboot lock mean for this host. The texts are phrases, or NULL. */
 struct holds {
         uint64_t own_token; /* 0: this host has no turn */
         const char *client; /* the client id of that hold */
         unsigned before;    /* hosts that got their turn before this one. Some may still be up */
-        const char *twin;   /* about the turn of another host with this machine id or this name */
-        const char *late;   /* about a host that is away for too long */
+        const char *twin;   /* a message, if another host with this machine id or name has a turn */
+        const char *late;   /* a message, if a host has been away for too long */
 };
 
-/* Copies of a host have the same machine id, but not the same keys. A host without keys knows its turn by the token,
- * or by its name. */
+/* A client id with the key of a node on this host is proof enough. The machine id is not, because cloned hosts share
+ * it. So with that id, the stored token or the host name must match too. */
 static bool is_of_this_host(const struct turns *turns, const struct dlock_row *row)
 {
         for (size_t i = 0; i < turns->key_count; i++)
@@ -177,7 +190,7 @@ static bool is_of_this_host(const struct turns *turns, const struct dlock_row *r
                (row->token == turns->record.token || !*row->host || strcmp(row->host, turns->host) == 0);
 }
 
-/* Any other holder is a command that keeps all hosts up. It may take as long as it wants. */
+/* A person can also hold the lock with a command, to keep all hosts up. Such a hold is no turn, and is never late. */
 static bool is_reboot_turn(const struct dlock_row *row)
 {
         return client_id_parse_reboot(row->owner) != REBOOT_NONE;
@@ -191,7 +204,7 @@ enum node_state {
 };
 
 /* Finds the node whose key is in this client id. */
-static enum node_state find_node(struct dlock *dlock, const char *client)
+static enum node_state find_node_state(struct dlock *dlock, const char *client)
 {
         const char *links;
         struct member_link link;
@@ -219,8 +232,9 @@ static struct other describe_other(const struct turns *turns, const struct dlock
                                .is_late = row->held_ms > turns->settings->patience_ms };
 }
 
-/* Nobody waits for a host that is no member any more. False: this host may not break locks, or the turn is over. */
-static bool end_turn_of(struct turns *turns, const struct other *other)
+/* Breaks the hold of a host whose node was removed from the cluster, so that nobody waits for it. Returns false if this
+ * host may not break locks, or if the turn is over already. */
+static bool break_turn_of(struct turns *turns, const struct other *other)
 {
         struct dlock_request request =
                 request_break(turns->settings->lock, other->token, false, "its node was removed from the cluster", 0);
@@ -242,9 +256,9 @@ static const char *name_lost_host(const struct turns *turns, const struct other 
 
 static void check_other_turn(struct turns *turns, const struct other *other, struct holds *holds)
 {
-        enum node_state state = find_node(turns->dlock, other->client);
+        enum node_state state = find_node_state(turns->dlock, other->client);
 
-        if (state == NODE_REMOVED && end_turn_of(turns, other))
+        if (state == NODE_REMOVED && break_turn_of(turns, other))
                 holds->before -= holds->own_token == 0 || other->token < holds->own_token;
         else if (other->is_late)
                 holds->late = name_lost_host(turns, other);
@@ -255,7 +269,7 @@ static void check_other_turn(struct turns *turns, const struct other *other, str
 }
 
 /* Reads the holders as of now, and ends the turns of removed hosts. False: no answer. */
-static bool tend_holds(struct turns *turns, struct holds *ret_holds)
+static bool review_holds(struct turns *turns, struct holds *ret_holds)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = turns->settings->lock, .consistent = 1 };
         struct other others[OTHERS_MAX];
@@ -285,8 +299,8 @@ static bool tend_holds(struct turns *turns, struct holds *ret_holds)
         return true;
 }
 
-/* A host that goes down while it waits may be up again before the nodes notice, and still get its turn. False: no
- * answer. */
+/* If this host went down while it waited for the lock, its old request may still be in the queue, and may still be
+ * granted. *ret_waits says whether there is such a request. Returns false if the cluster does not answer. */
 static bool find_old_wait(struct turns *turns, bool *ret_waits)
 {
         struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock, .consistent = 1 };
@@ -300,8 +314,8 @@ static bool find_old_wait(struct turns *turns, bool *ret_waits)
         return true;
 }
 
-/* With several hosts at a time, one that is not well again asks for the whole lock (publish_complaint): others wait
- * then. False: no answer. */
+/* If several hosts may reboot at a time, the hold of one unhealthy host does not stop the others. So they look for its
+ * complaint, which is an exclusive request (slots is 0) in the queue. Returns false if the cluster does not answer. */
 static bool find_complaint(struct turns *turns, const char **ret_complaint)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock };
@@ -322,7 +336,7 @@ static void release(struct turns *turns, uint64_t token)
 
         while (!check_answer(turns, dlock_release_token(turns->dlock, turns->settings->lock, token, &answer), &answer))
                 (void)sleep(PAUSE_S);
-        (void)unlink(GRANTED);
+        (void)unlink(REBOOT_PENDING);
 }
 
 /* --- before the reboot --- */
@@ -351,7 +365,7 @@ static bool window_is_open(const struct settings *settings)
 }
 
 /* Why this host is not healthy. NULL: it is. */
-static const char *find_problem(const struct turns *turns)
+static const char *check_health(const struct turns *turns)
 {
         return reboot_find_fault(CHECKS_DIRECTORY) ?: reboot_find_lag(turns->settings->lock);
 }
@@ -364,14 +378,16 @@ static const char *find_reason_to_wait(const struct settings *settings)
         return phrase("waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
 }
 
-/* The host in front may be down, and its node with it. So only the next one looks for a majority. */
+/* True if another host has the only turn. Its node may be down right now, so this host checks the majority only when
+ * its own turn has come. */
 static bool has_to_queue(const struct settings *settings, const struct holds *holds)
 {
         return settings->hosts == 1 && holds->before > 0;
 }
 
-/* Something creates the file at each boot. NULL: this host is in no such loop. */
-static const char *find_loop(const struct turns *turns)
+/* If something creates TURNS_REQUIRED at each boot, the host would reboot for ever. Returns a message in that case, and
+ * otherwise NULL. */
+static const char *find_reboot_loop(const struct turns *turns)
 {
         unsigned count = record_futile_reboots(&turns->record, find_time_of_need());
 
@@ -389,7 +405,7 @@ struct running {
         char *job;        /* one that runs here; NULL: none */
 };
 
-static void note_job(const struct job *job, void *data)
+static void note_job_if_here(const struct job *job, void *data)
 {
         struct running *running = data;
         const char *host = job->runs[0].host;
@@ -398,8 +414,9 @@ static void note_job(const struct job *job, void *data)
                 running->job = phrase("%s", job->name);
 }
 
-/* The patience begins anew only after as long a time without jobs. Otherwise frequent jobs could prevent all
- * reboots. NULL: this host need not wait. */
+/* A reboot waits for the jobs that run on this host, but at most for patience_ms. That time starts again only after an
+ * equally long time without jobs, or else frequent jobs could prevent all reboots. Returns NULL if this host need not
+ * wait. */
 static const char *find_job_to_await(struct turns *turns)
 {
         struct running running = { .host = turns->host, .node = "" };
@@ -408,7 +425,7 @@ static const char *find_job_to_await(struct turns *turns)
 
         if (turns->key_count > 0 && dlock_status(turns->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
                 running.node = phrase("%s", answer.status->node);
-        (void)jobs_ask(turns->dlock, NULL, false, note_job, &running, &answer);
+        (void)jobs_ask(turns->dlock, NULL, false, note_job_if_here, &running, &answer);
         if (!running.job)
                 return NULL;
         sanitize_text(running.job);
@@ -424,7 +441,8 @@ static const char *find_job_to_await(struct turns *turns)
 /* Why this host itself is not ready for a reboot. NULL: it is. */
 static const char *find_own_obstacle(struct turns *turns)
 {
-        /* Packages are unfinished during each upgrade. But another attempt of apt does not end the problem. */
+        /* Unfinished packages are normal while an installer runs, so they are not looked for then. But once an upgrade
+         * has failed, the report must stay while apt tries again. */
         const char *reason = turns->apt_failed || !reboot_find_installer() ? reboot_find_unfinished_package() : NULL;
 
         turns->apt_failed = reason != NULL;
@@ -442,11 +460,12 @@ static const char *find_own_obstacle(struct turns *turns)
         return reason ? report_obstacle(turns, reason, turns->settings->patience_ms) : NULL;
 }
 
-/* Why this host must not reboot now. NULL: it may. token: 0: it does not have its turn yet. */
+/* Returns why this host must not reboot now, or NULL if it may. "token" is that of its turn, or 0 if it has none
+ * yet. */
 static const char *find_obstacle(struct turns *turns, uint64_t token)
 {
         uint64_t patience_ms = turns->settings->patience_ms;
-        const char *reason = find_loop(turns);
+        const char *reason = find_reboot_loop(turns);
         struct holds holds;
 
         if (reason) {
@@ -454,17 +473,18 @@ static const char *find_obstacle(struct turns *turns, uint64_t token)
                 return reason;
         }
         if (!window_is_open(turns->settings)) {
-                /* An obstacle from the last window stays a problem until it ends. */
+                /* No reboot may begin at this time of the day. But if an obstacle was reported, keep checking, so that
+                 * the report ends when the obstacle does. */
                 if (!turns->is_blocked || !find_own_obstacle(turns))
                         (void)report_obstacle(turns, turns->is_blocked ? reboot_find_danger(0) : NULL, patience_ms);
                 return find_reason_to_wait(turns->settings);
         }
         if ((reason = find_own_obstacle(turns)))
                 return reason;
-        if (!tend_holds(turns, &holds) || !find_complaint(turns, &reason))
+        if (!review_holds(turns, &holds) || !find_complaint(turns, &reason))
                 return report_obstacle(turns, phrase("%s", turns->status), patience_ms);
         if (holds.late) {
-                (void)report_obstacle(turns, NULL, 0); /* the list has the late host already */
+                (void)report_obstacle(turns, NULL, 0); /* the late host is a problem of its own */
                 return holds.late;
         }
         if (holds.own_token != token)
@@ -482,7 +502,7 @@ static const char *find_obstacle(struct turns *turns, uint64_t token)
         return reason;
 }
 
-/* False: the wait goes on after PAUSE_S. */
+/* Waits up to PAUSE_S for the answer to the submitted request. Returns false if none has come. */
 static bool await_answer(struct dlock *dlock, struct dlock_answer *ret_answer)
 {
         struct pollfd ready = { .fd = dlock_get_fd(dlock), .events = POLLIN };
@@ -511,8 +531,8 @@ static void wait_for_rule(struct turns *turns)
         } while (is_needed() && dlock_ask(turns->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
 }
 
-/* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant, and it is time to try
- * again. */
+/* Waits in the queue of the lock, and meanwhile checks whether a holder is late or was removed. Returns the token of
+ * the grant, or 0 if the caller should try again. */
 static uint64_t wait_for_turn(struct turns *turns)
 {
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
@@ -530,7 +550,7 @@ static uint64_t wait_for_turn(struct turns *turns)
                 PHRASE_SCOPE;
 
                 (void)report_obstacle(turns, NULL, 0);
-                if (tend_holds(turns, &holds))
+                if (review_holds(turns, &holds))
                         log_status(turns, holds.late ?: "waits for its turn");
         }
         if (!check_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES) {
@@ -544,9 +564,9 @@ static uint64_t wait_for_turn(struct turns *turns)
         return answer.token;
 }
 
-static int mark_granted(void)
+static int mark_reboot_pending(void)
 {
-        int fd = open(GRANTED, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+        int fd = open(REBOOT_PENDING, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
         return fd < 0 ? -errno : close(fd);
 }
@@ -566,7 +586,7 @@ static void publish_patience(struct turns *turns, uint64_t token)
                 (void)dlock_ask(turns->dlock, &request, &answer);
 }
 
-/* The lock stays held. systemd ends this process. */
+/* Returns only if the reboot cannot begin. Otherwise systemd ends this process, and the lock stays held. */
 static void reboot_now(struct turns *turns)
 {
         struct record record = record_add_reboot(turns->record, find_time_of_need(), (uint64_t)time(NULL));
@@ -587,7 +607,7 @@ static void reboot_now(struct turns *turns)
         (void)report_obstacle(turns, turns->status, 0);
 }
 
-/* token: of the lock, if this host holds it already. */
+/* Gets the turn and reboots, unless there is an obstacle. "token" is 0 unless this host has its turn already. */
 static void try_reboot(struct turns *turns, uint64_t token)
 {
         const char *reason = find_obstacle(turns, token);
@@ -597,15 +617,15 @@ static void try_reboot(struct turns *turns, uint64_t token)
                 if (token == 0)
                         return;
                 publish_patience(turns, token);
-                (void)sleep(LOSS_S);
-                /* the wait may have been long, and the last host may have been lost just now */
+                (void)sleep(NOTICE_LOSS_S);
+                /* Check again: the wait may have been long, and another host may have been lost just now. */
                 reason = find_obstacle(turns, token);
         }
         if (!reason && is_needed()) {
-                if (mark_granted() == 0)
+                if (mark_reboot_pending() == 0)
                         reboot_now(turns);
                 else
-                        log_status(turns, "cannot write " GRANTED);
+                        log_status(turns, "cannot write " REBOOT_PENDING);
         }
         if (token != 0)
                 release(turns, token);
@@ -617,8 +637,9 @@ static void try_reboot(struct turns *turns, uint64_t token)
 
 /* --- after the reboot --- */
 
-/* Says why in the queue, where "dlockctl show" lists it. An exclusive request also keeps hosts behind it from sharing
- * the lock. Returns after a while. False: the own hold is gone, because an operator took it away. */
+/* Asks for the lock again, with the problem as the note. The request waits behind this host's own hold for COMPLAINT_S,
+ * and "dlockctl show" lists it. It is exclusive, so hosts behind it cannot share the lock either. Returns false if it
+ * is granted, which means that an operator has broken this host's hold. */
 static bool publish_complaint(struct turns *turns, const char *problem)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
@@ -649,14 +670,14 @@ static void *repeat_complaint(void *context)
         return NULL;
 }
 
-/* The checks can take minutes, and others must not reboot meanwhile. So a thread complains until they have ended. Only
- * it uses the handle then. */
-static const char *find_problem_again(struct turns *turns)
+/* Checks a host again that was unhealthy. That can take minutes, and others must not reboot meanwhile. So a thread
+ * repeats the complaint until the checks have ended. Only that thread uses turns->dlock in this time. */
+static const char *recheck_health(struct turns *turns)
 {
         struct complaint complaint = { .turns = turns };
         pthread_t thread;
         bool has_thread = pthread_create(&thread, NULL, repeat_complaint, &complaint) == 0;
-        const char *problem = find_problem(turns);
+        const char *problem = check_health(turns);
 
         atomic_store(&complaint.is_over, true);
         if (has_thread)
@@ -668,7 +689,7 @@ static const char *find_problem_again(struct turns *turns)
 
 static void end_turn(struct turns *turns, uint64_t token)
 {
-        const char *problem = *turns->problem ? find_problem_again(turns) : find_problem(turns);
+        const char *problem = *turns->problem ? recheck_health(turns) : check_health(turns);
 
         (void)snprintf(turns->problem, sizeof(turns->problem), "%s", problem ? problem : "");
         sanitize_text(turns->problem);
@@ -677,7 +698,7 @@ static void end_turn(struct turns *turns, uint64_t token)
         log_status(turns, problem ? turns->problem : "is back: the next host may reboot");
 }
 
-/* --- the whole --- */
+/* --- the client id, and the main loop --- */
 
 /* A random constant. It hides the id of the machine itself. */
 #define APPLICATION SD_ID128_MAKE(fd, 24, 96, 06, ed, bd, 47, 8c, 87, 66, 37, 37, aa, 1f, 10, 1f)
@@ -696,7 +717,7 @@ static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
         return 0;
 }
 
-/* A host may get its name late in the boot, and a node while this process runs. */
+/* This is called in each round, because a host may get its name late in the boot, and may get a node at any time. */
 static void find_name_and_keys(struct turns *turns)
 {
         char key[DIGEST_TEXT_BYTES];
@@ -719,14 +740,14 @@ static int open_client(struct turns *turns, const char *client, char error[SETTI
         return r < 0 ? r : dlock_set_client(turns->dlock, client);
 }
 
-/* A host keeps the id that has its turn, even if an earlier version or another of its nodes gave it. A new
- * turn needs the key of a member, because other hosts would end it otherwise. */
-static const char *find_client(const struct turns *turns, const struct holds *holds)
+/* Chooses the client id. If this host has a turn, it keeps the id of that hold. Otherwise it takes a key only if that
+ * belongs to a member, because other hosts break the turns of nodes that are not members. */
+static const char *choose_client_id(const struct turns *turns, const struct holds *holds)
 {
         if (holds->own_token != 0)
                 return holds->client;
         for (size_t i = 0; i < turns->key_count; i++) {
-                enum node_state state = find_node(turns->dlock, turns->keys[i]);
+                enum node_state state = find_node_state(turns->dlock, turns->keys[i]);
 
                 if (state == NODE_LINKED || state == NODE_AWAY)
                         return turns->keys[i];
@@ -734,7 +755,7 @@ static const char *find_client(const struct turns *turns, const struct holds *ho
         return turns->machine;
 }
 
-static void wait_for_change(struct turns *turns, const char *reason)
+static void log_and_pause(struct turns *turns, const char *reason)
 {
         log_status(turns, reason);
         (void)sleep(PAUSE_S);
@@ -749,38 +770,39 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
         if (r == 0)
                 r = open_client(&turns, turns.machine, error);
         if (r == 0)
-                trouble_end(TURNS_TROUBLE); /* of wrong settings */
+                trouble_end(TURNS_TROUBLE); /* main.c may have reported wrong settings */
         while (r == 0) {
                 struct holds holds;
                 const char *client;
-                bool waits;
+                bool has_old_wait;
                 PHRASE_SCOPE;
 
                 find_name_and_keys(&turns);
-                if (!find_old_wait(&turns, &waits) || !tend_holds(&turns, &holds)) {
+                if (!find_old_wait(&turns, &has_old_wait) || !review_holds(&turns, &holds)) {
                         (void)report_obstacle(&turns, turns.status, settings->patience_ms);
                         (void)sleep(PAUSE_S);
                         continue;
                 }
+                /* No further reboot is needed, so the series of reboots in a row has ended. */
                 if (holds.own_token == 0 && !is_needed() && turns.record.in_a_row != 0) {
                         turns.record.in_a_row = 0;
                         (void)record_save(&turns.record);
                 }
                 if (!is_needed())
                         (void)report_obstacle(&turns, NULL, 0);
-                client = find_client(&turns, &holds);
+                client = choose_client_id(&turns, &holds);
                 if (strcmp(turns.client, client) != 0)
                         r = open_client(&turns, client, error);
-                else if (holds.own_token != 0 && !exists(GRANTED))
+                else if (holds.own_token != 0 && !exists(REBOOT_PENDING))
                         end_turn(&turns, holds.own_token);
-                else if (waits)
-                        wait_for_change(&turns, "waits until its old place in the queue expires");
+                else if (has_old_wait)
+                        log_and_pause(&turns, "waits until its old place in the queue expires");
                 else if (is_needed())
                         try_reboot(&turns, holds.own_token);
                 else if (holds.own_token != 0)
                         release(&turns, holds.own_token); /* nobody wants the reboot any more */
                 else if (holds.late || holds.twin)
-                        wait_for_change(&turns, holds.late ?: holds.twin);
+                        log_and_pause(&turns, holds.late ?: holds.twin);
                 else
                         break;
         }
