@@ -19,7 +19,8 @@ static bool is_member(const struct passwd *user, const struct group *group)
         return user->pw_gid == group->gr_gid;
 }
 
-/* A dynamic user or a container has the group without a line in the database. Only a Unix socket shows that. */
+/* A process can have the group although /etc/group does not list its user, as with DynamicUser= or in a container. The
+ * kernel tells the groups of the client's process, but only on a Unix socket. */
 static bool process_has_group(int fd, const struct group *group)
 {
         static gid_t others[NGROUPS_MAX];

@@ -1,5 +1,6 @@
-/* command_keys.c - the commands that read and write keys. Their replies and errors are those of Redis 7.0.
- * DELEX follows Redis 8, and DELIFEQ and SET IFEQ follow Valkey 9. */
+/* command_keys.c - the commands that read and write keys. They only work on copies of the keys, and request.c then
+ * changes the locks to match. Their replies and errors are those of Redis 7.0. DELEX follows Redis 8, and DELIFEQ and
+ * SET IFEQ follow Valkey 9. */
 #include <string.h>
 
 #include "base/os/clock.h"
@@ -81,7 +82,8 @@ void command_ttl(struct call *call)
 
 /* --- writes --- */
 
-/* A time that is over becomes 0, and is an error unless may_be_over. */
+/* Parses the word at this position as a time to live. A time of 0 or less is an error, unless may_be_over is set. It
+ * then becomes 0, which deletes the key. */
 static bool read_time(struct call *call, size_t word, int64_t unit_ms, bool may_be_over, int64_t *ret_ms)
 {
         int64_t units, ms;

@@ -21,7 +21,7 @@ static void fail_subcommand(struct call *call)
                    (int)MIN(name.size, (size_t)64), name.data);
 }
 
-/* The options AUTH and SETNAME are ignored, as the commands are. */
+/* Parses HELLO VERSION [AUTH USER PASSWORD] [SETNAME NAME]. Both options are ignored. */
 static bool read_hello(struct call *call)
 {
         const struct words *words = call->words;
@@ -115,7 +115,8 @@ void command_client(struct call *call)
                 fail_subcommand(call);
 }
 
-/* The kernel has named the user. A program may keep the password of its Redis. */
+/* Any password is accepted, because access.c has already checked the client's user. So a program that was set up for a
+ * real Redis can keep sending its password. */
 void command_auth(struct call *call)
 {
         reply_ok(call->reply);

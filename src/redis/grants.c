@@ -1,3 +1,7 @@
+/* grants.c - a small cache of the locks that this gateway has just acquired, by the hash of their names.
+ *
+ * A client releases its lock with a script, which gets the lock's value as an argument. With the token from this cache,
+ * request.c need not read the lock first. A wrong guess does no harm, because a release with a wrong token fails. */
 #include "redis/grants.h"
 
 #include <string.h>
@@ -10,6 +14,7 @@ void grants_remember(struct grants *grants, const struct key *key, uint64_t toke
         struct grant *grant = &grants->at[hash % REDIS_GRANTS_MAX];
 
         *grant = (struct grant){ hash, token, .size = key->value.size };
+        /* If the value is too long, until_ms stays 0, so this element is never used. */
         if (grant->size > sizeof(grant->value))
                 return;
         memcpy(grant->value, key->value.data, grant->size);

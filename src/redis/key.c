@@ -1,3 +1,8 @@
+/* key.c - maps Redis keys to locks. A key exists while its lock is held. Its value is the note of the hold, and its
+ * time to live is that of a fixed lease. Bytes that a name or note may not contain are written as "%XX".
+ *
+ * key->read is the lock as it was read. A command changes only the copy in the other fields. keys_plan compares the
+ * two, and lists the requests that make the lock match the copy. */
 #include "redis/key.h"
 
 #include <sha2.h>
@@ -6,10 +11,12 @@
 #include "base/name.h"
 #include "base/sanitize.h"
 
-/* Stands between a name that was cut and its digest. No other name has it, because a key's own '%' becomes "%25". */
+/* A key that is too long for a lock name is cut, and gets this mark and its SHA-256. No other name contains the mark,
+ * because a key's own '%' becomes "%25". */
 #define CUT_MARK "%-"
 
-/* Writes whole characters and escapes into text[size], and a zero. False: not all of the word fits. */
+/* Writes the escaped word as a string of at most "size" bytes. If it does not fit, this stops after a whole character,
+ * and returns false. */
 static bool escape(struct word word, char *text, size_t size)
 {
         *text = '\0';
@@ -33,7 +40,7 @@ static bool escape(struct word word, char *text, size_t size)
         return true;
 }
 
-static void name_lock(unsigned database, struct word name, char lock[DLOCK_NAME_MAX + 1])
+static void make_lock_name(unsigned database, struct word name, char lock[DLOCK_NAME_MAX + 1])
 {
         const size_t prefix = (size_t)snprintf(lock, DLOCK_NAME_MAX + 1, KEY_PREFIX "%u/", database);
         const size_t room = DLOCK_NAME_MAX + 1 - prefix;
@@ -59,7 +66,7 @@ bool keys_add(struct keys *keys, unsigned database, struct word name)
         if (keys->count == DLOCK_LOCKS_MAX)
                 return false;
         keys->at[keys->count] = (struct key){ .name = name };
-        name_lock(database, name, keys->at[keys->count++].lock);
+        make_lock_name(database, name, keys->at[keys->count++].lock);
         return true;
 }
 
@@ -87,8 +94,8 @@ const char *key_value_to_note(const struct key_value *value, char note[DLOCK_NOT
         return note;
 }
 
-/* A note of dlockctl may have a '%' that begins no escape. */
-static void read_note(const char *note, struct key_value *value)
+/* If the lock was acquired with dlockctl, its note may have a '%' that begins no escape. That '%' is kept. */
+static void unescape_note(const char *note, struct key_value *value)
 {
         for (value->size = 0; *note && value->size < sizeof(value->data); note++) {
                 char byte = *note;
@@ -103,10 +110,10 @@ static void read_note(const char *note, struct key_value *value)
 
 static int64_t find_left_ms(const struct dlock_row *row)
 {
-        /* A lease whose time is over is held until its end is committed. */
+        /* A lease whose time is over is still held until its end is committed, so at least 1 ms is left. */
         if (row->expires_ms >= 0)
                 return MAX(row->expires_ms, INT64_C(1));
-        /* Only the leader knows the rest of an ordinary lease. */
+        /* For a lease in a session, only the leader knows how much time is left. So use its full length. */
         return row->ttl_ms > 0 ? (int64_t)row->ttl_ms : KEY_NEVER;
 }
 
@@ -119,7 +126,7 @@ void key_load(struct key *key, const struct dlock_row *row)
         key->read.is_fixed = row->lease == DLOCK_LEASE_FIXED;
         key->read.is_broken = row->broken;
         key->read.token = row->token;
-        read_note(row->note, &key->read.value);
+        unescape_note(row->note, &key->read.value);
         key->value = key->read.value;
         key->left_ms = key->read.left_ms = find_left_ms(row);
 }
@@ -135,6 +142,8 @@ void key_take_read(struct key *key, const struct key *other)
 
 /* --- plans --- */
 
+/* The command has created a key. One preempt must then acquire all its keys, because only that proves that they are all
+ * still free (Z1). */
 static bool plan_preempt(const struct keys *keys, struct plan *plan, struct reply *reply)
 {
         const struct key *first = &keys->at[0];
@@ -148,7 +157,9 @@ static bool plan_preempt(const struct keys *keys, struct plan *plan, struct repl
         return true;
 }
 
-/* Why a held key cannot become what its copy is; NULL: it can. */
+/* Returns why the command's change of a held key is not allowed, or NULL if it is. A key that still exists, and whose
+ * time was not set, is unchanged. A release must not depend on the time that was read, because another client may have
+ * extended the hold since. */
 static const char *find_refusal(const struct key *key)
 {
         if (key->exists && !key->is_time_set)
@@ -176,7 +187,8 @@ bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
         for (const struct key *key = keys->at; key < end; key++)
                 if (!key->read.is_held && key->exists)
                         return plan_preempt(keys, plan, reply);
-        /* A command cannot begin again after a release, so the extensions come first. */
+        /* If a request fails, the command begins again. That is impossible after a release, so extensions come
+         * first. */
         for (const struct key *key = keys->at; key < end; key++)
                 if (key->exists && key->is_time_set)
                         plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_EXTEND, key };

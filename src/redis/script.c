@@ -1,3 +1,4 @@
+/* script.c - a cache of scripts for EVALSHA. When it is full, the least recently used script is dropped. */
 #include "redis/script.h"
 
 #include <sha1.h>
@@ -10,7 +11,7 @@
 static struct script *scripts[REDIS_SCRIPTS_MAX];
 static size_t count;
 
-/* The scripts before place move back by one. */
+/* Moves the script from this place to the front, and returns a new reference to it. */
 static struct script *put_first(struct script *script, size_t place)
 {
         for (; place > 0; place--)
