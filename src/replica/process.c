@@ -34,21 +34,21 @@
  * belong to linked members. */
 static struct member_process *find_or_add_process(struct replica *replica, uint64_t node)
 {
-        struct member_process *spare = NULL;
+        struct member_process *reusable = NULL;
 
         for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
                 struct member_process *process = &replica->processes[i];
 
                 if (process->node == node)
                         return process;
-                if (raft_is_linked(replica->raft, process->node) || (spare && spare->node == 0))
+                if (raft_is_linked(replica->raft, process->node) || (reusable && reusable->node == 0))
                         continue;
-                if (!spare || process->node == 0 || process->seen_ms < spare->seen_ms)
-                        spare = process;
+                if (!reusable || process->node == 0 || process->seen_ms < reusable->seen_ms)
+                        reusable = process;
         }
-        if (spare)
-                *spare = (struct member_process){ .node = node };
-        return spare;
+        if (reusable)
+                *reusable = (struct member_process){ .node = node };
+        return reusable;
 }
 
 /* Call this when the last link to the member has ended. process->seen_ms records that time. */
@@ -117,13 +117,13 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
 {
         struct member_process *process = find_or_add_process(replica, node);
         uint64_t waited_ms, silence_ms;
-        bool has_place;
+        bool is_next;
 
         if (process && process->accepted && id128_equal(process->run, run))
                 return REPLICA_MEET;
         if (!process)
                 return REPLICA_REFUSE;
-        has_place = claim_waiting_place(replica, process, run, at_home);
+        is_next = claim_waiting_place(replica, process, run, at_home);
         waited_ms = replica->now - process->stray_ms;
         if (raft_is_linked(replica->raft, node) && at_home && !linked_at_home) {
                 process->accepted = false; /* otherwise the displaced process could link again first */
@@ -134,7 +134,7 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
         /* No process is linked now. A process at home is accepted at once. A stray must have waited, and the member
          * must have been silent. */
         silence_ms = is_stray_a_copy(process) ? COPY_MS : STRAY_MS;
-        if (!at_home && (!has_place || waited_ms < STRAY_MS || replica->now - process->seen_ms < silence_ms))
+        if (!at_home && (!is_next || waited_ms < STRAY_MS || replica->now - process->seen_ms < silence_ms))
                 return REPLICA_WAIT;
         process->run = run;
         process->accepted = true;
