@@ -1,5 +1,9 @@
 /* job_state.c - judges a job from its record: whether it is late, failing or unreliable, and which runs it has missed.
  *
+ * job->trouble says why a job is late. job->problem is the same, but also counts a failed run before the job is late.
+ * job->age_ms is the present time, as the age of the cluster. job->unwatched_age_ms is not 0 if a person has ended the
+ * job's trouble, as by a reset or a pause, and no run has succeeded since.
+ *
  * job->runs has the newest run first. So run + 1 is the run before, and of two pointers the greater is the older. */
 #include "report/job_state.h"
 
@@ -15,9 +19,11 @@
 #include "format/principal.h"
 #include "format/rule.h"
 
-/* The alarm looks every 5 minutes. It must also see a scheduler that loses a task in only some of its runs. */
+/* A job may leave processes behind in only some of its runs, and the alarm checks only every 5 minutes. So such a run
+ * is still reported for this time, although newer runs have followed. */
 #define KILLS_KEPT_MS 1800000
-/* A job is unreliable with so many failures, in so many series, until so many runs in a row have succeeded. */
+/* A "series" is one or more failures in a row. An unreliable job has at least this many failures and series. It is
+ * reliable again after RELIABLE_SUCCESSES successes in a row. */
 #define UNRELIABLE_FAILURES 5
 #define UNRELIABLE_SERIES 3
 #define RELIABLE_SUCCESSES 10
@@ -34,6 +40,8 @@ bool job_run_has_failed(const struct job_run *run)
         return run && run->result != JOB_OK && run->result != JOB_RUNS;
 }
 
+/* A run counts as hung if it has lasted longer than the grace, and the next due time is late too. If that due time is
+ * still far away, the run gets a day (LIMIT_DUE_RUN_MS) on top of the grace. */
 static enum job_trouble find_trouble(const struct job *job)
 {
         bool is_next_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
@@ -58,7 +66,7 @@ static enum job_trouble find_problem(const struct job *job)
                 return job->trouble;
         if (!job_run_has_failed(job_last_ended(job)))
                 return job->trouble;
-        /* A reset has ended its trouble, and no run has followed. */
+        /* The last run has failed, but somebody has reset the job since, and no run has followed. */
         if (job->unwatched_age_ms != 0 && job->due.may_repeat)
                 return job->trouble;
         return JOB_FAILING;
@@ -69,7 +77,7 @@ static int compare_times(const void *a, const void *b)
         return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
 }
 
-static uint64_t find_usual_ms(const struct job *job)
+static uint64_t find_median_ms(const struct job *job)
 {
         int64_t times[LIMIT_JOB_RUNS];
         size_t count = 0;
@@ -91,7 +99,7 @@ void job_judge(struct job *job)
         job->problem = find_problem(job);
         job->is_hidden = job->removed || (job->run_count == 1 && text_after(job->name, RULE_ALARM) &&
                                           text_after(job->note, NOTE_ALARM_TEST));
-        job->usual_ms = find_usual_ms(job);
+        job->usual_ms = find_median_ms(job);
         /* The node counts a run as a failure until it has succeeded. */
         if (job->due.is_running && job->failures > 0) {
                 job->failures--;
@@ -115,8 +123,8 @@ uint64_t job_failing_since(const struct job *job)
         return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
 }
 
-/* With --until-success, a failure is planned for. It counts only if no retry has done the work of its due time, or
- * with --every of its period. */
+/* With --until-success, a failed run is retried, so failures are expected. True if a later run has succeeded for the
+ * same due time, or with --every (expect_ms) within the same period. */
 static bool was_repaired_by_retry(const struct job *job, const struct job_run *run)
 {
         uint64_t end_wall_ms = job->expect_ms == 0 ? 0 : run->since_wall_ms + run_period_ms(RUN_EVERY, job->expect_ms);
@@ -128,7 +136,8 @@ static bool was_repaired_by_retry(const struct job *job, const struct job_run *r
         return false;
 }
 
-/* One host has failed in every run for a while. That is a problem of its own, which ends with the host's repair. */
+/* True if all failures were on one host, and that host had no success between them. That is reported as a problem of
+ * the host, so it does not make the job unreliable. */
 static bool is_outage_of_one_host(const struct job_record *record)
 {
         for (const struct job_run *run = record->newest; run && run <= record->oldest; run++)
@@ -163,6 +172,7 @@ struct job_record job_read_record(const struct job *job, const struct job_run *b
         if (!record.newest || series < UNRELIABLE_SERIES || unrepaired < UNRELIABLE_FAILURES ||
             job->unwatched_age_ms != 0 || record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
                 return record;
+        /* To be unreliable, the job must also have failed in at least a quarter of its runs. */
         record.reliability = 4 * unrepaired >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
         return record;
 }
@@ -172,7 +182,8 @@ const struct job_run *job_find_killing_run(const struct job *job)
         const struct job_run *last = job_last_ended(job), *end = job->runs + job->run_count;
 
         for (const struct job_run *run = last; run && run < end; run++) {
-                /* A repeat has the due time of the run before it. People use it to try a repair. */
+                /* If the next newer run has the same due time, somebody has repeated this run to try a repair. Then
+                 * only the repeat counts. */
                 if (run > last && (run->due_wall_ms == run[-1].due_wall_ms ||
                                    run->since_wall_ms + KILLS_KEPT_MS < last->since_wall_ms))
                         break;
@@ -224,7 +235,7 @@ uint64_t jobs_next_wall_ms(const struct job *job)
         return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next_due(job, clock_wall_ms());
 }
 
-/* Lists at least the first one. */
+/* Lists first_wall_ms, and the following due times up to last_wall_ms. Returns their number. */
 static size_t list_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
                              uint64_t ret_wall_ms[JOBS_MISSED_MAX])
 {
@@ -246,7 +257,8 @@ size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED
         if (!*job->schedule || job->age_ms < job->due.next_age_ms)
                 return 0;
         found = list_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
-        /* Only the latest due time can still get its run. */
+        /* The latest due time can still get its run. So it is left out, unless its grace is over or the list was
+         * cut. */
         if (job->trouble == JOB_MISSED && (found == 1 || ret_wall_ms[found - 1] + job->grace_ms <= now_ms))
                 return found;
         return found == JOBS_MISSED_MAX ? found : found - 1;

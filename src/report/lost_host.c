@@ -13,7 +13,11 @@ static const char *name_in_holds(const struct member *member)
         return member->link.guest ? member->name : member->link.host_name;
 }
 
-/* O12: a host is here while any of its nodes is. It counts as removed only if the hosts of all members are known. */
+/* A host is here while any of its nodes answers. A host without a node counts as removed only if the hosts of all
+ * members are known (O12).
+ *
+ * hold->host_verified is not 0 if the client asked a node on its own host, which proves that the host had a node then.
+ * Otherwise the client has only claimed the name. */
 struct lost_host lost_host_find(const struct members *members, const struct dlock_row *hold)
 {
         bool knows_all = members->count > 0, has_node = false;

@@ -1,8 +1,14 @@
+/* no_leader.c - explains to people why a node cannot get a change committed. status->leader is "" in that case.
+ *
+ * The node may be an "outsider", which has not joined a cluster yet (it is "idle") or was removed. The cluster may
+ * "stall", as when a disk hangs. Or a voter may withhold its vote, because it runs on a copy of its database. */
 #include "no_leader.h"
 
 #include <string.h>
 
-static const struct member *find_doubter(const struct members *members, const char *doubt)
+/* Finds a connected voter that withholds its vote for this reason: "copy" if its database may be out of date, or
+ * "set-back" if it is known to have lost entries. */
+static const struct member *find_abstainer(const struct members *members, const char *doubt)
 {
         for (const struct member *member = members->all; member < members->all + members->count; member++)
                 if (member->voter && member->linked && strcmp(member->link.doubt, doubt) == 0)
@@ -15,7 +21,8 @@ bool no_leader_is_member(const struct dlock_status *status)
         return strcmp(status->role, "joining") != 0 && strcmp(status->role, "removed") != 0;
 }
 
-/* A node that names no unit may be too old to answer. */
+/* Only DLOCK_OP_LINKS tells whether an idle node needs an invite. A node whose status has no systemd unit may be too
+ * old to answer that request. */
 bool no_leader_may_need_invite(const struct dlock_status *status)
 {
         return strcmp(status->role, "joining") == 0 && *status->unit;
@@ -77,7 +84,7 @@ const char *no_leader_find_stall(const struct dlock_status *status, const struct
 
 const char *no_leader_explain(const struct dlock_status *status, const struct members *members)
 {
-        const struct member *copy = find_doubter(members, "copy"), *set_back = find_doubter(members, "set-back");
+        const struct member *copy = find_abstainer(members, "copy"), *set_back = find_abstainer(members, "set-back");
         const char *stall = no_leader_find_stall(status, members);
         int voters = 0, linked = 0;
         char *text;

@@ -1,5 +1,11 @@
-/* outage.c - replays the history of a service's lock, and adds up the time in which the service was down. Each entry
- * goes through note_change, which accounts for the time since the entry before it. */
+/* outage.c - replays the history of a service's lock, and adds up the time in which the service was down.
+ *
+ * The holder of the lock records each phase of the service, such as "starting" or "running", in an entry of the kind
+ * "state". The service "serves" in a phase in which clients can use it, and is down in the others. Each entry goes
+ * through note_change, which accounts for the time since the entry before it.
+ *
+ * The time down is summed in overlapping "windows" of ten minutes. The window of sums_ms[0] ends now, and each further
+ * one ends OUTAGE_STEP_MS earlier. */
 #include "report/outage.h"
 
 #include <string.h>
@@ -23,6 +29,7 @@ static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
 
         for (size_t i = 0; i < ARRAY_SIZE(outage->sums_ms); i++, end_ms -= OUTAGE_STEP_MS) {
                 outage->sums_ms[i] += time_between(MAX(from_ms, end_ms - OUTAGE_WINDOW_MS), MIN(until_wall_ms, end_ms));
+                /* Only a window that ends during this outage, or less than a step after it, can be the worst. */
                 if (from_ms < end_ms && end_ms < until_wall_ms + OUTAGE_STEP_MS)
                         outage->worst_ms = MAX(outage->worst_ms, outage->sums_ms[i]);
         }
@@ -36,9 +43,11 @@ static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
         outage->longest_ms = MAX(outage->longest_ms, outage->present_ms);
 }
 
-/* O16: an outage begins with the first change after the service has served, and a move does not end it. A long silence
- * does, unless a holder was trying meanwhile: the service was stopped on purpose, or it ran on a host that tells no
- * states. state is NULL for an entry such as a release. */
+/* Accounts for the time up to wall_ms, and remembers the new state. "state" is NULL for an entry such as a release.
+ *
+ * An outage begins when the service ceases to serve, and goes on while it moves to another host (O16). But if no holder
+ * has reported a state for MOVE_MS, the service was stopped on purpose, or ran on a host that reports no states. That
+ * time is no outage, so the count begins anew. */
 static void note_change(struct service_outage *outage, const struct service_state *state, uint64_t token,
                         uint64_t wall_ms)
 {
@@ -50,7 +59,8 @@ static void note_change(struct service_outage *outage, const struct service_stat
 
         if (was_down)
                 add_time_down(outage, wall_ms);
-        /* A history that begins with a state follows a long run. */
+        /* If the first entry is a state, since_wall_ms is still 0, and run_ms becomes huge. That is intended: the
+         * service has then run since before the history began. */
         if (outage->serves || (state && outage->since_wall_ms == 0))
                 outage->run_ms = time_between(outage->since_wall_ms, wall_ms);
         if (outage->serves != service_phase_serves(phase) || follows_long_silence) {
@@ -87,6 +97,8 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
         uint64_t now_ms = clock_wall_ms(), begin_ms = MAX(holder->since_wall_ms, outage->last_wall_ms);
         bool history_has_its_state = holder->token == outage->token && (outage->serves || outage->is_down);
 
+        /* If the history has no state of this holder, assume that it has been in its present state since its grant. The
+         * exception is an orderly stop by systemd (PACE_TIMELY), which reports its own length below. */
         if (holder->state.pace != PACE_TIMELY && !history_has_its_state)
                 note_change(outage, &holder->state, holder->token, begin_ms);
         note_change(outage, &holder->state, holder->token, now_ms);
