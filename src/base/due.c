@@ -13,8 +13,8 @@ static bool is_new_due_time(const struct due_record *record, const struct due_st
         /* The job has no schedule yet. A run with --every has served this due time if its period lasted beyond it. */
         if (next_ms == 0)
                 return record->period_end_age_ms == 0 || record->period_end_age_ms + since_due_ms <= age_ms;
-        /* The record does not expect this due time, so runs were missed, or a clock is wrong. Hosts that agree with the
-         * record get a head start. */
+        /* The record does not expect this due time, so runs were missed, or a clock is wrong. This host may run the job
+         * only a while after the expected due time, so that a host that agrees with the record comes first. */
         if (due_ms < done_ms || due_ms > next_ms)
                 return age_ms >= record->next_age_ms + LIMIT_DUE_HEAD_START_MS;
         /* A host with another zone or schedule may have 03:00 for the nightly run that was done at 02:00. So a due time
@@ -35,8 +35,9 @@ enum due_verdict due_judge(const struct due_record *record, const struct due_sta
         return record->is_running ? DUE_STAND_BY : DUE_RETRY;
 }
 
-/* The first missed due time is the record's next one. But another host has computed that. If the clock of this host
- * differs much, that moment is converted to this clock by the age of the cluster, less a margin. */
+/* The first due time that can have been missed is the one that the record expects next. Another host has computed it,
+ * on its own clock. next_here_ms is the same moment on this host's clock, found through the age of the cluster. If the
+ * two are close, the record's time is used. Otherwise next_here_ms is used, less a margin. */
 uint64_t due_missed_from(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
         uint64_t next_ms = record->next_wall_ms, next_here_ms = start->now_wall_ms + record->next_age_ms - age_ms;

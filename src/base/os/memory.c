@@ -41,6 +41,7 @@ void memory_lock(enum memory_part part)
                 /* If its lowest page were locked, the stack could not grow beyond the limit. */
                 if (strstr(line, "[stack]"))
                         begin += getpagesize();
+                /* A mapping with a path is a file, such as the program or a library. */
                 if (strchr(line, '/'))
                         (void)mlock(begin, (size_t)(end - begin));
                 else if (part == MEMORY_ALL)
