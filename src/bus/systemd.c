@@ -83,7 +83,8 @@ static int keep_reply(sd_bus_message *reply, void *data, _unused_ sd_bus_error *
         return 1;
 }
 
-/* Takes one step of the wait for a reply. */
+/* Takes one step of the wait for a reply. It runs systemd->meanwhile if that is due. Then it handles a message from the
+ * bus, or sleeps until one arrives or the function is due again. */
 static int work_or_wait(struct systemd *systemd)
 {
         uint64_t now_us = bus_now_us();
@@ -146,7 +147,7 @@ static enum unit_phase parse_phase(const char *active, const char *sub)
 
 /* Handles a PropertiesChanged signal. For each change of a service, systemd first sends a signal with its result, and
  * then one with its state. */
-static int take_changes(sd_bus_message *signal, void *data, _unused_ sd_bus_error *error)
+static int on_properties_changed(sd_bus_message *signal, void *data, _unused_ sd_bus_error *error)
 {
         struct unit_signals *signals = &((struct followed_unit *)data)->signals;
         const char *property, *result = NULL, *active = NULL, *sub = NULL;
@@ -215,7 +216,7 @@ static int subscribe(struct systemd *systemd, const char *name)
         unit->next = systemd->followed;
         systemd->followed = unit;
         r = libsystemd.sd_bus_match_signal_async(systemd->bus, NULL, BUS_SYSTEMD, path, NULL, "PropertiesChanged",
-                                                 take_changes, NULL, unit);
+                                                 on_properties_changed, NULL, unit);
         return r >= 0 && send_call(systemd, call, NULL) == -ETIMEDOUT ? -ETIMEDOUT : r;
 }
 

@@ -88,13 +88,17 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
                 unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED);
 }
 
-/* O18: the cause of an end shows at the moment when the unit ceases to be active. After a command, it has a job and no
- * failure yet. RuntimeMaxSec= has set the result "timeout". A later job or timeout is only an effect of the end. */
+/* O18: records how a run of the unit has ended, and whether that end was expected. This must be judged when the unit
+ * ceases to be active, because a later job or timeout is only an effect of the end. Two cases are expected then:
+ * - The unit has a job, and its result is "success". So a command stops or restarts it.
+ * - It has no job, and its result is "timeout". So RuntimeMaxSec= is over.
+ * The end is complete when the unit has failed or waits for its restart. */
 void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
 {
         struct unit_end *end = &signals->coming;
 
-        /* systemd 257 resets the result while the unit still waits for its restart. */
+        /* Only the first signal of a phase counts. systemd 257 resets the result while the unit still waits for its
+         * restart, so a later signal would hide the failure. */
         if (phase == signals->phase)
                 return;
         if (phase == UNIT_STARTING || phase == UNIT_ACTIVE) {
