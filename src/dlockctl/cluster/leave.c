@@ -1,7 +1,7 @@
 /* leave.c - "dlockctl leave": takes this host out of its cluster.
  *
- * The work goes first, because only a member can hand it over. The node's units go last. Each step looks at what is
- * left, so the command can be repeated. */
+ * First the host gives up its services and jobs, because only a member can hand them over. Then its nodes are removed
+ * from the cluster, and at last they are disabled. Each step does only what is left, so the command can be repeated. */
 #include <poll.h>
 #include <string.h>
 
@@ -14,8 +14,8 @@
 #include "format/hold_unit.h"
 #include "join.h"
 
-#define LOOKS 5
-#define LOOK_MS 200
+#define TRIES 5
+#define RETRY_MS 200
 
 struct options {
         bool yes;
@@ -23,9 +23,9 @@ struct options {
 
 struct leave {
         enum {
-                LEAVE_GONE,    /* no node of this host is a member, or can start */
-                LEAVE_UNHEARD, /* no node answers here, as on the host of a witness */
-                LEAVE_GUEST,   /* it may not remove its own node */
+                LEAVE_GONE,      /* no node of this host is a member, or can start */
+                LEAVE_NO_ANSWER, /* no node answers here, as on the host of a witness */
+                LEAVE_GUEST,     /* it may not remove its own node */
                 LEAVE_MEMBER,
         } standing;
         const char *node; /* that answers */
@@ -41,7 +41,8 @@ static bool has_node_in_use(void)
         return false;
 }
 
-/* The cluster would refuse the removal too, but only after this host has given up its work. */
+/* Ends the command if the other hosts could not work without this one. The cluster would refuse the removal too, but
+ * only after this host has given up its work. */
 static void set_standing_or_refuse(struct leave *leave, const struct members *members)
 {
         int voters = 0, working = 0, servers = 0;
@@ -76,11 +77,11 @@ static void find_standing(struct tool *tool, struct leave *leave)
 
         if (!has_node_in_use())
                 return;
-        leave->standing = LEAVE_UNHEARD;
+        leave->standing = LEAVE_NO_ANSWER;
         tool->servers = "local";
         tool_require(tool_open(tool));
         /* A node that was removed a moment ago does not know it yet. */
-        for (unsigned look = 0; look < LOOKS; look++) {
+        for (unsigned tries = 0; tries < TRIES; tries++) {
                 if (dlock_status(tool->dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
                         return;
                 leave->node = phrase("%s", answer.status->node);
@@ -92,7 +93,7 @@ static void find_standing(struct tool *tool, struct leave *leave)
                         set_standing_or_refuse(leave, members);
                         return;
                 }
-                (void)poll(NULL, 0, LOOK_MS);
+                (void)poll(NULL, 0, RETRY_MS);
         }
         tool_die(EXIT_UNREACHABLE,
                  "the node of this host has no majority, so it cannot leave: to disable it anyway, "
@@ -110,7 +111,8 @@ static void show_plan(const struct leave *leave)
         tool_say("It disables the nodes of this host, and renames their state directories.");
 }
 
-/* The file of a disabled timer stays, but a start that still waits would record this host again. */
+/* The service of a job is stopped together with its timer. Otherwise a start that is still waiting would record this
+ * host in the job again. */
 static void disable_units(const struct leave *leave)
 {
         char *rest = phrase("%s", leave->units);
@@ -132,7 +134,7 @@ static void give_up_work(struct tool *tool, const struct leave *leave)
 {
         char *no_operands[] = { NULL };
 
-        if (leave->standing == LEAVE_GONE || leave->standing == LEAVE_UNHEARD) {
+        if (leave->standing == LEAVE_GONE || leave->standing == LEAVE_NO_ANSWER) {
                 disable_units(leave);
                 return;
         }

@@ -1,3 +1,4 @@
+/* node.c - steps that create, join, leave, recover and restore share. dlockd reads and writes the settings for them. */
 #include "node.h"
 
 #include <errno.h>
@@ -14,7 +15,7 @@
 #include "join.h"
 
 #define ANSWER_MS 1000
-#define LOOK_MS 200
+#define POLL_MS 200
 #define PATIENCE_MS 60000
 
 /* The value on this line if it is that of name; NULL: it is not. */
@@ -185,7 +186,9 @@ void node_write_generation(const char *cluster)
                         host_config_directory(), strerror(-r));
 }
 
-/* Only the status for systemd tells a node that has met its former cluster from one that still listens for it. */
+/* Ends the command if the node will never create a cluster. To clients, a node says "joining" both while it listens for
+ * an existing cluster, and after it has found its former one. Its status for systemd says so only in the second
+ * case. */
 static void refuse_former_member(const struct dlock_status *status, const char *unit)
 {
         PHRASE_SCOPE;
@@ -225,7 +228,7 @@ void node_wait_for_cluster(const struct tool *tool, unsigned number, const char 
                         tool_die(EXIT_UNKNOWN,
                                  "%s is started, but has no working cluster: \"journalctl -u %s\" says why", unit,
                                  unit);
-                (void)poll(NULL, 0, LOOK_MS);
+                (void)poll(NULL, 0, POLL_MS);
         }
         node_write_generation(answer.status->cluster);
 }

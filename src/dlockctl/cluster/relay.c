@@ -16,13 +16,16 @@
 
 #define COPY_BYTES 65536
 
-/* Y3: sshd may let the client set variables, and client.ini may lead to ssh again. So only --server counts. The library
- * chooses the socket, because it prefers a node that is a member. */
+/* Returns the path of a local node's socket. The library chooses it, because it prefers a node that is a member.
+ * Y3: only --server can name another socket. The environment is ignored, because sshd may let the client set it. So is
+ * client.ini, which may name an ssh:// address again. */
 static const char *find_node(struct tool *tool)
 {
         struct dlock_answer answer;
 
-        /* The client remembers its cluster. A restricted key could never make this user forget one. */
+        /* Keep libdlock from remembering the cluster here, by a directory that cannot exist. The remote client
+         * remembers it itself. And with an SSH key that may run only the relay, it could never make this user forget a
+         * cluster. */
         (void)setenv("XDG_STATE_HOME", "/proc/self/none", 1);
         if (!tool->servers)
                 tool->servers = "local";
@@ -60,6 +63,7 @@ static int command_relay(struct tool *tool, _unused_ char **operands)
         int node;
 
         (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", find_node(tool));
+        /* The node recognizes a relay by this abstract name of its socket. */
         (void)snprintf(own.sun_path + 1, sizeof(own.sun_path) - 1, RELAY_SOCKET_PREFIX "%" PRIx64, random_u64());
         tool->dlock = dlock_free(tool->dlock);
         node = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

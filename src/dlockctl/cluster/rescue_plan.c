@@ -1,5 +1,11 @@
-/* rescue_plan.c - plans "dlockctl recover" and "dlockctl restore", and shows the plan.
- * It chooses the node that begins the new cluster, and refuses if the old cluster still works. */
+/* rescue_plan.c - plans "dlockctl recover" and "dlockctl restore", and shows the plan. Begin with rescue_make_plan().
+ *
+ * It chooses the node that begins the new cluster, and refuses if the old cluster still works. "dlockd --facts"
+ * describes that node's database (rescue->own) and the source of the new cluster (rescue->facts). The source is the
+ * backup, or in a recovery the same database.
+ *
+ * The fact "needed" is false if a node can work by itself: it is the only voter, and its data is sound. An earlier
+ * attempt of the same command leaves such a node, which is then kept (is_made). */
 #include <inttypes.h>
 #include <string.h>
 
@@ -71,7 +77,7 @@ static bool is_better(const struct rescue_facts *facts, const struct rescue *res
 }
 
 /* Chooses the node with the best database. If none can be read, it chooses the first node that this host has had,
- * because rules refer to its name. */
+ * because rules refer to its name. rescue->node.peers is NULL until a node is chosen. */
 static void choose_node_and_others_to_end(struct rescue *rescue)
 {
         for (struct node_settings node = { 0 }; node_next(&node);) {
@@ -89,7 +95,9 @@ static void choose_node_and_others_to_end(struct rescue *rescue)
         }
 }
 
-/* A host that had no node listens on loopback only because nobody has set an address. */
+/* Without ADDRESS, the node keeps the address in its settings. The command ends if that is an IP address at which
+ * others cannot reach this host, unless the node advertises another one. Loopback is accepted only if the host had a
+ * node. On a new host it is merely the default. */
 static void choose_address(struct rescue *rescue, bool had_node)
 {
         struct address *peers = &rescue->peers;
@@ -120,7 +128,8 @@ static void plan_recovery(struct rescue *rescue)
         rescue->is_made = !rescue->facts.needed && rescue->facts.was_rescued && rescue->facts.members == 1;
 }
 
-/* B3: the tokens are above all that this host knows of. Returns false if the host never had a node. */
+/* B3: the new tokens must be above all that this host knows of: the last entry of its database, and the token that an
+ * earlier restore has written to RESCUE_NOTE. Returns false if the host never had a node. */
 static bool plan_restore(struct rescue *rescue)
 {
         const struct rescue_options *options = rescue->tool->options;
@@ -177,6 +186,7 @@ static void refuse_needless_rescue(const struct rescue *rescue)
                          "to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts");
         if (rescue->backup || own->node_runs)
                 return;
+        /* The node is stopped. A start is enough if it works by itself, or forms a majority with those that run. */
         if (!own->needed || (*own->runs && own->enough_voters && !own->damaged))
                 tool_die(EXIT_USAGE,
                          "the cluster has a majority with the node of this host: run \"systemctl start %s\"",
@@ -243,7 +253,8 @@ bool rescue_moves_node(const struct rescue *rescue)
         return rescue->address && strcmp(node_format_address(&rescue->peers), rescue->node.peers) != 0;
 }
 
-/* B5: the old nodes believe only a member that proves its key at the address that they know. */
+/* B5: an old node ends by itself when it learns of the new cluster. But it believes that only from a trusted member,
+ * which proves its key at the address that the old node knows. */
 static void show_silent_hosts(const struct rescue *rescue)
 {
         if (!*rescue->facts.silent)
