@@ -1,7 +1,10 @@
-/* hold_former.c - releases the lock of the unit's former process, which could not reach a majority (V8).
+/* hold_former.c - releases a lock that the previous process of this hold unit has left behind (V8).
+ *
+ * That process stopped all its units, but reached no majority to release the lock. It left its record in /run, so this
+ * process can safely release the lock under the old client id.
  *
  * A new leader gives each lease its whole time again. Without this release, the cluster would say for that time that
- * the service runs here, and no host could start it. The former process has stopped all its units, so this is safe. */
+ * the service runs here, and no host could start it. */
 #include "hold.h"
 
 void hold_former_begin(struct hold *hold)
@@ -13,6 +16,7 @@ void hold_former_begin(struct hold *hold)
                                        sizeof(error));
 }
 
+/* hold_wait calls this each time. It sends the request or checks for its answer, until the outcome is certain. */
 void hold_former_release(struct hold *hold)
 {
         const struct hold_record *record = &hold->former.record;

@@ -1,12 +1,13 @@
-/* hold_inherit.c - replaces the main process of a hold unit by the installed program, while the service runs (V12).
+/* hold_inherit.c - after an upgrade, replaces the main process of a hold unit while the service runs (V12).
  *
- * The old process need not know of this, so it may be of any version.
+ * The new process is called the heir. The old process takes no part in this, so it may be of any version.
  *
- *   1. ExecReload= forks the heir, which reads the record and renews the lease under the same client id.
+ *   1. ExecReload= forks the heir. It reads the old process's record in /run, and renews the lease under its client id.
  *   2. ExecReload= tells systemd that the heir is the main process.
- *   3. When systemd confirms that, the heir kills the old process. SIGKILL releases nothing.
+ *   3. When systemd confirms that, the heir kills the old process with SIGKILL, so that it cannot release the lock.
  *
- * Until step 3, the old process still kills the units in time. A failure in step 1 changes nothing. */
+ * Until step 3, the old process still kills the units in time if the lock is lost. A failure in step 1 changes
+ * nothing. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -23,7 +24,7 @@
 
 /* The upgrade may be restarting the node, and systemd may be reloading. */
 #define ANSWER_MS 20000
-#define LOOK_MS 50
+#define POLL_MS 50
 
 /* The options or their defaults may have changed since the grant, but the lease keeps its times. */
 static void adopt_times(struct hold *hold, const struct dlock_row *row)
@@ -72,11 +73,12 @@ static bool wait_to_be_main(struct hold *hold)
         while (unit_get_number(&systemd, hold->bound.unit, "Service.MainPID") != (uint64_t)getpid()) {
                 if (clock_boottime_ms() >= end_ms)
                         return false;
-                /* It may be the main process already, and then systemd ignores the old one. */
+                /* systemd has not answered, but may have made this the main process already. It then ignores the old
+                 * process, so this one must feed the watchdog. */
                 if (systemd.error)
                         (void)notify(hold->systemd, "WATCHDOG=1");
                 systemd_retry(&systemd);
-                hold_wait(hold, clock_boottime_ms() + LOOK_MS);
+                hold_wait(hold, clock_boottime_ms() + POLL_MS);
         }
         return true;
 }
@@ -92,9 +94,11 @@ static bool run_heir(struct hold *hold, int old, int pipe)
         (void)pidfd_send_signal(old, SIGKILL, NULL, 0);
         (void)poll(&(struct pollfd){ .fd = old, .events = POLLIN }, 1, (int)hold->patience_ms);
         hold->granted_at_ms = clock_boottime_ms();
-        /* A maintenance without the supervisor goes on. */
+        /* A person may have stopped the service's supervisor for maintenance. With this flag, the heir keeps the lock
+         * although no supervisor runs. */
         hold->was_watched = true;
-        /* The old process had begun to stop. */
+        /* A hold deletes its gate file when it begins to stop. If the old process has done so, the heir completes that
+         * stop. */
         if (!hold_gate_is_open(hold))
                 hold->stopped_by = SIGTERM;
         (void)!write(pipe, &self, sizeof(self));
@@ -130,7 +134,8 @@ int hold_inherit(struct hold *hold)
         hold->lease.dlock = dlock_free(hold->lease.dlock);
         child = fork();
         if (child == 0) {
-                /* systemd sees the end only of its own children. */
+                /* systemd notices the end only of its own children. The second fork makes the heir an orphan, which
+                 * systemd adopts. */
                 if (fork() != 0)
                         _exit(0);
                 return run_heir(hold, old, to_parent) ? HOLD_ACQUIRED : LEASE_EXIT_UNKNOWN;

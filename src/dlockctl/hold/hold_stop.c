@@ -1,7 +1,9 @@
-/* hold_stop.c - keeps the service off while the lock of "dlockctl service stop" exists (V11).
+/* hold_stop.c - keeps a service off on all hosts after "dlockctl service stop" (V11).
  *
- * The holder stops the group as for a move. Each waiter then gets the lock, and releases it without opening its gate.
- * All holds stay out of the queue, and ask their node once a second. */
+ * That command acquires a separate lock, whose state names the host that ran the service. While that lock exists,
+ * hold->stop.is_on is true. The holder then stops the service, and releases the service's lock. Each waiter gets it in
+ * turn, and releases it without starting anything. After that, all holds stay out of the queue, and ask their node once
+ * a second whether the stop has ended. */
 #include <string.h>
 #include <unistd.h>
 
@@ -13,7 +15,8 @@
 #include "report/services.h"
 
 #define ANSWER_MS 2000
-/* The last host may have data that the others lack, so it gets a head start. */
+/* After "service start", the other hosts wait so long. The host that last ran the service should get the lock, because
+ * it may have data that they lack. */
 #define HEAD_START_MS 3000
 
 /* False: this hold is no service. */
@@ -57,7 +60,8 @@ bool hold_may_wait(struct hold *hold)
         return !hold->stop.is_on && clock_boottime_ms() >= hold->stop.until_ms;
 }
 
-/* The handle accepts no answer that is older than its grant. So it sees each stop that came before. */
+/* This runs after the grant. libdlock accepts no answer from a node that is behind that grant, so the read shows each
+ * stop that came before it. */
 bool hold_may_start(struct hold *hold)
 {
         return read_stop(hold) && !hold->stop.is_on;

@@ -7,7 +7,7 @@
 
 #include "base/cleanup.h"
 
-/* For systemd to start --finish. */
+/* The time that systemd needs to start "dlockctl hold --finish" after it has killed the hold. */
 #define FINISH_MS 1500u
 
 /* A pause of the host looks like a hang. So the watchdog waits until the units would get SIGTERM anyway, and at least
