@@ -1,4 +1,6 @@
-/* shell.c - keeps a command from ending the user's own shell, if that uses the disk of a service that will stop. */
+/* shell.c - keeps a command from ending the user's own shell, if that uses the disk of a service that will stop.
+ *
+ * When a service stops, its unit dlock-disk@ (the guard) ends all other processes that use its disks. */
 #include "shell.h"
 
 #include <signal.h>
@@ -30,6 +32,7 @@ void shell_check_disks(const char *service)
 {
         _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = SYSTEMD_MS };
 
+        /* This file exists only on the host that runs the service. */
         if (access(phrase(GROUP_GATE, service), F_OK) < 0)
                 return;
         FOREACH_LINE(mount, unit_get(&systemd, phrase(DISK_UNIT_PREFIX "%s.service", service), "UpheldBy")) {
@@ -42,7 +45,8 @@ void shell_check_disks(const char *service)
                                  "this would end your shell (process %d), because it uses %s, the disk of %s: "
                                  "type \"cd /\" in that shell, and run this command again",
                                  caller, unit_get(&systemd, mount, "Mount.Where"), service);
-                /* sudo(8) and timeout(1) pass the signal of the guard on. */
+                /* The guard will signal the caller, and sudo(8) or timeout(1) would pass that signal on to this
+                 * process. */
                 (void)signal(SIGTERM, SIG_IGN);
                 (void)signal(SIGHUP, SIG_IGN);
         }
