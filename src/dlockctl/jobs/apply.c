@@ -1,3 +1,4 @@
+/* apply.c - carries out the plan of "dlockctl job apply": removes jobs, writes units, and starts the timers. */
 #include "apply.h"
 
 #include <errno.h>
@@ -65,8 +66,9 @@ static void write_units(const struct apply_plan *plan, const struct apply_step *
         units_write(job_unit_path(step->setup.name, "timer"), step->timer, false);
 }
 
-/* systemd reads the variables at each start, but a command only when it reloads. So the variables come just before
- * that. "systemctl enable" would read all units for each job. */
+/* Writes the job's variables, and enables its timer. New variables take effect at once, but a new command only when
+ * systemd reloads. So the variables are written just before the reload. The link is made directly, because "systemctl
+ * enable" would read all units again for each job. */
 static void enable_job(const struct job_setup *setup)
 {
         const char *link = phrase(APPLY_LINKS "%s", job_unit(setup->name, "timer"));
@@ -77,7 +79,8 @@ static void enable_job(const struct job_setup *setup)
                 tool_die(EXIT_USAGE, "cannot write %s: %s", link, strerror(errno));
 }
 
-/* L20. Hosts compare these hashes, so every version must compute the same one. */
+/* L20: records in the cluster that this host has the job, with a hash of its user and command. Hosts compare these
+ * hashes, so every version must compute the same one. 0 would mean that there is no hash. */
 static void record_host(const struct tool *tool, const struct job_setup *setup)
 {
         uint32_t hash = hash_text(hash_text(0, setup->user), setup->line) ?: 1;
@@ -116,7 +119,7 @@ void job_apply(struct tool *tool, char **operands)
         bool has_changed;
 
         apply_make_plan(&plan, operands);
-        /* L22: the old name of a job ends before the new one begins. */
+        /* L22: removals come first, so that a renamed job never exists here under both names. */
         for (size_t i = plan.wanted_count; i < plan.count; i++) {
                 if (!tool->changes_nothing)
                         job_remove_applied(tool, plan.steps[i].setup.name);

@@ -1,4 +1,8 @@
-/* apply_plan.c - compares the files of "job apply" with this host and the cluster, and lists what must change. */
+/* apply_plan.c - compares the files of "job apply" with this host and the cluster, and lists what must change.
+ *
+ * The plan has one step for each job. Begin with apply_make_plan(). A job on this host comes either from an earlier
+ * "job apply" (is_applied), or from "job add". One from "job add" is never removed. If a file has it with the same
+ * name, user and command, it is adopted: it belongs to "job apply" from then on. */
 #include "apply.h"
 
 #include <fcntl.h>
@@ -100,7 +104,8 @@ static void complete_and_check_job(struct apply_plan *plan, struct job_setup *se
                 plan->has_errors = true;
 }
 
-/* The line may also be as "job export" quotes it, or lack the directory of a program that is in PATH. */
+/* Returns true if an installed job has the same user and command as a line of a file. The line may spell the command
+ * differently: quoted as by "job export", or without the directory of a program that is in PATH. */
 static bool is_same_work(const struct job_setup *old, const struct job_setup *setup)
 {
         const char *path = crontab_get(&setup->variables, "PATH") ?: JOB_DEFAULT_PATH, *rest = setup->line;
@@ -129,7 +134,8 @@ static void plan_units(struct apply_plan *plan, struct apply_step *step)
                        setup->name, jobs_quote(setup->name));
         } else {
                 step->change = old.is_applied ? NULL : "adopted";
-                /* An adopted job keeps its arguments and its SHELL until its command changes. */
+                /* A job from a file gets cron's SHELL (sets_shell), but one from "job add" has the user's login shell.
+                 * An adopted job keeps that, and its ExecStart=, until its command changes or the file sets SHELL. */
                 setup->sets_shell = old.sets_shell ||
                                     !TEXT_IS_ONE_OF(setup->line, old.line, units_quote_for_shell(old.start)) ||
                                     crontab_get(&setup->variables, "SHELL");
@@ -155,7 +161,7 @@ static void plan_step(struct apply_plan *plan, struct apply_step *step)
         tool_set_place(NULL);
 }
 
-static void compare_with_cron(const struct job_setup *job, const char *place, void *data)
+static void refuse_if_in_cron(const struct job_setup *job, const char *place, void *data)
 {
         struct apply_plan *plan = data;
 
@@ -166,7 +172,7 @@ static void compare_with_cron(const struct job_setup *job, const char *place, vo
 }
 
 /* A job of "job add" stays, even if the file has its work under a new name. */
-static void warn_of_twin(const struct apply_plan *plan, const struct job_setup *old)
+static void warn_of_same_work(const struct apply_plan *plan, const struct job_setup *old)
 {
         for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted_count; step++)
                 if (step->change && is_same_work(old, &step->setup))
@@ -191,7 +197,7 @@ static void plan_removals(struct apply_plan *plan)
                 if (kept && strcmp(kept->setup.name, step.setup.name) == 0)
                         continue;
                 if (!step.setup.is_applied)
-                        warn_of_twin(plan, &step.setup);
+                        warn_of_same_work(plan, &step.setup);
                 else if (plan->options->remove)
                         add_step(plan, &step);
                 else
@@ -271,8 +277,8 @@ void apply_make_plan(struct apply_plan *plan, char **paths)
                 tool_die(EXIT_USAGE, "cannot lock %s", LOCK_FILE);
         for (size_t i = 0; i < plan->wanted_count; i++)
                 plan_step(plan, &plan->steps[i]);
-        cron_visit(compare_with_cron, plan);
-        /* The job of a bad line would seem to be gone. */
+        cron_visit(refuse_if_in_cron, plan);
+        /* A line with an error may have no step, so its job would wrongly seem to be removed from the file. */
         if (!plan->has_errors)
                 plan_removals(plan);
         stop_after_errors(plan);
