@@ -1,3 +1,4 @@
+/* command.c - the list of dlockctl's commands. Finds a command or its verb, runs it, or suggests one after a typo. */
 #include <ctype.h>
 #include <string.h>
 
@@ -54,7 +55,7 @@ const struct command *const commands[] = {
 static const struct {
         const char *meant; /* NULL: suggest nothing */
         const char *typed;
-} words_elsewhere[] = {
+} synonyms[] = {
         { "allow", " acl auth deny grant permit role rule rules " },
         { "backup", " dump export save snapshot " },
         { "break", " force force-release force-unlock forceunlock kill revoke steal " },
@@ -110,9 +111,9 @@ int command_refuse_unknown(const char *name)
                 suggest_compare(&guess, commands[at]->name);
                 suggest_compare(&guess, commands[at]->other_name);
         }
-        for (size_t i = 0; i < ARRAY_SIZE(words_elsewhere); i++)
-                if (strstr(words_elsewhere[i].typed, phrase(" %s ", typed)))
-                        guess.word = words_elsewhere[i].meant;
+        for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++)
+                if (strstr(synonyms[i].typed, phrase(" %s ", typed)))
+                        guess.word = synonyms[i].meant;
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);
         return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl help --all lists the commands", name);

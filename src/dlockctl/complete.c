@@ -24,7 +24,7 @@ struct completion {
         int command_at;                      /* where the command line of a run begins; 0: not yet */
         int at;                              /* number of the word that is typed; dlockctl is number 0 */
         const char *typed;
-        int head_size; /* of "--ttl=" before typed */
+        int prefix_size; /* of "--ttl=" before typed */
 };
 
 /* --- the words before the one that is typed --- */
@@ -50,7 +50,8 @@ static void read_option(struct completion *line, const char *word)
                 if (option && option->word && !option->may_lack_value && !strchr(word, '='))
                         line->option = option;
         } else {
-                /* Letters may share a dash, and a value may follow its letter at once. */
+                /* Short options may share a dash, as in -qt. Find the first that takes a value (option->word). If it is
+                 * the last letter, the value is the next word. */
                 do
                         option = options_find_letter(line->command, *++word);
                 while (word[1] && !(option && option->word));
@@ -85,7 +86,7 @@ static void read_word(struct completion *line, const char *word, int at)
 void complete_offer(const struct completion *line, const char *word, const char *about)
 {
         if (text_after(word, line->typed))
-                (void)printf("%.*s%s\t%s\n", line->head_size, line->typed - line->head_size, word, about);
+                (void)printf("%.*s%s\t%s\n", line->prefix_size, line->typed - line->prefix_size, word, about);
 }
 
 void complete_locks(struct completion *line)
@@ -151,7 +152,7 @@ void complete_hosts(struct completion *line)
 
         if (!at)
                 return;
-        line->head_size = (int)(at + 1 - line->typed);
+        line->prefix_size = (int)(at + 1 - line->typed);
         line->typed = at + 1;
         complete_nodes(line);
 }
@@ -218,7 +219,7 @@ static void offer_options(struct completion *line)
 }
 
 /* NULL: there is nothing to offer. */
-static complete_word *choose_offer(struct completion *line)
+static complete_word *choose_completer(struct completion *line)
 {
         const struct command *command = line->command;
         const char *equals = strchr(line->typed, '=');
@@ -231,7 +232,7 @@ static complete_word *choose_offer(struct completion *line)
                 if (!equals || line->typed[1] != '-')
                         return offer_options;
                 line->option = find_option(line, line->typed);
-                line->head_size = (int)(equals + 1 - line->typed);
+                line->prefix_size = (int)(equals + 1 - line->typed);
                 line->typed = equals + 1;
                 return line->option ? line->option->complete : NULL;
         }
@@ -253,7 +254,7 @@ void complete_line(char **words, int count)
 
         for (int i = 0; i < count - 1; i++)
                 read_word(&line, words[i], i + 1);
-        offer = choose_offer(&line);
+        offer = choose_completer(&line);
         if (offer)
                 offer(&line);
         (void)dlock_free(line.tool.dlock);

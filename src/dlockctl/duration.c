@@ -9,15 +9,15 @@
 #include "format/calendar.h"
 
 #define DIGITS "0123456789"
-/* Cron starts nothing more often than this. */
+/* A number of seconds below this is suspect, because cron starts nothing more often. */
 #define MINUTE_MS 60000
 #define COUNT_DIGITS_MAX 5
 /* A bare number up to this one was probably meant as hours, and a higher one as minutes. */
 #define HOURS_MAX 48
-/* Options that accept so much are about jobs and invites, where nobody thinks in seconds. */
+/* An option that accepts a week or more is about jobs or invites, where nobody thinks in seconds. */
 #define WEEK_MS (UINT64_C(7) * 86400000)
 
-/* Each word has a space on both sides. */
+/* Words that people type for a time, each with a space on both sides. They mean count times unit. */
 static const struct span {
         const char *words;
         unsigned count;
@@ -98,7 +98,8 @@ const char *duration_doubt(const struct value *value, const char *text, const ch
 
         if (value->min == 0 || value->max < WEEK_MS || text[strspn(text, DIGITS ". ")] || !parse_duration_ms(text, &ms))
                 return NULL;
-        /* In "--every 1 month backup", the lock is called month. */
+        /* The unit may have been typed as the next word. In "--every 1 month backup", it would become the lock's
+         * name. */
         if (ms < MINUTE_MS && next && isalpha((unsigned char)*next))
                 meant = guess_duration(value, phrase("%s%s", text, next)).duration;
         if (!is_in_range(value, meant))
