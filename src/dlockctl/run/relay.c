@@ -16,7 +16,7 @@
 #define TEXT_BYTES PIPE_BUF
 #define FILES_MAX 253
 /* For a systemd whose queue is full. */
-#define PATIENCE_MS 100
+#define SEND_TIMEOUT_MS 100
 
 void relay_open(struct relay *ret_relay)
 {
@@ -45,7 +45,8 @@ void relay_close(struct relay *relay)
         *relay = (struct relay){ .command = -1, .systemd = -1 };
 }
 
-/* Everybody can send to an abstract socket. The sender may have ended by now, or have become another user. */
+/* Everybody can send to an abstract socket, so the sender is checked. Its uid identifies a sender that has ended by
+ * now. Its place in the process tree identifies one that has become another user. */
 static bool is_trusted(const struct cmsghdr *part)
 {
         struct ucred sender;
@@ -54,7 +55,7 @@ static bool is_trusted(const struct cmsghdr *part)
         return sender.uid == 0 || sender.uid == getuid() || tree_is_below(sender.pid, getpid());
 }
 
-/* The parent stays the main process. Returns the size of the other lines. */
+/* Removes the MAINPID lines, because the parent must stay the main process. Returns the size of the rest. */
 static size_t drop_main_pid(char *text, size_t size)
 {
         size_t kept = 0, length;
@@ -112,7 +113,7 @@ bool relay_pass_on(const struct relay *relay)
                         .msg_controllen = files ? files->cmsg_len : 0,
                 };
 
-                (void)poll(&(struct pollfd){ .fd = relay->systemd, .events = POLLOUT }, 1, PATIENCE_MS);
+                (void)poll(&(struct pollfd){ .fd = relay->systemd, .events = POLLOUT }, 1, SEND_TIMEOUT_MS);
                 (void)sendmsg(relay->systemd, &out, MSG_NOSIGNAL);
         }
         if (files)

@@ -27,7 +27,7 @@
 #define SETTLE_HIDDEN_MS 100
 #define SETTLE_MS_MAX 500
 /* An older signal at the probe is unrelated to the present one. */
-#define FRESH_MS 2000
+#define SAME_SIGNAL_MS 2000
 
 /* Blocks all signals before the guardian is forked. It keeps them blocked, because nothing may stop it: neither ^Z
  * while it leaves the process group ("fg" would not continue it), nor its own messages under "stty tostop". */
@@ -68,6 +68,7 @@ static void change_name(const struct run_plan *plan)
         if (end <= begin)
                 return;
         size = (size_t)(end - begin);
+        /* The words of the command are the end of argv, so this overwrites the whole command line. */
         (void)memset(begin, 0, size);
         (void)memcpy(begin, PROBE_NAME, MIN(size, sizeof(PROBE_NAME)) - 1);
 }
@@ -111,8 +112,8 @@ void signals_end_probe(struct run_plan *plan)
 
 /* --- passing on --- */
 
-/* A service with ProtectProc= does not see what others do. */
-static bool is_hidden(pid_t pid)
+/* With ProtectProc=, /proc hides the processes of other users. Then nothing shows whether the sender is still busy. */
+static bool is_hidden_in_proc(pid_t pid)
 {
         char path[32];
 
@@ -123,7 +124,7 @@ static bool is_hidden(pid_t pid)
 /* Waits until the sender and the probe are idle. Then all signals are sent, and the probe has noted them. */
 static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
 {
-        if (is_hidden(sender))
+        if (is_hidden_in_proc(sender))
                 (void)poll(NULL, 0, SETTLE_HIDDEN_MS);
         do
                 (void)poll(NULL, 0, SETTLE_MS);
@@ -134,7 +135,7 @@ static void forward_signal(const struct signals *signals, int number, uint32_t c
 {
         uint64_t probe_ms = atomic_exchange(&signals->plan->shared->probe_ms[number], 0);
         const struct run_order order = { .number = number,
-                                         .of_group = probe_ms > 0 && probe_ms + FRESH_MS >= clock_boottime_ms() };
+                                         .of_group = probe_ms > 0 && probe_ms + SAME_SIGNAL_MS >= clock_boottime_ms() };
 
         /* As in the kernel, pending signals of one number merge, except real-time signals. */
         for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
