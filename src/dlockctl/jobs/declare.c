@@ -31,18 +31,20 @@ static bool yields_to_other_schedule(struct dlock *dlock, const struct declarati
         bool is_repeat =
                 declaration->has_timer || (own && own->has_timer && calendar_same_schedule(own->schedule, schedule));
 
+        /* The job's schedule wins only if it differs, and this host has had its own one before. */
         if (!is_repeat || !*job->schedule || job->removed || calendar_same_schedule(job->schedule, schedule))
                 return false;
         for (size_t i = 0; i < job->host_count; i++)
                 if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, job->schedule))
                         return true;
-        /* The other host is gone, or is too old to record itself. */
+        /* No other recorded host has the job's schedule: that host is gone, or is too old to record itself. This host
+         * still yields if no hosts are recorded at all, or if a due time is waiting for its run. */
         return job->host_count == 0 || job->age_ms >= job->due.next_age_ms;
 }
 
-/* A removed job keeps its runs and its due times if this host still has it. So does a job that moves here: its last
- * host has removed it, and no due time has passed since. */
-static bool continues_job(struct dlock *dlock, const struct declaration *declaration)
+/* True if the job was removed, but should go on with its old runs and due times. That is so if this host still has its
+ * unit. It is also so if the job moves here: it has only run elsewhere, and no due time has passed since. */
+static bool revives_removed_job(struct dlock *dlock, const struct declaration *declaration)
 {
         const struct job *job = &declaration->job;
 
@@ -82,12 +84,14 @@ void declare_job(const struct tool *tool, const struct declaration *declaration)
         if (!user)
                 tool_die(EXIT_USAGE, "the user %s is gone", setup->user);
         due = schedule_describe(&schedule, DLOCK_DUE_REVIVE, &start);
-        /* The nodes compare texts. So "0 0 * * *" is sent as "@daily" if the job has that, and then moves nothing. */
+        /* The nodes compare schedules as texts, and would take "0 0 * * *" after "@daily" for a change. So the job's
+         * own spelling is sent, which keeps its due times. */
         if (calendar_same_schedule(declaration->job.schedule, due.schedule))
                 due.schedule = declaration->job.schedule;
+        /* The cluster counts this time as done, so the first run is at the next due time. */
         due.due_wall_ms = start.now_wall_ms;
         due.uid = user->pw_uid;
-        if (continues_job(tool->dlock, declaration))
+        if (revives_removed_job(tool->dlock, declaration))
                 (void)job_ask(tool, &request);
         due.kind = DLOCK_DUE_ADD;
         if (!job_ask(tool, &request))

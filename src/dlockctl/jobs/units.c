@@ -23,7 +23,7 @@ const char *units_variables_path(const char *name)
 
 /* --- writing --- */
 
-/* As systemd.syntax(7) says. The prefix ":" of the command line keeps each "$" as it is. */
+/* Quotes a word for ExecStart=, by systemd.syntax(7). "$" needs no escape, because that line has the prefix ":". */
 static const char *quote_word(const char *word)
 {
         bool is_clean = name_is_clean_utf8(word, strlen(word));
@@ -65,8 +65,8 @@ const char *units_compose_timer(const struct job_setup *setup)
                 setup->is_applied ? APPLY_HEADER : ADD_HEADER, setup->calendar.text, list);
 }
 
-/* The condition keeps the service quiet after "apt remove". The prefix "-" keeps a failed job from blocking
- * dlock-reboot. */
+/* The unit outlives "apt remove", so its condition skips it if dlockctl is gone. The "-" of ExecStart= makes systemd
+ * ignore a failure of the job, because a failed unit would block dlock-reboot. */
 const char *units_compose_service(const struct job_setup *setup)
 {
         _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
