@@ -1,4 +1,7 @@
-/* callers.h - holds that a wait cannot outlast: those of the runs above this process, and those of the user herself. */
+/* callers.h - detects that a command would wait for a lock that its own caller holds.
+ *
+ * In "dlockctl run db -- dlockctl run --wait db -- true", each run would wait for the other forever. The outer run is
+ * the caller. It lists its locks in the variable DLOCK_HELD. */
 #pragma once
 
 #include "terms.h"

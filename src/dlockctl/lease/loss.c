@@ -3,18 +3,18 @@
 
 #include "base/os/clock.h"
 
-#define ANSWER_MS 1000
-/* A node tells the lock-delay only on a page without holders. Of a shared lock, that is the page after the last one.
- * UINT64_MAX has another meaning in the protocol. */
+#define ANSWER_TIMEOUT_MS 1000
+/* The answer to SHOW has the lock-delay only if it lists no holders. A shared lock may still have some, so the request
+ * asks for those after the highest token. UINT64_MAX itself has another meaning in the protocol. */
 #define AFTER_ALL_HOLDERS (UINT64_MAX - 1)
-#define RESERVE_MS_MAX 250U
+#define KILL_LEAD_MS_MAX 250U
 
 void loss_ask(struct loss *loss, const struct lease *lease, uint64_t token)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
                                                .lock = lease->lock,
                                                .after_token = loss->is_gone ? AFTER_ALL_HOLDERS : token - 1,
-                                               .timeout_ms = ANSWER_MS };
+                                               .timeout_ms = ANSWER_TIMEOUT_MS };
         int64_t id;
 
         if (!lease->dlock || loss->request_id != 0 || clock_boottime_ms() < loss->ask_at_ms)
@@ -34,7 +34,7 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         if (answer->id != loss->request_id)
                 return false;
         loss->request_id = 0;
-        /* A node that has not applied the grant yet does not list the hold either. */
+        /* The hold is not known to be gone if the node still lists it, or if the node lags behind its grant. */
         if (!answer_is_yes_or_no(answer) || answer->index < loss->token || answer->token == loss->token)
                 return true;
         loss->is_gone = true;
@@ -45,9 +45,9 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         return true;
 }
 
-/* The lock-delay of a service is only the margin longer than its time to stop. The other half of that margin is for the
- * news of the loss to arrive. */
+/* SIGKILL comes at most half a margin before the lock is free. The lock-delay of a service is only its time to stop
+ * plus one margin, and the news of the loss needs the other half to arrive. */
 uint64_t loss_kill_ms(const struct loss *loss, const struct lease_times *times)
 {
-        return loss->free_ms != 0 ? loss->free_ms - MIN(times->margin_ms / 2, RESERVE_MS_MAX) : UINT64_MAX;
+        return loss->free_ms != 0 ? loss->free_ms - MIN(times->margin_ms / 2, KILL_LEAD_MS_MAX) : UINT64_MAX;
 }

@@ -51,11 +51,12 @@ int times_plan_service(const struct terms *terms, const char *service, struct le
         struct terms fitted = *terms;
         int code;
 
-        /* Nobody has typed this --kill-after, so it shrinks with a shorter --ttl. */
+        /* "service add" has written this --kill-after, and the administrator has since set a --ttl that is too short
+         * for it. That is not refused: the time is computed again for the new ttl. */
         if (terms->ttl_ms != 0 && terms->kill_after_ms == written_ms && written_ms > lease_most_grace(terms->ttl_ms))
                 fitted.kill_after_ms = times_service_grace_ms(terms->ttl_ms);
         code = lease_plan_times(&fitted, false, ret_times);
-        /* Without the usual spare second, a take-over fits into 15 s. */
+        /* The default lock-delay has a spare second. A service does without it, so that a take-over fits into 15 s. */
         if (terms->lock_delay_ms < 0)
                 ret_times->lock_delay_ms = MIN(ret_times->lock_delay_ms, ret_times->grace_ms + ret_times->margin_ms);
         return code;
@@ -73,7 +74,7 @@ uint64_t times_silence_ms(const struct lease_times *times)
 {
         uint64_t ttl_ms = times->ttl_ms, clock_drift_ms = ttl_ms / 100, retry_ms = MAX(ttl_ms / 20, RECONNECT_MS);
         uint64_t renewal_ms = limit_renewal_ms(ttl_ms), renewal_jitter_ms = renewal_ms / 10;
-        /* A floating address goes a little more than an eighth before the deadline. */
+        /* A service loses its floating address a little more than an eighth of the ttl before the deadline. */
         uint64_t address_reserve_ms = ttl_ms / 7;
         uint64_t stop_ms = MAX((uint64_t)times->grace_ms + times->margin_ms, address_reserve_ms);
         uint64_t needed_ms = renewal_ms + renewal_jitter_ms + retry_ms + stop_ms + clock_drift_ms;

@@ -65,7 +65,7 @@ void unlock_notice_send(const char *lock, uint64_t token, enum unlock_notice not
         if (fd < 0)
                 return;
         (void)snprintf(text, sizeof(text), "%c%s", (int)notice, lock);
-        /* A shell may execute its last command without a fork. */
+        /* The script is an ancestor, or this very process if the shell has executed its last command without a fork. */
         for (pid_t pid = getpid(); pid > 0; pid = tree_get_parent(pid)) {
                 struct sockaddr_un address = make_address(pid, token);
 

@@ -1,6 +1,7 @@
 /* waiting.c - waits for the answer to a request, and prints why it takes long. Begin with waiting_for().
  *
- * During the wait, it sends a SHOW from time to time, which is called a look. The answer gives the reason. */
+ * During the wait, it sends DLOCK_OP_SHOW on the same handle, each time that look_at_ms has come. The answer names the
+ * holder, or shows that the cluster has no leader. explain_wait() prints that reason if it is new. */
 #include "waiting.h"
 
 #include <poll.h>
@@ -17,8 +18,8 @@
 /* A shorter wait needs no explanation. */
 #define SILENT_MS 1000
 /* The holder may change, so it is read again and again: often for a person, and less often for a service. */
-#define LOOK_MS 1500
-#define LOOK_MS_UNWATCHED 5000
+#define SHOW_MS 1500
+#define SHOW_MS_NO_TERMINAL 5000
 /* Nodes hear from their leader several times a second. */
 #define NO_LEADER_MS 1000
 
@@ -38,7 +39,7 @@ const char *waiting_find_trouble(const struct dlock_answer *answer)
 
 void waiting_tell_holder(const struct tool *tool, const char *lock)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = LOOK_MS };
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = SHOW_MS };
         struct dlock_answer answer;
         char text[WAITING_TEXT_BYTES];
 
@@ -66,7 +67,7 @@ static void print_if_new(struct waiting *waiting, const char *text)
                 tool_warn("waiting: %s", text);
 }
 
-static void print_loss(struct waiting *waiting, const struct dlock_row *hold)
+static void print_if_host_is_gone(struct waiting *waiting, const struct dlock_row *hold)
 {
         bool may_tell = waiting_is_watched(waiting->tool) && waiting->lost_token != hold->token;
         const char *loss = may_tell ? lost_holder_describe(hold) : NULL;
@@ -110,7 +111,7 @@ static void explain_lock(struct waiting *waiting, const struct dlock_answer *ans
 
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
                 print_if_new(waiting, phrase("%s%s", text, advice));
-                print_loss(waiting, answer->rows);
+                print_if_host_is_gone(waiting, answer->rows);
         } else if (answer->free_in_ms > 0) {
                 print_if_new(waiting, phrase("%s cannot be acquired yet, %s", answer->lock, tool_free(answer, words)));
         } else {
@@ -131,7 +132,7 @@ static void explain_wait(struct waiting *waiting, const struct dlock_answer *ans
         bool names_holder =
                 waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_for_itself || slots_differ;
 
-        /* Without any node, the request would have ended. But a starting node lets its clients wait. */
+        /* If no node were running, the request itself would have failed. As it still waits, a node may be starting. */
         if (trouble && answer->outcome == DLOCK_UNREACHABLE)
                 print_if_new(waiting, "no node has answered yet, for example because the cluster starts");
         else if (trouble)
@@ -143,7 +144,7 @@ static void explain_wait(struct waiting *waiting, const struct dlock_answer *ans
 }
 
 /* Returns the timeout for poll(2). */
-static int look_if_due(struct waiting *waiting)
+static int send_show_if_due(struct waiting *waiting)
 {
         const char *reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
         uint64_t now_ms = clock_boottime_ms();
@@ -152,7 +153,7 @@ static int look_if_due(struct waiting *waiting)
         if (*reason)
                 print_if_new(waiting, reason);
         if (now_ms >= waiting->look_at_ms) {
-                waiting->look_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? LOOK_MS : LOOK_MS_UNWATCHED);
+                waiting->look_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? SHOW_MS : SHOW_MS_NO_TERMINAL);
                 if (!*reason)
                         ask_for_holder(waiting, 0);
         }
@@ -184,16 +185,17 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
                                 explain_wait(waiting, ret_answer);
                 }
                 if (waiting->pause)
-                        r = waiting->pause(waiting, look_if_due(waiting));
+                        r = waiting->pause(waiting, send_show_if_due(waiting));
                 else
-                        (void)poll(&ready, 1, look_if_due(waiting));
+                        (void)poll(&ready, 1, send_show_if_due(waiting));
         }
         return r;
 }
 
 int waiting_ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
-        /* A command may ask several times, and tells a reason once. An answer about any lock shows the reason. */
+        /* The state is static, so that a command with several requests prints a reason only once. The name of the lock
+         * does not matter, because each answer to SHOW tells whether there is a leader. */
         static const struct terms none;
         static struct waiting waiting = { .terms = &none, .lock = "any" };
 
