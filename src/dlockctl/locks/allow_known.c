@@ -16,7 +16,7 @@
 /* So many pages of held locks, and of the log, are read. A node keeps as many entries by default. */
 #define PAGES_MAX 100
 
-/* How far a name is from the rule. The values between these are numbers of wrong letters. */
+/* How much a name differs from the rule; the lowest wins. 0 is only case or punctuation, and 1 and 2 count typos. */
 enum { DISTANCE_PUNCTUATION = 0, DISTANCE_RULE_IN_NAME = 3, DISTANCE_NAME_IN_RULE, DISTANCE_FAR };
 
 struct search {
@@ -29,7 +29,7 @@ struct search {
 };
 
 /* "/Redis-Server.service" becomes "redis/server". */
-static const char *make_plain(const char *name)
+static const char *normalize_name(const char *name)
 {
         char *plain = phrase("%s", name);
         size_t size = 0, end = strlen(name), suffix = strlen(".service");
@@ -50,7 +50,7 @@ static const char *make_plain(const char *name)
 static int measure_distance(const struct search *search, const char *name)
 {
         struct suggest_guess guess = { .typed = search->plain };
-        const char *plain = make_plain(name);
+        const char *plain = normalize_name(name);
 
         suggest_compare(&guess, plain);
         /* A very short name is one typo away from too many others. */
@@ -92,7 +92,7 @@ static bool ask_node(struct dlock *dlock, const struct dlock_request *request, s
         return dlock_ask(dlock, request, ret_answer) == 0 && ret_answer->outcome <= DLOCK_NO;
 }
 
-static bool look_at_held(struct search *search, struct dlock *dlock, const char *prefix, unsigned pages)
+static bool search_held(struct search *search, struct dlock *dlock, const char *prefix, unsigned pages)
 {
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = prefix, .after = "" };
         struct dlock_answer answer = { .more = true };
@@ -110,21 +110,21 @@ static bool look_at_held(struct search *search, struct dlock *dlock, const char 
         return true;
 }
 
-static void look_at_job(const struct job *job, void *search)
+static void search_job(const struct job *job, void *search)
 {
         if (!job->is_hidden)
                 compare_name(search, job->name);
 }
 
-static bool look_at_jobs(struct search *search, struct dlock *dlock)
+static bool search_jobs(struct search *search, struct dlock *dlock)
 {
         struct dlock_answer answer;
 
-        return jobs_ask(dlock, NULL, false, look_at_job, search, &answer) == 0 && answer.outcome == DLOCK_YES;
+        return jobs_ask(dlock, NULL, false, search_job, search, &answer) == 0 && answer.outcome == DLOCK_YES;
 }
 
 /* A service of this host is known even if it runs nowhere. */
-static bool look_at_services(struct search *search, struct dlock *dlock)
+static bool search_services(struct search *search, struct dlock *dlock)
 {
         _cleanup_services_ struct services *services = services_new(SERVICES_UNITS, 1);
         struct dlock_answer answer;
@@ -136,7 +136,7 @@ static bool look_at_services(struct search *search, struct dlock *dlock)
         return true;
 }
 
-static void look_at_event(struct search *search, const struct dlock_event *event)
+static void search_event(struct search *search, const struct dlock_event *event)
 {
         PHRASE_SCOPE;
         char name[LIMIT_LOCK_NAME_BYTES + 1];
@@ -148,7 +148,7 @@ static void look_at_event(struct search *search, const struct dlock_event *event
                 compare_name(search, name);
 }
 
-static bool look_at_log(struct search *search, struct dlock *dlock)
+static bool search_log(struct search *search, struct dlock *dlock)
 {
         struct dlock_request request = { .operation = DLOCK_OP_HISTORY, .limit = 1 };
         struct dlock_answer answer;
@@ -163,17 +163,17 @@ static bool look_at_log(struct search *search, struct dlock *dlock)
                 if (!ask_node(dlock, &request, &answer))
                         return false;
                 for (size_t i = 0; i < answer.count; i++)
-                        look_at_event(search, &answer.events[i]);
+                        search_event(search, &answer.events[i]);
                 request.after_index = answer.next_after;
         } while (answer.more && request.after_index < last && !search->is_covered);
         return true;
 }
 
-static bool look_everywhere(struct search *search, struct dlock *dlock)
+static bool search_everywhere(struct search *search, struct dlock *dlock)
 {
-        return look_at_held(search, dlock, search->rule, 1) && look_at_jobs(search, dlock) &&
-               look_at_services(search, dlock) && look_at_held(search, dlock, NULL, PAGES_MAX) &&
-               (search->is_covered || look_at_log(search, dlock));
+        return search_held(search, dlock, search->rule, 1) && search_jobs(search, dlock) &&
+               search_services(search, dlock) && search_held(search, dlock, NULL, PAGES_MAX) &&
+               (search->is_covered || search_log(search, dlock));
 }
 
 /* --- the warning --- */
@@ -204,7 +204,7 @@ static const char *format_allow_command(const char *name, const char *who)
 
 bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who)
 {
-        struct search search = { .rule = name, .plain = make_plain(name), .distance = DISTANCE_FAR };
+        struct search search = { .rule = name, .plain = normalize_name(name), .distance = DISTANCE_FAR };
         const char *verb = strpbrk(who, " @") ? NULL : allow_verb_hint(name);
         const char *meant = NULL;
         bool is_slash = strcmp(name, "/") == 0;
@@ -212,7 +212,7 @@ bool allow_warn_of_name(const struct tool *tool, const char *name, const char *w
         /* The manuals of dlock-redis and dlock-reboot set their rules before the first lock. */
         if (strcmp(name, RULE_ALL) == 0 || strcmp(name, RULE_REDIS) == 0 || strcmp(name, "reboot") == 0)
                 return false;
-        if (!is_slash && (!look_everywhere(&search, tool->dlock) || search.is_covered))
+        if (!is_slash && (!search_everywhere(&search, tool->dlock) || search.is_covered))
                 return false;
         if (is_slash || is_among(name, " all any everything default . ./ .. // "))
                 meant = phrase("For all names, run: %s", format_allow_command(RULE_ALL, who));

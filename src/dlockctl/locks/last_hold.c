@@ -10,7 +10,7 @@
 #define GROWTH 32
 
 /* Reads the last page of entries about the lock, up to index. False: there is none. */
-static bool ask_newest(const struct tool *tool, const char *lock, uint64_t index, struct dlock_answer *ret_answer)
+static bool read_last_page(const struct tool *tool, const char *lock, uint64_t index, struct dlock_answer *ret_answer)
 {
         for (uint64_t width = NEWEST_ENTRIES;; width *= GROWTH) {
                 uint64_t begin = index - MIN(width, index), after = begin;
@@ -36,7 +36,8 @@ static bool ends_hold(const struct dlock_event *event)
         return TEXT_IS_ONE_OF(event->kind, "release", "expire", "break", "evict") && event->token != 0;
 }
 
-/* Finds the end of the last hold. The end of a session does not name its locks: then this finds the last grant. */
+/* Finds the event that ended the last hold. If the hold ended with its session, no event names the lock, so this
+ * returns the grant instead. */
 static const struct dlock_event *find_end(const struct dlock_answer *answer)
 {
         for (size_t i = answer->count; i-- > 0;)
@@ -53,11 +54,11 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
         const char *client;
         size_t at;
 
-        if (!ask_newest(tool, lock, index, &answer) || !(end = find_end(&answer)))
+        if (!read_last_page(tool, lock, index, &answer) || !(end = find_end(&answer)))
                 return false;
         at = (size_t)(end - answer.events);
-        /* The token is the index of the entry that granted the lock. But an expired lease has the index of its request,
-         * which may have waited. */
+        /* A token is the index of the entry that granted the lock, so it leads to the beginning of the hold. But an
+         * "expire" has the index of the request. If that request waited, the time of the grant stays unknown. */
         for (size_t i = 0; i <= at; i++)
                 if (answer.events[i].index == end->token)
                         begin = &answer.events[i];
