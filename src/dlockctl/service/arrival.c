@@ -1,15 +1,18 @@
-/* arrival.c - the end of a drain or a move. It counts only if the service runs on its new host. */
+/* arrival.c - follows a service that is drained or moved: its stop on the old host, and its start on the new one.
+ *
+ * drain.c and move.c poll the cluster, and call these functions with the state that the holder reports. */
 #include "base/os/clock.h"
 #include "service.h"
 
-/* A host that cannot start the service passes it on after its third failure, and the next one may succeed. */
+/* So long a failing service is waited for. Its host passes it on after the third failure, and the next may succeed. */
 #define TROUBLE_MS 30000
-/* A hold that began to wait before the cluster kept states has none at its grant, but tells it at once. */
-#define UNWATCHED_MS 500
+/* So long a holder without a state (SERVICE_NOT_WATCHED) is waited for. If it joined the queue before the cluster kept
+ * states, it sends its first one just after the grant. */
+#define FIRST_STATE_MS 500
 #define SLOW_STOP_MS 5000
 
 /* The first call starts the timer. Returns true once it has run for duration_ms. */
-static bool run_timer(uint64_t *since_ms, uint64_t duration_ms)
+static bool has_lasted(uint64_t *since_ms, uint64_t duration_ms)
 {
         uint64_t now_ms = clock_boottime_ms();
 
@@ -26,7 +29,7 @@ const char *departure_find_failure(struct departure *departure, const struct ser
         if (*holder->state.faults[FAULT_STOP_FAILED])
                 return phrase("%s Until then, %s keeps the lock.",
                               service_describe_fault(service->name, holder, FAULT_STOP_FAILED).text, holder->name);
-        if (departure->is_told || !run_timer(&departure->since_ms, SLOW_STOP_MS))
+        if (departure->is_told || !has_lasted(&departure->since_ms, SLOW_STOP_MS))
                 return NULL;
         tool_warn("%s is still stopping on %s: %s", service->name, holder->name, holder->state.reason);
         departure->is_told = true;
@@ -38,11 +41,11 @@ bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
         enum service_phase phase = holder->state.phase;
 
         if (phase == SERVICE_NOT_WATCHED)
-                return run_timer(&arrival->unwatched_ms, UNWATCHED_MS);
+                return has_lasted(&arrival->unwatched_ms, FIRST_STATE_MS);
         arrival->unwatched_ms = 0;
-        if (phase == SERVICE_RUNNING || run_timer(&arrival->since_ms, SERVICE_START_MS))
+        if (phase == SERVICE_RUNNING || has_lasted(&arrival->since_ms, SERVICE_START_MS))
                 return true;
-        return phase != SERVICE_STARTING && run_timer(&arrival->trouble_ms, TROUBLE_MS);
+        return phase != SERVICE_STARTING && has_lasted(&arrival->trouble_ms, TROUBLE_MS);
 }
 
 int arrival_tell(const struct tool *tool, const char *name, const struct service_host *holder, uint64_t begin_ms,
