@@ -13,7 +13,7 @@
 
 /* --- the options of all commands --- */
 
-/* For an option before the command, this is the first unread word that could be one. NULL: there is none. */
+/* Returns the command. If it is not read yet, as in "--help run", this looks ahead for it. NULL: there is none. */
 static const struct command *guess_command(const struct command_line *line)
 {
         const struct command *command = line->tool.command;
@@ -80,6 +80,7 @@ static const struct command_option *accepted_at(const struct command *command, s
         return options_at(command, index);
 }
 
+/* If an abbreviation fits several options, the one from the oldest version wins. So a new option breaks no script. */
 const struct command_option *options_find(const struct command *command, const char *name, bool *ret_ambiguous)
 {
         const struct command_option *option, *oldest = NULL;
@@ -308,8 +309,10 @@ static int read_long_option(struct command_line *line, const char *word)
                 return refuse_long_option(line, name);
         if (equals && !option->word)
                 return tool_fail(EXIT_USAGE, "option --%s takes no value", option->value.name);
+        /* read_command() will check that the command has this option too. */
         if (option->may_precede && (!line->early || !option->is_in_tool))
                 line->early = phrase("--%s", option->value.name);
+        /* An option takes a value if it has a word for it in the help, such as TIME. */
         if (!equals && option->word && !option->may_lack_value)
                 return take_next_word(line, option);
         return take_option(line, option, equals ? equals + 1 : NULL);
@@ -390,6 +393,8 @@ static int read_operand(struct command_line *line, char *word)
         line->operands[line->count++] = word;
         if (is_file)
                 return OPTIONS_GO_ON;
+        /* In "run NAME PROGRAM ARGUMENT...", name_at is 1 and program_at is 2. Options may follow the name, even if it
+         * stood after "--". All words after the program belong to that program. */
         if (line->count == command->name_at) {
                 if (line->only_operands && command->is_misplaced_program &&
                     command->is_misplaced_program(&line->tool, word))
@@ -436,6 +441,7 @@ int options_read(struct command_line *line, int argc, char **argv)
 
         *line = (struct command_line){ .operands = alloc_zeroed((size_t)argc + 1, sizeof(*argv)) };
         line->words = line->next = argv + (argc > 0);
+        /* A line without a command means "status". */
         set_defaults(line, &status_command);
         while (code == OPTIONS_GO_ON && *line->next)
                 code = read_word(line);
