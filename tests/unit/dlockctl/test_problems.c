@@ -517,6 +517,21 @@ TEST(outages_that_added_up_between_two_looks_are_told)
         }
 }
 
+TEST_LOOP(a_worker_on_a_host_that_was_unhealthy_has_a_minute_for_its_restart, 0, 10)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host host = { .client = "ill-a", .state.phase = SERVICE_STARTING };
+        uint64_t starting_ms = 7000 * (uint64_t)_i, ended_ms = clock_wall_ms() - starting_ms;
+        struct service_outage outage = { 0 };
+
+        outage_follow_entry(&outage,
+                            &(struct dlock_event){ .kind = "state", .detail = "running", .wall_ms = ended_ms - 2000 });
+        outage_follow_entry(&outage,
+                            &(struct dlock_event){ .kind = "state", .detail = "starting", .wall_ms = ended_ms });
+        problems_find_service(problems, &(struct service){ .name = "app", .holders = { &host, 1, 1 } }, outage);
+        ck_assert_int_eq(problems->all->may_heal, starting_ms < 60000);
+}
+
 TEST(a_failed_start_is_told_at_once_but_a_first_restart_is_not)
 {
         PHRASE_SCOPE;
