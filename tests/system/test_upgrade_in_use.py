@@ -1,4 +1,4 @@
-"""Hosts of 1.1.0 to 1.5.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+"""Hosts of 1.1.0 to 1.6.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
 import contextlib
 import time
 
@@ -50,6 +50,15 @@ def upgrade_under_load(hosts, host, names, more_load):
     assert client.longest < VANISHED_S
 
 
+def expect_each_minute_once_and_no_alarm(hosts, kinds):
+    for kind in kinds:
+        minutes = [jobs.day_of(when) for when, _ in jobs.notes(hosts, kind)]
+        assert minutes == list(range(minutes[0], minutes[-1] + 1)), (kind, minutes)
+    messages = jobs.notes(hosts, "alarm") + jobs.notes(hosts, "mail")
+    assert not messages, messages
+    wait_for_no_problem(hosts)
+
+
 def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext):
     """The caller has started LONG_JOB as "report". kinds: the notes of the jobs that run each minute."""
     a, b, c = hosts
@@ -77,12 +86,7 @@ def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext):
     b.run("touch /run/end")
     wait_until(lambda: [run["result"] for run in ask(c, "jobs", "report")[1]["runs"]] == ["ok"], "one good report")
     assert [text for _, text in jobs.notes(hosts, "long")] == ["begins", "ends"]
-    for kind in kinds:
-        minutes = [jobs.day_of(when) for when, _ in jobs.notes(hosts, kind)]
-        assert minutes == list(range(minutes[0], minutes[-1] + 1)), (kind, minutes)
-    messages = jobs.notes(hosts, "alarm") + jobs.notes(hosts, "mail")
-    assert not messages, messages
-    wait_for_no_problem(hosts)
+    expect_each_minute_once_and_no_alarm(hosts, kinds)
     # A pause needs feature level 6.
     c.run("dlockctl job add tidy @daily -- /bin/true && dlockctl job run tidy && dlockctl job pause tidy")
 
@@ -252,3 +256,34 @@ def test_hosts_of_1_5_get_the_repairs_for_their_running_services_and_their_jobs(
 
 
 test_hosts_of_1_5_get_the_repairs_for_their_running_services_and_their_jobs.takes_long = True
+
+
+@layer.needs("redis")
+def test_hosts_of_1_6_keep_ten_jobs_which_job_apply_then_adopts(labs):
+    lab, hosts = service_hosts(labs, REDIS, packages=debs(BUILD / "released-1.6.0/build", WITH_WEB))
+    a, b, c = hosts
+    names = [f"task{number}" for number in range(9)]
+
+    def tokens_of_runs():
+        return {(name, run["token"]) for name in (*names, "report") for run in ask(c, "jobs", name)[1]["runs"]}
+
+    lab.each(jobs.set_up)
+    for host in hosts:
+        for name in names:
+            host.run(f"dlockctl job add {name} '* * * * *' -- /usr/local/bin/note {name} ran")
+        host.run(f"dlockctl job add report @yearly -- {LONG_JOB}")
+    report = b.start("dlockctl job run report", bound=1800)
+    upgrade_in_use(hosts, WITH_WEB, ["success", *names])
+    assert report.wait(PATIENCE) == 0, report.stderr.read()
+
+    before, exported = tokens_of_runs(), a.out("dlockctl job export") + "\n"
+    for host in hosts:
+        host.write("/root/jobs", exported)
+        said = host.out("dlockctl job apply /root/jobs")
+        assert {line.partition(":")[0] for line in said.splitlines()} >= {*names, "report"} and "added" not in said, said
+    wait_for_runs(hosts, names)
+    assert before < tokens_of_runs()
+    expect_each_minute_once_and_no_alarm(hosts, names)
+
+
+test_hosts_of_1_6_keep_ten_jobs_which_job_apply_then_adopts.takes_long = True
