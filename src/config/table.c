@@ -20,17 +20,21 @@ bool ini_refuse(char problem[READER_ERROR_BYTES], const char *format, ...)
 static bool take_section(void *user, const char *section, char problem[READER_ERROR_BYTES])
 {
         const struct ini_table *table = user;
-        const struct value *key, *last = table->keys;
+        const struct value *keys = table->keys;
+        size_t count = 0;
 
-        for (key = table->keys; key->name; last = key++)
-                if (strcasecmp(key->section, section) == 0)
+        for (; keys[count].name; count++)
+                if (strcasecmp(keys[count].section, section) == 0)
                         return true;
-        (void)ini_refuse(problem, "unknown section [%.60s]: expected [%s]", section, table->keys->section);
+
+        (void)ini_refuse(problem, "unknown section [%.60s]: expected [%s]", section, keys[0].section);
         /* Each further section is named once, at its first key. */
-        for (key = table->keys + 1; key <= last; key++)
-                if (strcmp(key->section, key[-1].section) != 0)
-                        text_add(problem, READER_ERROR_BYTES, "%s[%s]",
-                                 strcmp(key->section, last->section) == 0 ? table->before_last : ", ", key->section);
+        for (size_t i = 1; i < count; i++) {
+                const char *before = strcmp(keys[i].section, keys[count - 1].section) == 0 ? table->before_last : ", ";
+
+                if (strcmp(keys[i].section, keys[i - 1].section) != 0)
+                        text_add(problem, READER_ERROR_BYTES, "%s[%s]", before, keys[i].section);
+        }
         return false;
 }
 
