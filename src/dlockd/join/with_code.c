@@ -43,7 +43,7 @@ struct exchange {
         struct joining joining;
         struct node_message request;
         uint64_t began_at;
-        bool has_answer; /* a node has answered */
+        bool has_reached_node;
         char printed_reason[ERROR_BYTES];
         enum with_code_outcome outcome;
 };
@@ -92,7 +92,7 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
 {
         struct exchange *exchange = context;
         uint64_t spent_ms = exchange->joining.now - exchange->began_at;
-        uint64_t patience_ms = exchange->has_answer ? PATIENCE_MS : SILENCE_MS;
+        uint64_t patience_ms = exchange->has_reached_node ? PATIENCE_MS : SILENCE_MS;
         const struct address at = dialled_address(exchange);
         /* The first member's pin comes from the code, and is short. The leader's pin is a whole hash. */
         bool is_first_member = exchange->joining.pin.size == INVITE_KEY_BYTES;
@@ -163,11 +163,10 @@ static uint64_t hash_host(const char *local_host)
         char text[SD_ID128_STRING_MAX + LIMIT_HOST_BYTES + 1];
         sd_id128_t machine = SD_ID128_NULL;
         struct digest digest;
-        int size;
 
         (void)sd_id128_get_machine_app_specific(application, &machine);
-        size = snprintf(text, sizeof(text), SD_ID128_FORMAT_STR "%.*s", SD_ID128_FORMAT_VAL(machine), LIMIT_HOST_BYTES,
-                        local_host);
+        int size = snprintf(text, sizeof(text), SD_ID128_FORMAT_STR "%.*s", SD_ID128_FORMAT_VAL(machine),
+                            LIMIT_HOST_BYTES, local_host);
         tls_digest(text, (size_t)size, &digest);
         return bytes_load_u64(digest.bytes);
 }
@@ -181,7 +180,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         const struct with_code *options = exchange->options;
         struct node_message *request = &exchange->request;
 
-        exchange->has_answer = true;
+        exchange->has_reached_node = true;
         if (welcome->level < LEVEL_KEYS) {
                 fail(exchange, "%s runs an older dlock, which has no invites; upgrade it",
                      dialled_address(exchange).host);
@@ -238,7 +237,7 @@ static void check_leader(struct exchange *exchange, const struct address *member
 
 /* Copies the reply into the caller's answer. The configuration needs a copy of its own, because it points into the
  * received message. */
-static void take_answer(struct exchange *exchange, const struct node_message *reply)
+static void copy_answer(struct exchange *exchange, const struct node_message *reply)
 {
         struct with_code_answer *answer = exchange->answer;
 
@@ -280,10 +279,10 @@ static void on_join_message(void *context, const void *data, size_t size)
                 if (exchange->joining.is_chosen)
                         check_leader(exchange, &member);
         } else if (reply.join == JOIN_WELCOME || exchange->options->only_asks) {
-                take_answer(exchange, &reply);
+                copy_answer(exchange, &reply);
                 end_exchange(exchange, WITH_CODE_DONE);
         } else if (reply.join == JOIN_OFFER) {
-                take_answer(exchange, &reply);
+                copy_answer(exchange, &reply);
                 take_offer(exchange);
         } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0] && exchange->request.wants_offer) {
                 /* This host has asked for its old name, but another host has it by now. Ask again for any name. */
@@ -310,7 +309,7 @@ static void on_join_down(void *context, const char *reason)
 
 /* --- starting and running an exchange --- */
 
-/* Derives the node's incarnation, the id of its database, from its key. A repeated attempt has the same key, so the
+/* Derives the node's incarnation, the id of its database, from its key. A repeated join has the same key, so the
  * cluster recognizes it as the same node. */
 static struct id128 incarnation_of(const struct tls_key *key)
 {
@@ -351,11 +350,10 @@ enum with_code_outcome with_code_join(const struct with_code *options, struct wi
         struct exchange exchange = {
                 .options = options, .answer = ret_answer, .began_at = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
         };
-        int r;
 
         ret_answer->incarnation = options->incarnation ? *options->incarnation : incarnation_of(options->key);
         exchange.joining = (struct joining){ .context = &exchange, .choose = choose_first_member, .failed = on_failed };
-        r = start_exchange(&exchange);
+        int r = start_exchange(&exchange);
         if (r >= 0) {
                 on_timer(&exchange, 0);
                 r = loop_run(exchange.loop);

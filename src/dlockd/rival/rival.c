@@ -165,8 +165,8 @@ static void end_if_twin_wins(struct daemon *daemon, size_t voter)
         ended_end_node(daemon, &twin);
 }
 
-/* Connects to a voter of the old cluster about once a second, to find out which cluster answers there. If a rival
- * answers, a second connection tells the rival about this cluster.
+/* Makes two kinds of calls to a voter of the old cluster. About once a second, a call asks which cluster runs there. If
+ * a rival answers, the next call tells the rival about this cluster. Only that call has is_of_member.
  *
  * An address is skipped if it now belongs to a member of this cluster. That member may have been stopped on purpose,
  * and a connection to its socket would make systemd start it. */
@@ -178,11 +178,10 @@ static void call_former_voter(struct daemon *daemon, size_t voter)
         bool has_ended = call_tick(call, daemon->now);
         bool is_due = !call->is_open && daemon->now >= call->started_at + CALL_AGAIN_MS;
 
-        /* Once other nodes have joined this cluster, it no longer ends in favour of a twin. Otherwise check the result
-         * of the call. A call with is_of_member is the second kind below, which gets no answer to check. */
+        /* Once other nodes have joined this cluster, it no longer ends in favour of a twin. */
         if (replica_members(daemon->replica)->count > 1)
                 daemon->rival.twins[voter] = (struct id128){};
-        else if (has_ended && !call->is_of_member)
+        else if (has_ended && !call->is_of_member) /* a call that tells gets no answer to check */
                 record_whether_twin(daemon, voter);
         if (has_ended && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
