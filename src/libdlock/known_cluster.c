@@ -50,11 +50,10 @@ static void simplify_path(char *path)
 static const char *format_address(const struct address *address, char text[KEY_BYTES])
 {
         struct address simple = *address;
-        bool is_local;
 
         simplify_path(simple.host);
-        is_local = text_after(simple.host, SERVERS_DIRECTORY "/") && servers_is_usual_socket(simple.host);
-        if (*simple.host && !is_local)
+        bool is_usual = text_after(simple.host, SERVERS_DIRECTORY "/") && servers_is_usual_socket(simple.host);
+        if (*simple.host && !is_usual)
                 return address_format(&simple, text);
         (void)snprintf(text, KEY_BYTES, "local");
         return text;
@@ -170,10 +169,8 @@ static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
  * instead. */
 static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
-        int r;
-
         dlock->generation = read_generation(&dlock->servers);
-        r = recall_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
+        int r = recall_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
         /* -EACCES is no error: a user who may not read the files just remembers nothing between programs. */
         if (r < 0 && r != -ENOENT && r != -EACCES && r != -EXDEV)
                 return r;
@@ -206,7 +203,6 @@ bool identity_reread_cluster(struct dlock *dlock)
 {
         struct id128 generation = read_generation(&dlock->servers), id = { 0 };
         char problem[STATE_ERROR_BYTES];
-        int r;
 
         /* A handle that is renewing a lease or a session stays with its cluster.
          *
@@ -215,14 +211,12 @@ bool identity_reread_cluster(struct dlock *dlock)
          * generation has changed. */
         if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
                 return false;
-        r = recall_cluster(&dlock->servers, generation, &id, problem);
+        int r = recall_cluster(&dlock->servers, generation, &id, problem);
         /* Some users may not read the files, so their handles never have cluster_kept. Such a handle gets here only if
-         * the generation has changed, which means that root has moved the host to another cluster. The handle must
-         * follow. So -EACCES counts as "no cluster is known": "id" stays null, and the handle accepts the next cluster
-         * that answers. */
-        if (r == -EACCES && !dlock->cluster_kept)
-                r = -ENOENT;
-        if ((r < 0 && r != -ENOENT) || id128_equal(id, dlock->cluster))
+         * root has moved the host to another cluster, and it must follow. If no cluster is known, "id" stays null, and
+         * the handle accepts the next cluster that answers. */
+        bool knows_none = r == -ENOENT || (r == -EACCES && !dlock->cluster_kept);
+        if ((r < 0 && !knows_none) || id128_equal(id, dlock->cluster))
                 return false;
         dlock->cluster = id;
         dlock->generation = generation;
@@ -243,8 +237,9 @@ bool identity_accept_dev(struct dlock *dlock, struct id128 id)
         char problem[STATE_ERROR_BYTES];
         struct id128 unplaced;
 
-        if (!dev_cluster_is_marked(id) || dlock->was_welcomed || dlock->servers.wanted_count != 1 ||
-            !dlock->cluster_kept || recall_unplaced(&unplaced, problem) < 0 || !id128_equal(unplaced, dlock->cluster))
+        if (!dev_cluster_is_marked(id) || dlock->was_welcomed || dlock->servers.wanted_count != 1)
+                return false;
+        if (!dlock->cluster_kept || recall_unplaced(&unplaced, problem) < 0 || !id128_equal(unplaced, dlock->cluster))
                 return false;
         dlock->cluster = id;
         dlock->cluster_kept = false;
@@ -268,14 +263,13 @@ int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
 {
         char problem[STATE_ERROR_BYTES], text[ID128_TEXT_BYTES];
         struct id128 id;
-        int r;
 
         if (is_forked(dlock))
                 return -ECHILD;
         if (size < ID128_TEXT_BYTES)
                 return set_error(dlock, -EINVAL, "buffer too small for a cluster id: expected %d bytes",
                                  ID128_TEXT_BYTES);
-        r = recall_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
+        int r = recall_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
         /* These two errors mean that the user knows no cluster at the handle's addresses, or several. If the handle has
          * made no request yet, report the cluster that this user has recorded last, at any address. */
         if ((r == -ENOENT || r == -EXDEV) && !dlock->submitted)
@@ -289,11 +283,10 @@ int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
 int dlock_forget_cluster(struct dlock *dlock)
 {
         char problem[STATE_ERROR_BYTES];
-        int r;
 
         if (is_forked(dlock))
                 return -ECHILD;
-        r = state_forget(STATE_CLUSTER, problem);
+        int r = state_forget(STATE_CLUSTER, problem);
         if (r < 0)
                 return set_error(dlock, r, "%s", problem);
         dlock->cluster = (struct id128){ 0 };
