@@ -19,8 +19,6 @@
 
 #include "lock/job_users.h"
 
-#define ROOT PRINCIPAL_ROOT
-
 /* As the length of a period: leave the start and the end of the current period as they are. */
 #define KEEP_PERIOD 0
 
@@ -157,18 +155,17 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         uint64_t period_ms = run_period_ms(begin->run, begin->period_ms);
         char user[LIMIT_PRINCIPAL_BYTES + 1];
         struct lock_job job;
-        bool is_retry, was_watched, is_for_other_user;
 
         assert(hold);
         /* A retry belongs to the period of the first run, and does not begin a new one (L5). */
-        is_retry = lock_job_read(period, &job) &&
-                   lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
+        bool is_retry = lock_job_read(period, &job) &&
+                        lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
         prepare_undo(period, &job);
         /* A reset may have cleared expect_ms, but it has then set may_repeat. Such a job still counts as watched here.
          * So its lateness is measured from the last success, and not from this run (L10). */
-        was_watched = job.state.expect_ms != 0 || job.state.may_repeat;
+        bool was_watched = job.state.expect_ms != 0 || job.state.may_repeat;
         (void)lock_job_user_of(&hold->account->principal, user);
-        is_for_other_user = lock_job_repeats_for_other_user(table, &job, user);
+        bool is_for_other_user = lock_job_repeats_for_other_user(table, &job, user);
         if (table->level >= LEVEL_DUE && lock_job_may_change(table, period, &job, user))
                 drop_expectation(table, &job.state, begin->run & RUN_EVERY);
         period = lock_period_use(table, hold, &begin->name, is_retry ? KEEP_PERIOD : period_ms);
@@ -180,9 +177,9 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         /* If this run is a repeat, continue the period that was reset. There are two exceptions:
          * - The job has a schedule. Its repeat must be a run for a due time, so begin_due handles it.
          * - This run or the last one has --once-for. The old period may then belong to another key. */
+        bool is_once_for = (begin->run | job.state.kind) & RUN_ONCE_FOR;
         if (!lock_job_is_scheduled(&job.state))
-                resume_period(table, period, &job.state,
-                              (begin->run | job.state.kind) & RUN_ONCE_FOR ? KEEP_PERIOD : period_ms);
+                resume_period(table, period, &job.state, is_once_for ? KEEP_PERIOD : period_ms);
         add_run(table, &job, hold, is_for_other_user);
         job.state.kind = begin->run & (RUN_UNTIL_SUCCESS | RUN_ONCE_FOR);
         /* A run counts as a failure until it has succeeded. */
@@ -208,7 +205,8 @@ static void adopt_schedule(const struct lock_table *table, struct lock_job_state
         if (!lock_job_is_scheduled(state) && is_late(table, state))
                 schedule->alarm_age_ms = lock_job_late_age_ms(state);
         (void)holder_get(asked->holder, &holder);
-        if (asked->due.kind == LOCK_DUE_ADD || strcmp(holder.note, schedule->text) != 0 || strcmp(user, ROOT) == 0)
+        bool is_new_schedule = strcmp(holder.note, schedule->text) != 0;
+        if (asked->due.kind == LOCK_DUE_ADD || is_new_schedule || strcmp(user, PRINCIPAL_ROOT) == 0)
                 (void)snprintf(schedule->user, sizeof(schedule->user), "%s", user);
         (void)memcpy(schedule->text, holder.note, sizeof(schedule->text));
         lock_schedule_set_grace(schedule, asked->due.grace_ms, age_now_ms(table));
@@ -235,13 +233,14 @@ static struct period_record *begin_due(struct lock_table *table, const struct lo
         struct lock_schedule *schedule = &job->state.schedule;
         /* The table may have forgotten the job since the leader decided. Then this run is a first run too. */
         bool is_new_job = !lock_job_is_scheduled(&job->state);
-        bool is_first = change->verdict == DUE_FIRST || is_new_job, may_set_schedule, is_for_other_user;
+        bool is_first = change->verdict == DUE_FIRST || is_new_job;
         char user[LIMIT_PRINCIPAL_BYTES + 1];
 
         assert(hold);
         (void)lock_job_user_of(&hold->account->principal, user);
-        may_set_schedule = is_new_job || lock_job_may_change(table, period, job, user);
-        is_for_other_user = lock_job_repeats_for_other_user(table, job, user);
+        bool may_set_schedule = is_new_job || lock_job_may_change(table, period, job, user);
+        bool is_for_other_user = lock_job_repeats_for_other_user(table, job, user);
+
         prepare_undo(period, job);
         period = lock_period_use(table, hold, &change->name,
                                  is_first ? first_run_period_ms(&change->due.start) : KEEP_PERIOD);
@@ -254,8 +253,8 @@ static struct period_record *begin_due(struct lock_table *table, const struct lo
         }
         /* A repeat continues the period that was reset, with its old length. If there was no reset, as for most
          * retries, both times are 0, which gives KEEP_PERIOD. */
-        resume_period(table, period, &job->state,
-                      is_first ? KEEP_PERIOD : job->state.reset_end_ms - job->state.reset_age_ms);
+        uint64_t old_period_ms = job->state.reset_end_ms - job->state.reset_age_ms;
+        resume_period(table, period, &job->state, is_first ? KEEP_PERIOD : old_period_ms);
         add_run(table, job, hold, is_for_other_user);
         /* Only the first run for a due time advances the schedule. A repeat or a retry does not (L7). */
         if (is_first) {
@@ -295,20 +294,20 @@ static void clear_removed_job(struct lock_job *job)
 static struct period_record *declare_job(struct lock_table *table, const struct lock_change *change,
                                          struct period_record *period, struct lock_job *job)
 {
-        bool is_add = change->due.kind == LOCK_DUE_ADD, was_removed = job->state.is_removed, has_same_schedule;
+        bool is_add = change->due.kind == LOCK_DUE_ADD, was_removed = job->state.is_removed;
         char user[LIMIT_PRINCIPAL_BYTES + 1];
 
         if (!lock_job_may_change(table, period, job, lock_job_user_of(&change->principal, user)))
                 return NULL;
+        if (!is_add && !was_removed && lock_job_is_scheduled(&job->state))
+                return NULL; /* there is nothing to revive */
         /* A removed job keeps its runs only if a REVIVE brings it back with the same schedule. */
         if (was_removed && (is_add || !lock_job_has_schedule_of(job, &change->fields)))
                 clear_removed_job(job);
-        else if (!is_add && !was_removed && lock_job_is_scheduled(&job->state))
-                return NULL;
         /* Root can add a job for another user, who then owns it. */
-        if (is_add && strcmp(user, ROOT) == 0)
+        if (is_add && strcmp(user, PRINCIPAL_ROOT) == 0)
                 (void)strcpy(user, principal_of_uid(change->due.uid).text);
-        has_same_schedule = lock_job_has_schedule_of(job, &change->fields);
+        bool has_same_schedule = lock_job_has_schedule_of(job, &change->fields);
         if (is_add || !has_same_schedule)
                 adopt_schedule(table, &job->state, &change->fields, user);
         if (!has_same_schedule) {
@@ -559,9 +558,8 @@ void lock_job_end(struct lock_table *table, const struct lock_record *hold, cons
                 /* The command never started, so normally the run is taken back. But a run for a due time can be taken
                  * back only while its earlier state is saved. If that run were simply deleted, nothing would show that
                  * its due time went unused. So it stays in the record without an end, and counts as lost. */
-                if (job.runs[number].due_wall_ms != 0 && !job.can_undo)
-                        return;
-                undo_run(table, period, &job, number);
+                if (job.runs[number].due_wall_ms == 0 || job.can_undo)
+                        undo_run(table, period, &job, number);
         } else if (run_is_end(end)) {
                 end_run(table, &job, number, hold, end);
                 job.runs[number].was_signaled = run & RUN_SIGNALED;
@@ -611,7 +609,7 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
  * explains the two exceptions, in which the job stays unchanged, or is reset and charged to root. */
 void lock_period_evict(struct lock_table *table, struct period_record *period)
 {
-        static const struct principal root = { sizeof(ROOT) - 1, ROOT };
+        static const struct principal root = { sizeof(PRINCIPAL_ROOT) - 1, PRINCIPAL_ROOT };
         const struct lock_name name = lock_period_name(period);
 
         if (lock_job_belongs_to_other_hosts(period))

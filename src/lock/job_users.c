@@ -23,6 +23,12 @@ static bool is_user(const struct principal *principal, const char *user)
         return strcmp(lock_job_user_of(principal, buffer), user) == 0;
 }
 
+/* True if this user was the last to use the period. */
+static bool is_period_of(const struct period_record *period, const char *user)
+{
+        return period->account && is_user(&period->account->principal, user);
+}
+
 /* True if this user made one of the job's recorded runs. Root may repeat the job of another user, and that must not
  * make root the owner (L14). So this function and find_last_user skip the runs with is_for_other_user. */
 static bool has_run_of(const struct lock_job *job, const char *user)
@@ -72,7 +78,7 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
         if (!period->names_user && table->level >= LEVEL_SUM)
                 return true;
         /* The lock has a period but is not a job. It belongs to the user who used it last. */
-        return !period->account || is_user(&period->account->principal, user);
+        return !period->account || is_period_of(period, user);
 }
 
 bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fields *asked)
@@ -143,19 +149,17 @@ bool lock_job_is_run_by(const struct lock_job *job, const struct principal *prin
 
 bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
 {
-        bool is_period_of_last_user = period->account && is_user(&period->account->principal, job->runs[0].user);
-
-        return by && (is_user(by, PRINCIPAL_ROOT) || is_period_of_last_user);
+        return by && (is_user(by, PRINCIPAL_ROOT) || is_period_of(period, job->runs[0].user));
 }
 
 bool lock_job_outlasts_eviction(const struct period_record *period)
 {
-        const struct principal *evicted = period->account ? &period->account->principal : NULL;
-        bool evicts_root = evicted && is_user(evicted, PRINCIPAL_ROOT);
+        bool evicts_root = is_period_of(period, PRINCIPAL_ROOT);
         struct lock_job job;
 
         (void)lock_job_read(period, &job);
-        if (lock_job_is_scheduled(&job.state) && evicted && !evicts_root && !is_user(evicted, job.state.schedule.user))
+        bool evicts_other_user = period->account && !evicts_root && !is_period_of(period, job.state.schedule.user);
+        if (lock_job_is_scheduled(&job.state) && evicts_other_user)
                 return true;
         for (const struct lock_run *run = job.runs; run < job.runs + job.run_count; run++)
                 if (is_root(run->user) && (!evicts_root || strcmp(run->host, job.runs[0].host) != 0))
