@@ -38,6 +38,8 @@ static const struct question_kind join_kind;
 struct candidate {
         const struct node_message *message;
         const struct link_proof *proof;
+        const struct digest *secret; /* the hash of the secret in its code, which identifies the invite */
+        bool may_join_uninvited;
         const struct raft_invite *invite;   /* NULL: it has no invite */
         struct raft_member member;          /* the member that it will become */
         const struct raft_member *replaced; /* the member that it replaces, or NULL */
@@ -131,6 +133,7 @@ static bool is_name_of_removed(const struct raft_configuration *configuration, c
 static bool choose_name(const struct replica *replica, const struct candidate *candidate,
                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const char *stem = candidate->invite->stem;
 
         for (unsigned i = 0; i < 8 * FOLLOWERS_BYTES; i++) {
@@ -139,8 +142,7 @@ static bool choose_name(const struct replica *replica, const struct candidate *c
                 if (!*stem && is_used_on_host)
                         continue;
                 (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
-                if (!raft_configuration_find_name(raft_configuration(replica->raft), name) &&
-                    !is_kept_name(raft_configuration(replica->raft), name) &&
+                if (!raft_configuration_find_name(configuration, name) && !is_kept_name(configuration, name) &&
                     !lock_rules_single_out(lock_table_rules(replica->table), name))
                         return true;
         }
@@ -361,10 +363,8 @@ static bool has_lost_database(const struct replica *replica, const struct candid
         return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
 }
 
-/* Decides whether the candidate may join, and fills in candidate->member. "secret" is the hash of the secret in the
- * candidate's code, and identifies the invite. */
+/* Decides whether the candidate may join, and fills in candidate->member. */
 static enum join_outcome judge_candidate(struct replica *replica, struct candidate *candidate,
-                                         const struct digest *secret, bool may_join_uninvited,
                                          struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -376,17 +376,17 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
         if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
         if (!candidate->message->invited)
-                return may_join_uninvited ? prepare_uninvited(replica, candidate) : JOIN_NO_INVITE;
+                return candidate->may_join_uninvited ? prepare_uninvited(replica, candidate) : JOIN_NO_INVITE;
         if (predecessor)
                 return prepare_successor(replica, candidate, predecessor);
-        candidate->invite = raft_configuration_find_invite(configuration, secret);
+        candidate->invite = raft_configuration_find_invite(configuration, candidate->secret);
         outcome = check_invite(replica, candidate->invite, reply);
         if (outcome != JOIN_WELCOME)
                 return outcome;
         /* The "entrance" records with which invite and from which host the member joins. If a member with the same
          * entrance was removed, its host is "barred": it cannot use that invite again. */
         if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
-                candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(secret->bytes),
+                candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(candidate->secret->bytes),
                                                                      .host = candidate->message->host };
         if (raft_configuration_is_barred(configuration, &candidate->member.entrance))
                 return JOIN_BARRED;
@@ -421,18 +421,18 @@ static uint64_t propose_learner(struct replica *replica, struct candidate *candi
 }
 
 /* Tells the candidate to ask the leader instead, if this node knows the leader's address. */
-static void redirect_to_leader(const struct replica *replica, struct node_message *reply)
+static enum join_outcome redirect_to_leader(const struct replica *replica, struct node_message *reply)
 {
         uint64_t leader = raft_leader(replica->raft);
         const struct directory_change *known = leader != 0 ? directory_find(&replica->directory, leader) : NULL;
         const struct raft_member *member = raft_configuration_find(raft_configuration(replica->raft), leader);
 
         if (!known)
-                return;
-        reply->join = JOIN_ELSEWHERE;
+                return JOIN_LATER;
         memcpy(reply->address, known->address, sizeof(reply->address));
         if (member)
                 reply->key = member->key;
+        return JOIN_ELSEWHERE;
 }
 
 static struct node_message describe_member(const struct raft_member *member, enum join_outcome outcome)
@@ -466,6 +466,17 @@ static enum join_outcome check_same_key(const struct raft_member *member, const 
         return are_both_known && !digest_equal(key, &member->key) ? JOIN_COPY : JOIN_WELCOME;
 }
 
+/* "admitted" is the member that the candidate has become through an earlier request, or NULL. */
+static enum join_outcome judge_request(struct replica *replica, struct candidate *candidate,
+                                       const struct raft_member *admitted, struct node_message *reply)
+{
+        if (raft_role(replica->raft) != RAFT_LEADER)
+                return redirect_to_leader(replica, reply);
+        if (!replica_may_decide(replica))
+                return JOIN_LATER;
+        return admitted ? check_same_key(admitted, &candidate->member.key) : judge_candidate(replica, candidate, reply);
+}
+
 /* Makes the candidate wait for its JOIN_WELCOME until the entry at this index is committed. */
 static void welcome_after_commit(struct replica *replica, const struct replica_origin *origin,
                                  const struct node_message *message, uint64_t new_member, uint64_t index)
@@ -494,21 +505,17 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         /* An incarnation identifies a database, so this finds a candidate that was admitted before, and asks again. */
         const struct raft_member *admitted = raft_configuration_find_incarnation(configuration, message->incarnation);
-        struct candidate candidate = { .message = message, .proof = proof, .member.incarnation = message->incarnation };
-        struct node_message reply = { .join = JOIN_LATER };
+        struct candidate candidate = { .message = message, .proof = proof, .secret = secret };
+        struct node_message reply = { 0 };
 
+        candidate.may_join_uninvited = proof->is_local || allow_insecure;
+        candidate.member.incarnation = message->incarnation;
         /* The new member gets the key that its link has proved. A candidate on this host may link without proving a
          * key, and is then believed when it names its key in the message. */
         if (configuration->level >= LEVEL_KEYS)
                 candidate.member.key = proof->is_local && digest_is_null(&proof->key) ? message->key : proof->key;
 
-        if (raft_role(replica->raft) != RAFT_LEADER)
-                redirect_to_leader(replica, &reply);
-        else if (replica_may_decide(replica) && admitted)
-                reply.join = check_same_key(admitted, &candidate.member.key);
-        else if (replica_may_decide(replica))
-                reply.join = judge_candidate(replica, &candidate, secret, proof->is_local || allow_insecure, &reply);
-
+        reply.join = judge_request(replica, &candidate, admitted, &reply);
         if (reply.join != JOIN_WELCOME) {
                 if (reply.join == JOIN_COPY)
                         add_member_address(replica, find_by_key(replica, &candidate.member.key), &reply);
@@ -538,8 +545,8 @@ static void answer_question(struct replica *replica, struct question *question, 
 static void answer_welcome(struct replica *replica, struct question *question)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
-        const struct raft_member *member =
-                raft_configuration_find(configuration, ((struct join *)question)->new_member);
+        const struct join *join = (struct join *)question;
+        const struct raft_member *member = raft_configuration_find(configuration, join->new_member);
         struct node_message reply = { .join = JOIN_LATER };
 
         if (member) { /* the new member may have been removed again already */

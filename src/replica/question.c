@@ -22,17 +22,14 @@ static int compare(uint64_t a, uint64_t b)
 
 static int compare_origins(const struct question *a, const struct question *b)
 {
-        int order = compare(a->node, b->node);
+        int order = compare(a->node, b->node) ?: compare(a->origin.connection, b->origin.connection);
 
-        order = order ? order : compare(a->origin.connection, b->origin.connection);
-        return order ? order : compare(a->id, b->id);
+        return order ?: compare(a->id, b->id);
 }
 
 static int compare_numbers(const struct question *a, const struct question *b)
 {
-        int order = compare(a->number, b->number);
-
-        return order ? order : compare(a->id, b->id);
+        return compare(a->number, b->number) ?: compare(a->id, b->id);
 }
 
 RB_GENERATE_INTERNAL(origin_tree, question, by_origin, compare_origins, _unused_ static)
@@ -211,7 +208,7 @@ void questions_done(struct replica *replica)
  * The variable "share" is the limit of one user. It is lower if several users have asked recently. A user has at most
  * one entry in each lap, so the function counts laps instead of the user's entries. For example, the last committed
  * entry is from lap 100, and "share" is 64. Then the questions up to lap 164 may be decided. entry_laps[] has the lap
- * of each recent entry. */
+ * of each recent entry, and the function first brings committed_lap up to date from there. */
 static bool has_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), uncommitted = raft_last(replica->raft) - commit;
