@@ -1,7 +1,13 @@
 /* waiting.c - waits for the answer to a request, and prints why it takes long. Begin with waiting_for().
  *
  * During the wait, it sends DLOCK_OP_SHOW on the same handle, each time that look_at_ms has come. The answer names the
- * holder, or shows that the cluster has no leader. explain_wait() prints that reason if it is new. */
+ * holder, or shows that the cluster has no leader. explain_wait() prints that reason if it is new.
+ *
+ * What is printed depends on who waits:
+ *
+ * - A person at a terminal (waiting_is_watched) gets both kinds of reason, after a second.
+ * - A hold unit, or a job that may take over and is not run by cron, gets the holder at once (tells_at_once).
+ * - Any other script gets the holder only if it waits by mistake (is_mistake). */
 #include "waiting.h"
 
 #include <poll.h>
@@ -90,12 +96,11 @@ static void print_other_run(struct waiting *waiting, const struct dlock_row *row
 /* Asks for one lock after the other, until one is not free. */
 static void ask_for_holder(struct waiting *waiting, size_t index)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
-                                               .lock = terms_lock_of(waiting->terms, waiting->lock, index),
-                                               .timeout_ms = SILENT_MS };
+        const char *lock = terms_lock_of(waiting->terms, waiting->lock, index);
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = SILENT_MS };
 
         waiting->lock_index = index;
-        if (request.lock && dlock_submit(waiting->dlock, &request) >= 0)
+        if (lock && dlock_submit(waiting->dlock, &request) >= 0)
                 (void)dlock_process(waiting->dlock);
 }
 
@@ -119,18 +124,23 @@ static void explain_lock(struct waiting *waiting, const struct dlock_answer *ans
         }
 }
 
+/* There are two mistakes: a calling script has acquired the lock itself, or the holders have other --slots. */
+static bool is_mistake(const struct waiting *waiting, const struct dlock_row *holder, bool is_own_lock)
+{
+        char difference[LEASE_SLOTS_BYTES];
+
+        if (is_own_lock && tree_is_below(getpid(), (pid_t)holder->pid))
+                return true;
+        return *lease_compare_slots(waiting->terms->slots, holder->slots, difference) != 0;
+}
+
 static void explain_wait(struct waiting *waiting, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE;
-        const char *advice = callers_advise_holder(waiting->tool, answer);
+        const char *own_lock_advice = callers_advise_holder(waiting->tool, answer);
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
-        char ignored[LEASE_SLOTS_BYTES];
-        bool waits_for_itself = *advice && tree_is_below(getpid(), (pid_t)answer->rows->pid);
-        bool slots_differ =
-                answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, ignored);
-        /* Without a terminal, a wait is silent, unless it comes from one of these two mistakes. */
-        bool names_holder =
-                waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_for_itself || slots_differ;
+        bool waits_by_mistake = answer->count > 0 && is_mistake(waiting, answer->rows, *own_lock_advice != 0);
+        bool names_holder = waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_by_mistake;
 
         /* If no node were running, the request itself would have failed. As it still waits, a node may be starting. */
         if (trouble && answer->outcome == DLOCK_UNREACHABLE)
@@ -138,29 +148,34 @@ static void explain_wait(struct waiting *waiting, const struct dlock_answer *ans
         else if (trouble)
                 print_if_new(waiting, trouble);
         else if (names_holder && waiting->queues)
-                explain_lock(waiting, answer, advice);
+                explain_lock(waiting, answer, own_lock_advice);
         else if (!names_holder && waiting->terms->slots <= 1)
                 waiting->look_at_ms = NEVER; /* the script does not wait for itself, so one look was enough */
 }
 
-/* Returns the timeout for poll(2). */
-static int send_show_if_due(struct waiting *waiting)
+/* If the library knows what delays the request, this prints that. Otherwise it asks a node from time to time. */
+static void look_for_reason(struct waiting *waiting, uint64_t now_ms)
 {
-        const char *reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
-        uint64_t now_ms = clock_boottime_ms();
-        int timeout;
+        const char *known_reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
 
-        if (*reason)
-                print_if_new(waiting, reason);
-        if (now_ms >= waiting->look_at_ms) {
-                waiting->look_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? SHOW_MS : SHOW_MS_NO_TERMINAL);
-                if (!*reason)
-                        ask_for_holder(waiting, 0);
-        }
-        timeout = dlock_get_timeout(waiting->dlock);
-        if (waiting->look_at_ms == NEVER || (timeout >= 0 && (uint64_t)timeout < waiting->look_at_ms - now_ms))
-                return timeout;
-        return (int)(waiting->look_at_ms - now_ms);
+        if (*known_reason)
+                print_if_new(waiting, known_reason);
+        if (now_ms < waiting->look_at_ms)
+                return;
+        waiting->look_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? SHOW_MS : SHOW_MS_NO_TERMINAL);
+        if (!*known_reason)
+                ask_for_holder(waiting, 0);
+}
+
+/* Returns the time until the library has work or the next look is due. -1 means no limit. */
+static int find_timeout_ms(const struct waiting *waiting, uint64_t now_ms)
+{
+        int library_ms = dlock_get_timeout(waiting->dlock);
+        uint64_t look_ms = waiting->look_at_ms - now_ms;
+
+        if (waiting->look_at_ms == NEVER)
+                return library_ms;
+        return library_ms >= 0 && (uint64_t)library_ms < look_ms ? library_ms : (int)look_ms;
 }
 
 int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)
@@ -168,15 +183,17 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
         int64_t id = dlock_submit(waiting->dlock, request);
         int r = id < 0 ? (int)id : 0;
+        bool looks_for_mistakes = waiting->is_run || waiting->terms->slots > 1;
+        uint64_t now_ms;
 
         waiting->id = (uint64_t)id;
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->lock_index = 0;
         waiting->look_at_ms = NEVER;
-        if (waiting_is_watched(waiting->tool) || (waiting->queues && (waiting->is_run || waiting->terms->slots > 1)))
-                waiting->look_at_ms = clock_boottime_ms() + SILENT_MS;
         if (waiting->tells_at_once)
                 waiting->look_at_ms = 0;
+        else if (waiting_is_watched(waiting->tool) || (waiting->queues && looks_for_mistakes))
+                waiting->look_at_ms = clock_boottime_ms() + SILENT_MS;
         while (r >= 0 && (r = dlock_process(waiting->dlock)) >= 0) {
                 while (dlock_next(waiting->dlock, ret_answer) > 0) {
                         if (ret_answer->id == waiting->id)
@@ -184,10 +201,12 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
                         if (waiting->look_at_ms != NEVER && ret_answer->operation == DLOCK_OP_SHOW)
                                 explain_wait(waiting, ret_answer);
                 }
+                now_ms = clock_boottime_ms();
+                look_for_reason(waiting, now_ms);
                 if (waiting->pause)
-                        r = waiting->pause(waiting, send_show_if_due(waiting));
+                        r = waiting->pause(waiting, find_timeout_ms(waiting, now_ms));
                 else
-                        (void)poll(&ready, 1, send_show_if_due(waiting));
+                        (void)poll(&ready, 1, find_timeout_ms(waiting, now_ms));
         }
         return r;
 }

@@ -1,8 +1,8 @@
 /* waiting.h - waits for the answer to a request, and tells people why it takes long: who holds the lock, or what is
  * wrong with the cluster.
  *
- * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told only
- * of a cluster that grants no locks for a while. */
+ * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told
+ * less, as waiting.c describes. */
 #pragma once
 
 #include "base/os/clock.h"
