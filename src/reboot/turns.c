@@ -172,11 +172,11 @@ static bool check_answer(struct turns *turns, int r, const struct dlock_answer *
 
 /* What the holders of the reboot lock mean for this host. The texts are phrases, or NULL. */
 struct holds {
-        uint64_t own_token; /* 0: this host has no turn */
-        const char *client; /* the client id of that hold */
-        unsigned before;    /* hosts that got their turn before this one. Some may still be up */
-        const char *twin;   /* a message, if another host with this machine id or name has a turn */
-        const char *late;   /* a message, if a host has been away for too long */
+        uint64_t own_token;   /* 0: this host has no turn */
+        const char *client;   /* the client id of that hold */
+        unsigned hosts_ahead; /* hosts that got their turn before this one. Some may still be up */
+        const char *twin;     /* a message, if another host with this machine id or name has a turn */
+        const char *late;     /* a message, if a host has been away for too long */
 };
 
 /* A client id with the key of a node on this host is proof enough. The machine id is not, because cloned hosts share
@@ -218,23 +218,23 @@ static enum node_state find_node_state(struct dlock *dlock, const char *client)
 }
 
 /* The turn of another host. */
-struct other {
+struct other_turn {
         uint64_t token;
         const char *client, *host;
         bool is_late;
 };
 
-static struct other describe_other(const struct turns *turns, const struct dlock_row *row)
+static struct other_turn describe_other(const struct turns *turns, const struct dlock_row *row)
 {
-        return (struct other){ .token = row->token,
-                               .client = phrase("%s", row->owner),
-                               .host = phrase("%s", *row->host ? row->host : row->owner),
-                               .is_late = row->held_ms > turns->settings->patience_ms };
+        return (struct other_turn){ .token = row->token,
+                                    .client = phrase("%s", row->owner),
+                                    .host = phrase("%s", *row->host ? row->host : row->owner),
+                                    .is_late = row->held_ms > turns->settings->patience_ms };
 }
 
 /* Breaks the hold of a host whose node was removed from the cluster, so that nobody waits for it. Returns false if this
  * host may not break locks, or if the turn is over already. */
-static bool break_turn_of(struct turns *turns, const struct other *other)
+static bool break_turn_of(struct turns *turns, const struct other_turn *other)
 {
         struct dlock_request request =
                 request_break(turns->settings->lock, other->token, false, "its node was removed from the cluster", 0);
@@ -246,7 +246,7 @@ static bool break_turn_of(struct turns *turns, const struct other *other)
         return true;
 }
 
-static const char *name_lost_host(const struct turns *turns, const struct other *other)
+static const char *describe_lost_host(const struct turns *turns, const struct other_turn *other)
 {
         return phrase(
                 "%s has not come back from its reboot; to go on without it, run: "
@@ -254,25 +254,26 @@ static const char *name_lost_host(const struct turns *turns, const struct other 
                 other->host, other->token, turns->settings->lock);
 }
 
-static void check_other_turn(struct turns *turns, const struct other *other, struct holds *holds)
+static void check_other_turn(struct turns *turns, const struct other_turn *other, struct holds *holds)
 {
         enum node_state state = find_node_state(turns->dlock, other->client);
+        bool is_ahead = holds->own_token == 0 || other->token < holds->own_token;
 
         if (state == NODE_REMOVED && break_turn_of(turns, other))
-                holds->before -= holds->own_token == 0 || other->token < holds->own_token;
+                holds->hosts_ahead -= is_ahead ? 1 : 0;
         else if (other->is_late)
-                holds->late = name_lost_host(turns, other);
+                holds->late = describe_lost_host(turns, other);
         else if (turns->key_count == 0 && strcmp(other->client, turns->machine) == 0)
                 holds->twin = phrase("waits for %s, which has the same machine id as this host", other->host);
         else if (state != NODE_LINKED && strcmp(other->host, turns->host) == 0)
-                holds->twin = phrase("an earlier %s", name_lost_host(turns, other));
+                holds->twin = phrase("an earlier %s", describe_lost_host(turns, other));
 }
 
 /* Reads the holders as of now, and ends the turns of removed hosts. False: no answer. */
 static bool review_holds(struct turns *turns, struct holds *ret_holds)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = turns->settings->lock, .consistent = 1 };
-        struct other others[OTHERS_MAX];
+        struct other_turn others[OTHERS_MAX];
         struct dlock_answer answer;
         size_t count = 0;
 
@@ -289,7 +290,8 @@ static bool review_holds(struct turns *turns, struct holds *ret_holds)
                                 ret_holds->client = phrase("%s", row->owner);
                                 continue;
                         }
-                        ret_holds->before += ret_holds->own_token == 0;
+                        if (ret_holds->own_token == 0) /* the rows come in the order of their grants */
+                                ret_holds->hosts_ahead++;
                         if (is_reboot_turn(row) && count < OTHERS_MAX)
                                 others[count++] = describe_other(turns, row);
                 }
@@ -382,7 +384,7 @@ static const char *find_reason_to_wait(const struct settings *settings)
  * its own turn has come. */
 static bool has_to_queue(const struct settings *settings, const struct holds *holds)
 {
-        return settings->hosts == 1 && holds->before > 0;
+        return settings->hosts == 1 && holds->hosts_ahead > 0;
 }
 
 /* If something creates TURNS_REQUIRED at each boot, the host would reboot for ever. Returns a message in that case, and
@@ -460,13 +462,29 @@ static const char *find_own_obstacle(struct turns *turns)
         return reason ? report_obstacle(turns, reason, turns->settings->patience_ms) : NULL;
 }
 
-/* Returns why this host must not reboot now, or NULL if it may. "token" is that of its turn, or 0 if it has none
- * yet. */
+/* Why the other hosts do not allow a reboot. NULL: they do. "token" is that of this host's turn, or 0. */
+static const char *find_cluster_obstacle(struct turns *turns, uint64_t token)
+{
+        const char *reason;
+        struct holds holds;
+
+        if (!review_holds(turns, &holds) || !find_complaint(turns, &reason))
+                return report_obstacle(turns, phrase("%s", turns->status), turns->settings->patience_ms);
+        if (holds.late) {
+                (void)report_obstacle(turns, NULL, 0); /* the late host is a problem of its own */
+                return holds.late;
+        }
+        if (holds.own_token != token)
+                return "the turn of this host was taken away";
+        if (!reason && !has_to_queue(turns->settings, &holds))
+                reason = reboot_find_danger(holds.hosts_ahead);
+        return reason ? report_obstacle(turns, reason, turns->settings->patience_ms) : NULL;
+}
+
+/* Returns why this host must not reboot now, or NULL if it may. It also keeps the report of the obstacle up to date. */
 static const char *find_obstacle(struct turns *turns, uint64_t token)
 {
-        uint64_t patience_ms = turns->settings->patience_ms;
         const char *reason = find_reboot_loop(turns);
-        struct holds holds;
 
         if (reason) {
                 turns_report(0, "reboots are stopped, because it needs another one after each boot", NULL);
@@ -475,25 +493,16 @@ static const char *find_obstacle(struct turns *turns, uint64_t token)
         if (!window_is_open(turns->settings)) {
                 /* No reboot may begin at this time of the day. But if an obstacle was reported, keep checking, so that
                  * the report ends when the obstacle does. */
-                if (!turns->is_blocked || !find_own_obstacle(turns))
-                        (void)report_obstacle(turns, turns->is_blocked ? reboot_find_danger(0) : NULL, patience_ms);
+                if (!turns->is_blocked)
+                        (void)report_obstacle(turns, NULL, 0);
+                else if (!find_own_obstacle(turns))
+                        (void)report_obstacle(turns, reboot_find_danger(0), turns->settings->patience_ms);
                 return find_reason_to_wait(turns->settings);
         }
-        if ((reason = find_own_obstacle(turns)))
-                return reason;
-        if (!review_holds(turns, &holds) || !find_complaint(turns, &reason))
-                return report_obstacle(turns, phrase("%s", turns->status), patience_ms);
-        if (holds.late) {
-                (void)report_obstacle(turns, NULL, 0); /* the late host is a problem of its own */
-                return holds.late;
-        }
-        if (holds.own_token != token)
-                return "the turn of this host was taken away";
-        if (!reason && !has_to_queue(turns->settings, &holds))
-                reason = reboot_find_danger(holds.before);
-        if (reason)
-                return report_obstacle(turns, reason, patience_ms);
-        reason = find_reason_to_wait(turns->settings); /* all this may have taken minutes */
+        reason = find_own_obstacle(turns) ?: find_cluster_obstacle(turns, token);
+        /* These checks can take minutes, so the window may have closed, or other work may have begun. */
+        if (!reason)
+                reason = find_reason_to_wait(turns->settings);
         if (reason)
                 return reason;
         reason = find_job_to_await(turns);
@@ -703,7 +712,7 @@ static void end_turn(struct turns *turns, uint64_t token)
 /* A random constant. It hides the id of the machine itself. */
 #define APPLICATION SD_ID128_MAKE(fd, 24, 96, 06, ed, bd, 47, 8c, 87, 66, 37, 37, aa, 1f, 10, 1f)
 
-static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
+static int read_machine_id(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
 {
         char digits[SD_ID128_STRING_MAX];
         sd_id128_t id;
@@ -718,7 +727,7 @@ static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
 }
 
 /* This is called in each round, because a host may get its name late in the boot, and may get a node at any time. */
-static void find_name_and_keys(struct turns *turns)
+static void read_name_and_keys(struct turns *turns)
 {
         char key[DIGEST_TEXT_BYTES];
 
@@ -764,7 +773,7 @@ static void log_and_pause(struct turns *turns, const char *reason)
 int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR_BYTES])
 {
         struct turns turns = { .settings = settings };
-        int r = find_machine(&turns, error);
+        int r = read_machine_id(&turns, error);
 
         record_load(&turns.record);
         if (r == 0)
@@ -777,7 +786,7 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                 bool has_old_wait;
                 PHRASE_SCOPE;
 
-                find_name_and_keys(&turns);
+                read_name_and_keys(&turns);
                 if (!find_old_wait(&turns, &has_old_wait) || !review_holds(&turns, &holds)) {
                         (void)report_obstacle(&turns, turns.status, settings->patience_ms);
                         (void)sleep(PAUSE_S);
