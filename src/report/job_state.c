@@ -30,9 +30,9 @@
 
 const struct job_run *job_last_ended(const struct job *job)
 {
-        size_t number = job->due.is_running ? 1 : 0;
+        size_t at = job->due.is_running ? 1 : 0;
 
-        return number < job->run_count ? &job->runs[number] : NULL;
+        return at < job->run_count ? &job->runs[at] : NULL;
 }
 
 bool job_run_has_failed(const struct job_run *run)
@@ -60,16 +60,13 @@ static enum job_trouble find_trouble(const struct job *job)
 
 static enum job_trouble find_problem(const struct job *job)
 {
+        bool was_reset_since_last_run = job->unwatched_age_ms != 0 && job->due.may_repeat;
+
         if (job->removed || job->due.is_paused)
                 return JOB_WELL;
         if (job->late && job->trouble != JOB_NO_SUCCESS)
                 return job->trouble;
-        if (!job_run_has_failed(job_last_ended(job)))
-                return job->trouble;
-        /* The last run has failed, but somebody has reset the job since, and no run has followed. */
-        if (job->unwatched_age_ms != 0 && job->due.may_repeat)
-                return job->trouble;
-        return JOB_FAILING;
+        return job_run_has_failed(job_last_ended(job)) && !was_reset_since_last_run ? JOB_FAILING : job->trouble;
 }
 
 static int compare_times(const void *a, const void *b)
@@ -85,10 +82,8 @@ static uint64_t find_median_ms(const struct job *job)
         for (size_t i = 0; i < job->run_count; i++)
                 if (job->runs[i].result == JOB_OK)
                         times[count++] = job->runs[i].took_ms;
-        if (count == 0)
-                return 0;
         qsort(times, count, sizeof(times[0]), compare_times);
-        return (uint64_t)times[count / 2];
+        return count > 0 ? (uint64_t)times[count / 2] : 0;
 }
 
 void job_judge(struct job *job)
@@ -169,8 +164,10 @@ struct job_record job_read_record(const struct job *job, const struct job_run *b
                 record.newest = record.newest ?: run;
                 record.oldest = run;
         }
-        if (!record.newest || series < UNRELIABLE_SERIES || unrepaired < UNRELIABLE_FAILURES ||
-            job->unwatched_age_ms != 0 || record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
+        if (!record.newest || series < UNRELIABLE_SERIES || unrepaired < UNRELIABLE_FAILURES)
+                return record;
+        /* The failures no longer count after a reset or enough successes, or if one host is to blame. */
+        if (job->unwatched_age_ms != 0 || record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
                 return record;
         /* To be unreliable, the job must also have failed in at least a quarter of its runs. */
         record.reliability = 4 * unrepaired >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;

@@ -2,7 +2,7 @@
  *
  * The holder of the lock records each phase of the service, such as "starting" or "running", in an entry of the kind
  * "state". The service "serves" in a phase in which clients can use it, and is down in the others. Each entry goes
- * through note_change, which accounts for the time since the entry before it.
+ * through advance_to_entry, which accounts for the time since the entry before it.
  *
  * The time down is summed in overlapping "windows" of ten minutes. The window of sums_ms[0] ends now, and each further
  * one ends OUTAGE_STEP_MS earlier. */
@@ -25,7 +25,7 @@ static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
 /* Adds the time from the last entry to until_wall_ms to each window that it overlaps. The first window ends now. */
 static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
 {
-        uint64_t from_ms = outage->last_wall_ms, end_ms = clock_wall_ms(), before_ms = outage->sums_ms[0];
+        uint64_t from_ms = outage->last_wall_ms, end_ms = clock_wall_ms(), old_sum_ms = outage->sums_ms[0];
 
         for (size_t i = 0; i < ARRAY_SIZE(outage->sums_ms); i++, end_ms -= OUTAGE_STEP_MS) {
                 outage->sums_ms[i] += time_between(MAX(from_ms, end_ms - OUTAGE_WINDOW_MS), MIN(until_wall_ms, end_ms));
@@ -34,27 +34,29 @@ static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
                         outage->worst_ms = MAX(outage->worst_ms, outage->sums_ms[i]);
         }
         /* An outage is counted when it first adds time to the newest window. */
-        if (outage->sums_ms[0] > before_ms && outage->present_ms == 0) {
+        if (outage->sums_ms[0] > old_sum_ms && outage->present_ms == 0) {
                 if (outage->count == 0)
                         outage->first_wall_ms = outage->since_wall_ms;
                 outage->count++;
         }
-        outage->present_ms += outage->sums_ms[0] - before_ms;
+        outage->present_ms += outage->sums_ms[0] - old_sum_ms;
         outage->longest_ms = MAX(outage->longest_ms, outage->present_ms);
 }
 
-/* Accounts for the time up to wall_ms, and remembers the new state. "state" is NULL for an entry such as a release.
+/* Accounts for the time from the last entry, which "outage" still describes, to a new entry at wall_ms. "state" is NULL
+ * for an entry such as a release. The service then neither serves nor counts as down, until a holder reports a state.
  *
  * An outage begins when the service ceases to serve, and goes on while it moves to another host (O16). But if no holder
  * has reported a state for MOVE_MS, the service was stopped on purpose, or ran on a host that reports no states. That
  * time is no outage, so the count begins anew. */
-static void note_change(struct service_outage *outage, const struct service_state *state, uint64_t token,
-                        uint64_t wall_ms)
+static void advance_to_entry(struct service_outage *outage, const struct service_state *state, uint64_t token,
+                             uint64_t wall_ms)
 {
         enum service_phase phase = state ? state->phase : SERVICE_STARTING;
         uint64_t passed_ms = time_between(outage->last_wall_ms, wall_ms);
         /* If a holder has vanished during its stop, nobody knows how long that stop took. */
-        bool was_down = outage->is_down && (outage->phase != SERVICE_STOPPING || token == outage->token);
+        bool vanished_in_stop = outage->phase == SERVICE_STOPPING && token != outage->token;
+        bool was_down = outage->is_down && !vanished_in_stop;
         bool follows_long_silence = !outage->serves && !was_down && passed_ms >= MOVE_MS;
 
         if (was_down)
@@ -63,11 +65,14 @@ static void note_change(struct service_outage *outage, const struct service_stat
          * service has then run since before the history began. */
         if (outage->serves || (state && outage->since_wall_ms == 0))
                 outage->run_ms = time_between(outage->since_wall_ms, wall_ms);
+        /* A new run or a new outage begins here. */
         if (outage->serves != service_phase_serves(phase) || follows_long_silence) {
                 outage->since_wall_ms = wall_ms;
                 outage->present_ms = 0;
         }
         outage->phase_ms = was_down && phase == outage->phase ? outage->phase_ms + passed_ms : 0;
+
+        /* This entry is now the last one. */
         outage->last_wall_ms = wall_ms;
         outage->token = token;
         outage->phase = phase;
@@ -83,7 +88,8 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
         service_state_parse(event->detail, &state);
-        note_change(outage, is_state ? &state : NULL, event->token, event->wall_ms);
+        advance_to_entry(outage, is_state ? &state : NULL, event->token, event->wall_ms);
+        /* After a failed check or a failed start, the last run no longer speaks for the service. */
         if (outage->phase == SERVICE_FAILING || (outage->phase == SERVICE_STOPPED && was_starting))
                 outage->run_ms = 0;
         if (is_state && state.crashes >= OUTAGE_LOOP_CRASHES) {
@@ -100,8 +106,8 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
         /* If the history has no state of this holder, assume that it has been in its present state since its grant. The
          * exception is an orderly stop by systemd (PACE_TIMELY), which reports its own length below. */
         if (holder->state.pace != PACE_TIMELY && !history_has_its_state)
-                note_change(outage, &holder->state, holder->token, begin_ms);
-        note_change(outage, &holder->state, holder->token, now_ms);
+                advance_to_entry(outage, &holder->state, holder->token, begin_ms);
+        advance_to_entry(outage, &holder->state, holder->token, now_ms);
         /* A stop tells its own length, because a busy cluster may have dropped the entry with which it began. */
         outage->phase_ms = MAX(outage->phase_ms, 60000 * holder->state.awaited_minutes);
         outage->since_wall_ms = MIN(outage->since_wall_ms, time_between(outage->phase_ms, now_ms));
