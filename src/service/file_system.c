@@ -112,10 +112,10 @@ static char *list_sockets(dev_t number)
         } reply;
         _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
         struct nlmsghdr buffer[2048];
-        struct stat own;
+        struct stat sockfs;
         char *sockets = "";
 
-        if (fd < 0 || fstat(fd, &own) < 0 || send(fd, &request, sizeof(request), 0) < 0)
+        if (fd < 0 || fstat(fd, &sockfs) < 0 || send(fd, &request, sizeof(request), 0) < 0)
                 return sockets;
         for (ssize_t size; (size = recv(fd, buffer, sizeof(buffer), 0)) > 0;)
                 for (struct nlmsghdr *head = buffer; NLMSG_OK(head, (size_t)size); head = NLMSG_NEXT(head, size)) {
@@ -128,7 +128,7 @@ static char *list_sockets(dev_t number)
                          * number. */
                         if (reply.attribute.rta_type == UNIX_DIAG_VFS &&
                             reply.file.udiag_vfs_dev == (major(number) << 20 | minor(number)))
-                                phrase_add(&sockets, " %u:%u ", minor(own.st_dev), reply.socket.udiag_ino);
+                                phrase_add(&sockets, " %u:%u ", minor(sockfs.st_dev), reply.socket.udiag_ino);
                 }
         return sockets;
 }
@@ -183,7 +183,7 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
         _cleanup_(globfree) glob_t threads = { 0 };
         bool is_btrfs = major(system->number) == 0;
         const char *mounts = "";
-        char letter;
+        char unused_target;
 
         /* The subvolumes of a btrfs have other device numbers, so their files are recognized by the ids of the mounts.
          * Take the ids from both system->mounter and pid: after chroot(2), a process does not see the mount of its
@@ -197,7 +197,7 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
                 return true;
         (void)glob(phrase("/proc/%d/task/*", pid), GLOB_NOSORT, NULL, &threads);
         for (size_t i = 0; i < threads.gl_pathc; i++)
-                if (readlink(phrase("%s/exe", threads.gl_pathv[i]), &letter, 1) > 0)
+                if (readlink(phrase("%s/exe", threads.gl_pathv[i]), &unused_target, 1) > 0)
                         return has_link_into(system, mounts, phrase("%s/{exe,fd/*}", threads.gl_pathv[i])) ||
                                has_mapping(system, threads.gl_pathv[i]);
         return false;
