@@ -25,7 +25,7 @@ static int observe(void *context)
 {
         struct observer *observer = context;
 
-        view_show(&observer->views[VIEW_NODES], NULL);
+        view_deliver(&observer->views[VIEW_NODES], NULL);
         changes_take(observer);
 
         return changes_get_timeout(&observer->changes);

@@ -13,7 +13,7 @@ struct view {
         enum view_kind kind;
         struct cluster_call *call; /* NULL: no reading is in progress */
         uint64_t fresh_until_ms;
-        LIST_HEAD(, cluster_look) looking;
+        LIST_HEAD(, cluster_look) waiters;
         struct dlock_answer *status;
         struct members *members;
         struct bytes jobs;
@@ -42,7 +42,7 @@ struct observer {
 };
 
 /* view.c: calls the handlers of all looks, unless a reading is in progress. */
-void view_show(struct view *view, const struct dlock_answer *last);
+void view_deliver(struct view *view, const struct dlock_answer *last);
 void view_clear(struct view *view);
 
 /* changes.c: takes what the watch reports. Call it after each dlock_process of the reader. */

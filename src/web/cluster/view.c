@@ -3,14 +3,14 @@
  *
  * Each kind of list has one struct view. Fetching a list takes several requests to the node, one after the other:
  *
- * 1. cluster_look adds its caller to view->looking, the callers that wait for the list. The first caller starts the
+ * 1. cluster_look adds its caller to view->waiters, the callers that wait for the list. The first caller starts the
  *    fetch.
  * 2. The event loop passes each answer to on_answer, which sends the next request. view->call is the open request, so
  *    it is NULL when no fetch is in progress.
- * 3. After the last answer, view_show calls the handler of each waiting caller.
+ * 3. After the last answer, view_deliver calls the handler of each waiting caller.
  *
  * The list is then freed. Only the list of nodes is cached for a moment. Callers that find it in the cache get it at
- * the end of the iteration, when observer.c calls view_show. */
+ * the end of the iteration, when observer.c calls view_deliver. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -123,14 +123,14 @@ void view_clear(struct view *view)
         services_free(&view->services);
 }
 
-void view_show(struct view *view, const struct dlock_answer *last)
+void view_deliver(struct view *view, const struct dlock_answer *last)
 {
         const struct cluster_view result = { view->status,   view->members ? view->members : &members_none,
                                              last,           (const char *)view->jobs.data,
                                              view->problems, view->services };
         struct cluster_look *look;
 
-        while (!view->call && (look = LIST_FIRST(&view->looking))) {
+        while (!view->call && (look = LIST_FIRST(&view->waiters))) {
                 LIST_REMOVE(look, link);
                 look->handler(&result, look->context);
                 free(look);
@@ -155,13 +155,15 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         struct view *view = context;
 
         view->call = NULL;
+        /* A request that cannot be sent counts as answered by not_sent, and the fetch decides whether to go on. */
         while (send_next_request(view, answer) < 0)
                 answer = &not_sent;
         if (view->call)
                 return;
+        /* No request is open, so the fetch is complete. */
         bytes_put_u8(&view->jobs, '\0');
         view->fresh_until_ms = clock_monotonic_ms() + kinds[view->kind].cache_ms;
-        view_show(view, answer);
+        view_deliver(view, answer);
         if (kinds[view->kind].cache_ms == 0)
                 view_clear(view);
 }
@@ -172,7 +174,7 @@ int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_hand
         struct observer *observer = cluster_get_context(cluster);
         struct view *view = &observer->views[kind];
 
-        if (!view->call && LIST_EMPTY(&view->looking) && clock_monotonic_ms() >= view->fresh_until_ms) {
+        if (!view->call && LIST_EMPTY(&view->waiters) && clock_monotonic_ms() >= view->fresh_until_ms) {
                 int r;
 
                 view_clear(view);
@@ -184,7 +186,7 @@ int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_hand
         }
         *ret_look = alloc_zeroed(1, sizeof(**ret_look));
         **ret_look = (struct cluster_look){ .view = view, .handler = handler, .context = context };
-        LIST_INSERT_HEAD(&view->looking, *ret_look, link);
+        LIST_INSERT_HEAD(&view->waiters, *ret_look, link);
         cluster_wake(cluster);
         return 0;
 }
@@ -195,7 +197,7 @@ void cluster_forget_look(struct cluster_look *look)
                 return;
         LIST_REMOVE(look, link);
         /* If the last caller leaves during a fetch, the fetch is cancelled, unless its result will be cached. */
-        if (look->view->call && LIST_EMPTY(&look->view->looking) && kinds[look->view->kind].cache_ms == 0)
+        if (look->view->call && LIST_EMPTY(&look->view->waiters) && kinds[look->view->kind].cache_ms == 0)
                 view_clear(look->view);
         free(look);
 }
