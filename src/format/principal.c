@@ -132,8 +132,8 @@ size_t principal_untagged_size(const char *principal)
 
 /* The tag of a guest, and that of a relayed client, is one of these letters and a number in base 36. All other tags are
  * hexadecimal, so they cannot begin with these letters. */
-#define GUEST 'g'
-#define RELAY 's'
+#define GUEST_LETTER 'g'
+#define RELAY_LETTER 's'
 
 char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES])
 {
@@ -142,14 +142,14 @@ char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES])
         tag[PRINCIPAL_TAG_BYTES - 1] = 0;
         for (size_t i = PRINCIPAL_TAG_BYTES - 2; i > 0; i--, node /= sizeof(digits) - 1)
                 tag[i] = digits[node % (sizeof(digits) - 1)];
-        tag[0] = GUEST;
+        tag[0] = GUEST_LETTER;
         return tag;
 }
 
 char *principal_relay_tag(const char *user_name, char tag[PRINCIPAL_TAG_BYTES])
 {
-        (void)principal_guest_tag(hash_text(0, user_name), tag);
-        tag[0] = RELAY;
+        (void)principal_guest_tag(hash_text(0, user_name), tag); /* only for the digits */
+        tag[0] = RELAY_LETTER;
         return tag;
 }
 
@@ -157,14 +157,14 @@ static bool is_relayed(const char *principal)
 {
         const char *tag = host_tag(principal);
 
-        return tag && tag[1] == RELAY;
+        return tag && tag[1] == RELAY_LETTER;
 }
 
 bool principal_is_guest(const char *principal)
 {
         const char *tag = host_tag(principal);
 
-        return tag && tag[1] == GUEST;
+        return tag && tag[1] == GUEST_LETTER;
 }
 
 struct principal principal_account(const struct principal *principal)
