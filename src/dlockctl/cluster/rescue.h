@@ -14,16 +14,16 @@ struct rescue_options {
         bool yes;
 };
 
-/* The output of "dlockd --facts" about a database or a backup. Each field has the name of its line. A missing line
- * gives 0 or "", because an older dlockd prints fewer. */
+/* The output of "dlockd --facts" about a database or a backup. A missing line gives 0 or "", because an older
+ * dlockd prints fewer. */
 struct rescue_facts {
         const char *cluster; /* "": there is no database that can be read */
         const char *name;    /* of the node that wrote the data */
-        /* Each names a member that runs without a majority, works with one, is in a new cluster, or has newer data. */
-        const char *runs, *works, *succeeded, *newer;
+        /* dlockd also asks the other members. Each of these names one, such as "follower-1 on web2", or is "". */
+        const char *running_member, *member_with_majority, *member_in_new_cluster, *newer_member;
         const char *silent; /* the members that gave no answer */
         uint64_t term, entry, wall_ms, locks, tokens_above, grants_after_ms, members, guests_and_witnesses;
-        bool node_runs, needed, damaged, unchecked, waits, was_rescued, enough_voters, has_trusted_key;
+        bool node_runs, needs_rescue, damaged, unchecked, grants_wait, was_rescued, enough_voters, has_trusted_key;
 };
 
 struct rescue {
@@ -31,13 +31,14 @@ struct rescue {
         const char *backup;  /* NULL: a recovery */
         const char *address; /* as it was typed; NULL: the node keeps its own */
 
-        struct node_settings node; /* that begins the new cluster */
-        bool ends[UNITS_NODES];    /* the other nodes that have a database or can start */
-        struct address peers;      /* where it will listen */
-        struct rescue_facts facts; /* about the source of the new cluster */
-        struct rescue_facts own;   /* about the present database of the node */
+        const struct rescue_options *options;
+        struct node_settings node;  /* that begins the new cluster */
+        bool ends[UNITS_NODES];     /* the other nodes that have a database or can start */
+        struct address peers;       /* where it will listen */
+        struct rescue_facts source; /* about the data that the new cluster begins with */
+        struct rescue_facts local;  /* about the present database of the node */
         uint64_t tokens_above;
-        bool is_made;      /* an earlier attempt has made the new cluster */
+        bool is_repeated;  /* an earlier attempt has made the new cluster */
         bool changes_wait; /* that cluster still grants nothing, and gets the time of --grants-after */
 };
 
@@ -48,7 +49,7 @@ const char *rescue_name_backup(const struct rescue *rescue);
 int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
                       const char **ret_output);
 
-/* Fills the fields from node on. A refusal ends the command. */
+/* Fills the fields from options on. A refusal ends the command. */
 void rescue_make_plan(struct rescue *rescue);
 /* The command gives the node another address. */
 bool rescue_moves_node(const struct rescue *rescue);

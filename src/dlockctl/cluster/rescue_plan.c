@@ -1,11 +1,10 @@
 /* rescue_plan.c - plans "dlockctl recover" and "dlockctl restore", and shows the plan. Begin with rescue_make_plan().
  *
  * It chooses the node that begins the new cluster, and refuses if the old cluster still works. "dlockd --facts"
- * describes that node's database (rescue->own) and the source of the new cluster (rescue->facts). The source is the
+ * describes that node's database (rescue->local) and the source of the new cluster (rescue->source). The source is the
  * backup, or in a recovery the same database.
  *
- * The fact "needed" is false if a node can work by itself: it is the only voter, and its data is sound. An earlier
- * attempt of the same command leaves such a node, which is then kept (is_made). */
+ * The command may be repeated. If an earlier attempt has made the new cluster, it is kept (is_repeated). */
 #include <inttypes.h>
 #include <string.h>
 
@@ -23,7 +22,7 @@ static uint64_t read_number(const char *text, const char *name)
         return parse_u64(fields_get(text, name), &number) ? number : 0;
 }
 
-/* The key of a line is the name of its field, so a misspelt key does not compile. */
+/* Most lines have the name of their field. */
 #define TEXT(key) .key = fields_get(output, #key)
 #define NUMBER(key) .key = read_number(output, #key)
 
@@ -31,29 +30,30 @@ static struct rescue_facts read_facts(const char *output)
 {
         /* clang-format off */
         return (struct rescue_facts){
-                TEXT(cluster), TEXT(name), TEXT(runs), TEXT(works), TEXT(succeeded), TEXT(newer), TEXT(silent),
-                NUMBER(term), NUMBER(entry), NUMBER(wall_ms), NUMBER(locks), NUMBER(tokens_above),
-                NUMBER(grants_after_ms), NUMBER(members), NUMBER(guests_and_witnesses), NUMBER(node_runs),
-                NUMBER(needed), NUMBER(damaged), NUMBER(unchecked), NUMBER(waits), NUMBER(was_rescued),
-                NUMBER(enough_voters), NUMBER(has_trusted_key),
+                .running_member = fields_get(output, "runs"), .member_with_majority = fields_get(output, "works"),
+                .member_in_new_cluster = fields_get(output, "succeeded"), .newer_member = fields_get(output, "newer"),
+                .needs_rescue = read_number(output, "needed"), .grants_wait = read_number(output, "waits"),
+                TEXT(cluster), TEXT(name), TEXT(silent), NUMBER(term), NUMBER(entry), NUMBER(wall_ms), NUMBER(locks),
+                NUMBER(tokens_above), NUMBER(grants_after_ms), NUMBER(members), NUMBER(guests_and_witnesses),
+                NUMBER(node_runs), NUMBER(damaged), NUMBER(unchecked), NUMBER(was_rescued), NUMBER(enough_voters),
+                NUMBER(has_trusted_key),
         };
         /* clang-format on */
 }
 
 const char *rescue_name_backup(const struct rescue *rescue)
 {
-        return phrase("%s/%" PRIu64, rescue->facts.cluster, rescue->facts.entry);
+        return phrase("%s/%" PRIu64, rescue->source.cluster, rescue->source.entry);
 }
 
 int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
                       const char **ret_output)
 {
-        const struct rescue_options *options = rescue->tool->options;
         const char *words[5] = { backup ? phrase("--restore=%s", backup) : "--recover", task };
         size_t count = 2;
 
-        if (options->grants_after_ms >= 0)
-                words[count++] = phrase("--grants-after=%" PRId64 "ms", options->grants_after_ms);
+        if (rescue->options->grants_after_ms >= 0)
+                words[count++] = phrase("--grants-after=%" PRId64 "ms", rescue->options->grants_after_ms);
         if (backup && rescue->tokens_above > 0)
                 words[count] = phrase("--tokens-above=%" PRIu64, rescue->tokens_above);
         return node_run_dlockd(words, number, ret_output);
@@ -67,50 +67,44 @@ static bool is_newer(const struct rescue_facts *facts, const struct rescue_facts
 }
 
 /* If the nodes are in different clusters, one that is in use wins. If their databases are equal, a running one wins. */
-static bool is_better(const struct rescue_facts *facts, const struct rescue *rescue)
+static bool is_better_than_chosen(const struct rescue_facts *facts, const struct rescue *rescue)
 {
-        const struct rescue_facts *own = &rescue->own;
+        const struct rescue_facts *local = &rescue->local;
 
-        if (strcmp(facts->cluster, own->cluster) != 0)
-                return !*own->cluster || !units_is_in_use(rescue->node.number);
-        return is_newer(facts, own) || (!is_newer(own, facts) && facts->node_runs && !own->node_runs);
+        if (strcmp(facts->cluster, local->cluster) != 0)
+                return !*local->cluster || !units_is_in_use(rescue->node.number);
+        return is_newer(facts, local) || (!is_newer(local, facts) && facts->node_runs && !local->node_runs);
 }
 
-/* Chooses the node with the best database. If none can be read, it chooses the first node that this host has had,
- * because rules refer to its name. rescue->node.peers is NULL until a node is chosen. */
-static void choose_node_and_others_to_end(struct rescue *rescue)
+/* The node with the best database wins. If none can be read, the first node stays chosen, because rules refer to its
+ * name. */
+static void choose_node_if_better(struct rescue *rescue, const struct node_settings *node)
 {
-        for (struct node_settings node = { 0 }; node_next(&node);) {
-                const char *output;
-                bool is_read = node.database && rescue_run_dlockd(rescue, node.number, NULL, "--facts", &output) == 0;
-                const struct rescue_facts facts = read_facts(is_read ? output : "");
+        const char *output;
+        bool is_read = node->database && rescue_run_dlockd(rescue, node->number, NULL, "--facts", &output) == 0;
+        const struct rescue_facts facts = read_facts(is_read ? output : "");
+        bool has_chosen = rescue->node.peers != NULL;
 
-                rescue->ends[node.number] = node.database || units_is_in_use(node.number);
-                if (is_read && is_better(&facts, rescue)) {
-                        rescue->node = node;
-                        rescue->own = facts;
-                } else if (!rescue->node.peers && rescue->ends[node.number] && *node.socket) {
-                        rescue->node = node;
-                }
+        if (is_read && is_better_than_chosen(&facts, rescue)) {
+                rescue->node = *node;
+                rescue->local = facts;
+        } else if (!has_chosen && *node->socket) {
+                rescue->node = *node;
         }
 }
 
-/* Without ADDRESS, the node keeps the address in its settings. The command ends if that is an IP address at which
- * others cannot reach this host, unless the node advertises another one. Loopback is accepted only if the host had a
- * node. On a new host it is merely the default. */
-static void choose_address(struct rescue *rescue, bool had_node)
+/* Ends the command if the settings have an IP address at which other hosts cannot reach this one. */
+static void take_address_from_settings(struct rescue *rescue, bool had_node)
 {
         struct address *peers = &rescue->peers;
+        bool is_ip_address = address_parse(rescue->node.peers, NODE_PORT, peers) && node_make_canonical(peers);
         const char *command = rescue->backup ? phrase("restore %s", words_quote(rescue->backup)) : "recover";
         char *choices = "";
 
-        if (rescue->address) {
-                *peers = node_read_address(rescue->address);
+        if (!is_ip_address || node_is_advertised(&rescue->node))
                 return;
-        }
-        if (!address_parse(rescue->node.peers, NODE_PORT, peers) || !node_make_canonical(peers) ||
-            node_is_advertised(&rescue->node) || (had_node && address_is_local(peers)) ||
-            node_is_reachable_at(peers->host, &choices))
+        /* Loopback is accepted only if the host had a node. On a new host it is merely the default. */
+        if ((had_node && address_is_local(peers)) || node_is_reachable_at(peers->host, &choices))
                 return;
         tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s",
                  command, *choices ? ", with an ADDRESS such as " : "", choices);
@@ -118,33 +112,39 @@ static void choose_address(struct rescue *rescue, bool had_node)
 
 /* --- the source --- */
 
+/* A rescue leaves such a node: it is the only member, and its data is sound. */
+static bool works_alone(const struct rescue_facts *facts)
+{
+        return facts->members == 1 && !facts->needs_rescue;
+}
+
 static void plan_recovery(struct rescue *rescue)
 {
-        if (!*rescue->own.cluster)
+        if (!*rescue->local.cluster)
                 tool_die(EXIT_USAGE,
                          "this host has no database to recover from: run this command on a surviving host, "
                          "or \"dlockctl restore FILE\" with a backup");
-        rescue->facts = rescue->own;
-        rescue->is_made = !rescue->facts.needed && rescue->facts.was_rescued && rescue->facts.members == 1;
+        rescue->source = rescue->local;
+        rescue->is_repeated = rescue->local.was_rescued && works_alone(&rescue->local);
 }
 
 /* B3: the new tokens must be above all that this host knows of: the last entry of its database, and the token that an
  * earlier restore has written to RESCUE_NOTE. Returns false if the host never had a node. */
 static bool plan_restore(struct rescue *rescue)
 {
-        const struct rescue_options *options = rescue->tool->options;
         const char *note = node_read_file(RESCUE_NOTE), *output;
-        uint64_t noted = read_number(note, "tokens_above"), entry = rescue->own.entry;
-        bool had_node = rescue->node.peers || *note;
+        uint64_t noted = read_number(note, "tokens_above"), entry = rescue->local.entry;
+        bool had_node = rescue->node.peers || *note, is_same_backup;
+        bool are_tokens_raised = entry >= noted && entry >= rescue->options->tokens_above;
 
         if (!rescue->node.peers)
                 rescue->node = node_read_settings((unsigned)read_number(note, "number"));
         rescue->tokens_above = MAX(noted, entry);
-        rescue->tokens_above = MAX(rescue->tokens_above, options->tokens_above);
+        rescue->tokens_above = MAX(rescue->tokens_above, rescue->options->tokens_above);
         node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &output));
-        rescue->facts = read_facts(output);
-        rescue->is_made = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0 && entry >= noted &&
-                          entry >= options->tokens_above && !rescue->own.needed && rescue->own.members == 1;
+        rescue->source = read_facts(output);
+        is_same_backup = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0;
+        rescue->is_repeated = is_same_backup && are_tokens_raised && works_alone(&rescue->local);
         return had_node;
 }
 
@@ -161,33 +161,32 @@ static bool has_working_cluster(const struct tool *tool)
 /* B1: a rescue must not make a second cluster beside one that works. */
 static void refuse_living_cluster(const struct rescue_facts *facts)
 {
-        if (*facts->works)
+        if (*facts->member_with_majority)
                 tool_die(EXIT_USAGE,
                          "a majority of the cluster still works, with %s: to give this host a new node, run "
                          "\"dlockctl invite\" there; to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts",
-                         facts->works);
-        if (*facts->succeeded)
+                         facts->member_with_majority);
+        if (*facts->member_in_new_cluster)
                 tool_die(EXIT_USAGE,
                          "%s is in a new cluster already: run \"dlockctl invite\" there, and the printed command here",
-                         facts->succeeded);
+                         facts->member_in_new_cluster);
 }
 
 static void refuse_needless_rescue(const struct rescue *rescue)
 {
-        const struct rescue_facts *own = &rescue->own;
+        const struct rescue_facts *local = &rescue->local;
         /* The only voter always has a majority, also if it is damaged or has repeated tokens. */
-        bool is_alone_and_unsound = own->members == 1 && own->needed;
+        bool is_alone_and_unsound = local->members == 1 && local->needs_rescue;
+        bool completes_majority = *local->running_member && local->enough_voters && !local->damaged;
+        bool is_start_enough = !local->node_runs && (!local->needs_rescue || completes_majority);
 
-        refuse_living_cluster(&rescue->facts);
-        refuse_living_cluster(own);
+        refuse_living_cluster(&rescue->source);
+        refuse_living_cluster(local);
         if (!is_alone_and_unsound && has_working_cluster(rescue->tool))
                 tool_die(EXIT_USAGE,
                          "a majority of this host's cluster still works: \"dlockctl invite\" adds hosts to it; "
                          "to give it up, first run \"" UNITS_STOP_ALL "\" on all hosts");
-        if (rescue->backup || own->node_runs)
-                return;
-        /* The node is stopped. A start is enough if it works by itself, or forms a majority with those that run. */
-        if (!own->needed || (*own->runs && own->enough_voters && !own->damaged))
+        if (!rescue->backup && is_start_enough)
                 tool_die(EXIT_USAGE,
                          "the cluster has a majority with the node of this host: run \"systemctl start %s\"",
                          units_of(rescue->node.number).service);
@@ -195,11 +194,16 @@ static void refuse_needless_rescue(const struct rescue *rescue)
 
 void rescue_make_plan(struct rescue *rescue)
 {
-        const struct rescue_options *options = rescue->tool->options;
         bool had_node = true;
 
-        *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .own = read_facts("") };
-        choose_node_and_others_to_end(rescue);
+        *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .local = read_facts("") };
+        rescue->options = rescue->tool->options;
+        /* One node of this host begins the new cluster, and all others end. */
+        for (struct node_settings node = { 0 }; node_next(&node);) {
+                rescue->ends[node.number] = node.database || units_is_in_use(node.number);
+                if (rescue->ends[node.number])
+                        choose_node_if_better(rescue, &node);
+        }
         if (rescue->backup)
                 had_node = plan_restore(rescue);
         else
@@ -208,17 +212,21 @@ void rescue_make_plan(struct rescue *rescue)
         if (!*rescue->node.socket)
                 tool_die(EXIT_USAGE, "%s: expected the path of a socket at the start of clients",
                          units_settings_file(rescue->node.number));
-        if (!rescue->is_made)
+        if (!rescue->is_repeated)
                 refuse_needless_rescue(rescue);
-        rescue->changes_wait = rescue->is_made && options->grants_after_ms >= 0 && rescue->own.waits;
-        choose_address(rescue, had_node);
+        rescue->changes_wait =
+                rescue->is_repeated && rescue->options->grants_after_ms >= 0 && rescue->local.grants_wait;
+        if (rescue->address)
+                rescue->peers = node_read_address(rescue->address);
+        else
+                take_address_from_settings(rescue, had_node);
 }
 
 /* --- what is shown --- */
 
 static void show_source(const struct rescue *rescue)
 {
-        const struct rescue_facts *facts = &rescue->facts;
+        const struct rescue_facts *facts = &rescue->source;
         uint64_t wall_ms = facts->wall_ms, now_ms = clock_wall_ms();
 
         tool_say("This makes a new cluster on this host, from %s.",
@@ -241,10 +249,10 @@ static void show_source(const struct rescue *rescue)
 /* NULL: no node is known to have more than the source. */
 static const char *find_newer(const struct rescue *rescue)
 {
-        if (*rescue->facts.newer)
-                return rescue->facts.newer;
-        if (strcmp(rescue->facts.cluster, rescue->own.cluster) == 0 && is_newer(&rescue->own, &rescue->facts))
-                return phrase("%s on %s", rescue->own.name, host_own_name());
+        if (*rescue->source.newer_member)
+                return rescue->source.newer_member;
+        if (strcmp(rescue->source.cluster, rescue->local.cluster) == 0 && is_newer(&rescue->local, &rescue->source))
+                return phrase("%s on %s", rescue->local.name, host_own_name());
         return NULL;
 }
 
@@ -257,10 +265,10 @@ bool rescue_moves_node(const struct rescue *rescue)
  * which proves its key at the address that the old node knows. */
 static void show_silent_hosts(const struct rescue *rescue)
 {
-        if (!*rescue->facts.silent)
+        if (!*rescue->source.silent)
                 return;
-        tool_say("No answer came from %s.", rescue->facts.silent);
-        if (rescue->facts.has_trusted_key && !rescue_moves_node(rescue))
+        tool_say("No answer came from %s.", rescue->source.silent);
+        if (rescue->source.has_trusted_key && !rescue_moves_node(rescue))
                 tool_say(
                         "If such a host still runs or comes back, its node ends as soon as it reaches this host. "
                         "Its services then stop until it joins the new cluster.");
@@ -272,24 +280,22 @@ static void show_silent_hosts(const struct rescue *rescue)
 
 static void show_new_cluster(const struct rescue *rescue)
 {
-        const char *newer = find_newer(rescue);
+        const char *newer = find_newer(rescue), *unit = units_of(rescue->node.number).service;
 
         show_source(rescue);
         if (newer)
                 tool_say("%s has newer data. To lose less, run \"dlockctl recover\" there instead.", newer);
-        else if (*rescue->facts.runs)
-                tool_say("%s still runs, without a majority.", rescue->facts.runs);
+        else if (*rescue->source.running_member)
+                tool_say("%s still runs, without a majority.", rescue->source.running_member);
         show_silent_hosts(rescue);
-        if (!rescue->backup && rescue->facts.members > 1)
+        if (!rescue->backup && rescue->source.members > 1)
                 tool_say(
                         "Recover only one host. Two recovered hosts can both grant locks, "
                         "unless they meet while grants wait.");
         if (rescue->node.database)
-                tool_say("The present database of %s is kept under another name.",
-                         units_of(rescue->node.number).service);
+                tool_say("The present database of %s is kept under another name.", unit);
         else
-                tool_say("Rules that name the node of %s then admit the users of this host.",
-                         units_of(rescue->node.number).service);
+                tool_say("Rules that name the node of %s then admit the users of this host.", unit);
 }
 
 /* The lock-delay adds some seconds to a lease of whole hours. */
@@ -300,13 +306,12 @@ static const char *format_wait(uint64_t ms)
 
 static void show_wait(const struct rescue *rescue)
 {
-        const struct rescue_options *options = rescue->tool->options;
-        uint64_t wait_ms = rescue->facts.grants_after_ms;
+        uint64_t wait_ms = rescue->source.grants_after_ms;
         const char *time = format_wait(wait_ms);
 
         if (wait_ms == 0)
                 tool_say("Grants do not wait.");
-        else if (options->grants_after_ms >= 0)
+        else if (rescue->options->grants_after_ms >= 0)
                 tool_say("Grants wait for %s, as --grants-after says.", time);
         else
                 tool_say("Grants wait for %s, until all earlier leases have expired. --grants-after changes that.",
@@ -315,21 +320,22 @@ static void show_wait(const struct rescue *rescue)
 
 void rescue_show_plan(const struct rescue *rescue)
 {
-        const struct rescue_facts *facts = &rescue->facts;
+        const struct rescue_facts *facts = &rescue->source;
 
         if (rescue->tool->json) {
                 tool_put_json(JSON_OBJECT(JSON_STRING("unit", units_of(rescue->node.number).service),
-                                          JSON_BOOL("repeated", rescue->is_made), JSON_NUMBER("index", facts->entry),
-                                          JSON_NUMBER("locks", facts->locks), JSON_BOOL("damaged", facts->damaged),
-                                          JSON_TEXT("newer", find_newer(rescue)), JSON_TEXT("silent", facts->silent),
+                                          JSON_BOOL("repeated", rescue->is_repeated),
+                                          JSON_NUMBER("index", facts->entry), JSON_NUMBER("locks", facts->locks),
+                                          JSON_BOOL("damaged", facts->damaged), JSON_TEXT("newer", find_newer(rescue)),
+                                          JSON_TEXT("silent", facts->silent),
                                           JSON_NUMBER("grants_after_ms", facts->grants_after_ms)));
                 return;
         }
-        if (rescue->is_made)
+        if (rescue->is_repeated)
                 tool_say("This host has its new cluster already. This starts it if necessary, and makes a new code.");
         else
                 show_new_cluster(rescue);
-        if (!rescue->is_made || rescue->changes_wait)
+        if (!rescue->is_repeated || rescue->changes_wait)
                 show_wait(rescue);
         for (unsigned number = 0; number < UNITS_NODES; number++)
                 if (rescue->ends[number])
