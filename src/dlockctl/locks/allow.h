@@ -4,8 +4,10 @@
 
 #include "dlockctl/tool.h"
 
-/* Warns if the rule covers no known lock. True: the name was meant as a verb, so the words of who are no users. */
-bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who);
+enum allow_warning { ALLOW_NO_WARNING, ALLOW_UNKNOWN_NAME, ALLOW_NAME_IS_VERB };
+
+/* Warns if the rule covers no known lock. Returns which warning it has printed. */
+enum allow_warning allow_warn_of_name(const struct tool *tool, const char *name, const char *who);
 /* The command for a word such as "remove". NULL: the word is no verb. */
 const char *allow_verb_hint(const char *word);
 void allow_warn_of_users(const struct tool *tool, const char *who);

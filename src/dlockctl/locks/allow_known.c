@@ -21,9 +21,9 @@ enum { DISTANCE_PUNCTUATION = 0, DISTANCE_RULE_IN_NAME = 3, DISTANCE_NAME_IN_RUL
 
 struct search {
         const char *rule;
-        const char *plain; /* of the rule */
-        bool is_covered;
-        int distance;
+        const char *plain_rule;         /* after normalize_name */
+        bool is_covered;                /* the rule covers a known name, so the search can end */
+        int distance;                   /* of the nearest name so far */
         char known[DLOCK_NAME_MAX + 1]; /* the lock that is nearest to the rule */
         int meant_size;                 /* so many of its bytes are the name that was probably meant */
 };
@@ -49,18 +49,18 @@ static const char *normalize_name(const char *name)
 
 static int measure_distance(const struct search *search, const char *name)
 {
-        struct suggest_guess guess = { .typed = search->plain };
+        struct suggest_guess guess = { .typed = search->plain_rule };
         const char *plain = normalize_name(name);
 
         suggest_compare(&guess, plain);
         /* A very short name is one typo away from too many others. */
-        if (guess.word && (guess.typos == 0 || strlen(search->plain) > 2))
+        if (guess.word && (guess.typos == 0 || strlen(search->plain_rule) > 2))
                 return guess.typos;
-        if (strlen(search->plain) <= 2 || strlen(plain) <= 2)
+        if (strlen(search->plain_rule) <= 2 || strlen(plain) <= 2)
                 return DISTANCE_FAR;
-        if (strstr(plain, search->plain))
+        if (strstr(plain, search->plain_rule))
                 return DISTANCE_RULE_IN_NAME;
-        return strstr(search->plain, plain) ? DISTANCE_NAME_IN_RULE : DISTANCE_FAR;
+        return strstr(search->plain_rule, plain) ? DISTANCE_NAME_IN_RULE : DISTANCE_FAR;
 }
 
 /* Compares the rule with the name, and with each of its beginnings that ends with "/". */
@@ -138,7 +138,6 @@ static bool search_services(struct search *search, struct dlock *dlock)
 
 static void search_event(struct search *search, const struct dlock_event *event)
 {
-        PHRASE_SCOPE;
         char name[LIMIT_LOCK_NAME_BYTES + 1];
 
         if (!user_text_is_request(event))
@@ -169,11 +168,14 @@ static bool search_log(struct search *search, struct dlock *dlock)
         return true;
 }
 
-static bool search_everywhere(struct search *search, struct dlock *dlock)
+/* Returns true only if all sources have answered, and the rule covers none of their names. */
+static bool search_finds_no_lock(struct search *search, struct dlock *dlock)
 {
-        return search_held(search, dlock, search->rule, 1) && search_jobs(search, dlock) &&
-               search_services(search, dlock) && search_held(search, dlock, NULL, PAGES_MAX) &&
-               (search->is_covered || search_log(search, dlock));
+        if (!search_held(search, dlock, search->rule, 1) || !search_jobs(search, dlock))
+                return false;
+        if (!search_services(search, dlock) || !search_held(search, dlock, NULL, PAGES_MAX) || search->is_covered)
+                return false;
+        return search_log(search, dlock) && !search->is_covered;
 }
 
 /* --- the warning --- */
@@ -202,28 +204,36 @@ static const char *format_allow_command(const char *name, const char *who)
         return text;
 }
 
-bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who)
+/* Returns a sentence with the command that was probably meant, or NULL. */
+static const char *guess_meant_command(const struct search *search, const char *who, const char *verb_hint)
 {
-        struct search search = { .rule = name, .plain = normalize_name(name), .distance = DISTANCE_FAR };
-        const char *verb = strpbrk(who, " @") ? NULL : allow_verb_hint(name);
-        const char *meant = NULL;
-        bool is_slash = strcmp(name, "/") == 0;
+        const char *name = phrase("%.*s", search->meant_size, search->known);
+
+        if (strcmp(search->rule, "/") == 0 || is_among(search->rule, " all any everything default . ./ .. // "))
+                return phrase("For all names, run: %s", format_allow_command(RULE_ALL, who));
+        if (verb_hint)
+                return phrase("It is no verb here. You may have meant: %s %s", verb_hint, words_quote(who));
+        if (search->distance < DISTANCE_FAR)
+                return phrase("For the lock %s, run: %s", search->known, format_allow_command(name, who));
+        return NULL;
+}
+
+enum allow_warning allow_warn_of_name(const struct tool *tool, const char *name, const char *who)
+{
+        struct search search = { .rule = name, .plain_rule = normalize_name(name), .distance = DISTANCE_FAR };
+        /* In "dlockctl allow remove backup", the name is meant as a verb. Then only one plain word follows it. */
+        const char *verb_hint = strpbrk(who, " @") ? NULL : allow_verb_hint(name), *meant;
+        bool is_slash = strcmp(name, "/") == 0; /* people take it for "all names", so it always gets a warning */
 
         /* The manuals of dlock-redis and dlock-reboot set their rules before the first lock. */
         if (strcmp(name, RULE_ALL) == 0 || strcmp(name, RULE_REDIS) == 0 || strcmp(name, "reboot") == 0)
-                return false;
-        if (!is_slash && (!search_everywhere(&search, tool->dlock) || search.is_covered))
-                return false;
-        if (is_slash || is_among(name, " all any everything default . ./ .. // "))
-                meant = phrase("For all names, run: %s", format_allow_command(RULE_ALL, who));
-        else if (verb)
-                meant = phrase("It is no verb here. You may have meant: %s %s", verb, words_quote(who));
-        else if (search.distance < DISTANCE_FAR)
-                meant = phrase("For the lock %s, run: %s", search.known,
-                               format_allow_command(phrase("%.*s", search.meant_size, search.known), who));
+                return ALLOW_NO_WARNING;
+        if (!is_slash && !search_finds_no_lock(&search, tool->dlock))
+                return ALLOW_NO_WARNING;
+        meant = guess_meant_command(&search, who, verb_hint);
         tool_warn("warning: the rule %s covers %s. %s", name,
                   is_slash ? "only names that begin with /" : "no known lock, job or service",
                   meant ? phrase("%s; dlockctl allow --remove %s", meant, jobs_quote(name))
                         : "\"dlockctl list\", \"jobs\" and \"service\" show the names in use");
-        return verb != NULL;
+        return verb_hint ? ALLOW_NAME_IS_VERB : ALLOW_UNKNOWN_NAME;
 }

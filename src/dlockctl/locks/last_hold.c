@@ -1,3 +1,7 @@
+/* last_hold.c - finds in the log who has last held a lock, and when.
+ *
+ * The log can be read only forwards, in pages. So this reads ever longer ends of the log, until one has an event of the
+ * lock. In the last page with such events, it looks for the end of a hold, and then for its beginning. */
 #include "last_hold.h"
 
 #include <string.h>
@@ -23,6 +27,7 @@ static bool read_last_page(const struct tool *tool, const char *lock, uint64_t i
                         found = ret_answer->count > 0 ? after : found;
                         after = ret_answer->next_after;
                 } while (ret_answer->more);
+                /* If empty pages have followed that page, it must be read again. */
                 if (found != UINT64_MAX)
                         return ret_answer->count > 0 ||
                                (dlock_history(tool->dlock, lock, found, 0, ret_answer) == 0 && ret_answer->count > 0);
