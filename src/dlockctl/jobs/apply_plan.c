@@ -133,12 +133,12 @@ static void plan_units(struct apply_plan *plan, struct apply_step *step)
                        "Write that, or first: dlockctl job remove %s",
                        setup->name, jobs_quote(setup->name));
         } else {
+                bool is_same_line = TEXT_IS_ONE_OF(setup->line, old.line, units_quote_for_shell(old.start));
+
                 step->change = old.is_applied ? NULL : "adopted";
                 /* A job from a file gets cron's SHELL (sets_shell), but one from "job add" has the user's login shell.
                  * An adopted job keeps that, and its ExecStart=, until its command changes or the file sets SHELL. */
-                setup->sets_shell = old.sets_shell ||
-                                    !TEXT_IS_ONE_OF(setup->line, old.line, units_quote_for_shell(old.start)) ||
-                                    crontab_get(&setup->variables, "SHELL");
+                setup->sets_shell = old.sets_shell || !is_same_line || crontab_get(&setup->variables, "SHELL");
                 setup->start = setup->sets_shell ? setup->start : old.start;
         }
         step->timer = units_compose_timer(setup);
@@ -221,15 +221,16 @@ static bool is_changed(const struct apply_plan *plan, const struct declaration *
 {
         const struct job_setup *setup = declaration->setup;
         const char *timer = job_unit(setup->name, "timer");
+        bool timer_runs = access(phrase(APPLY_LINKS "%s", timer), F_OK) == 0 && !strstr(stopped, phrase("%s ", timer));
 
-        return !declaration->has_timer || !declaration->has_service ||
-               access(phrase(APPLY_LINKS "%s", timer), F_OK) < 0 || strstr(stopped, phrase("%s ", timer)) ||
-               declare_is_needed(plan->tool->dlock, declaration) ||
+        if (!declaration->has_timer || !declaration->has_service || !timer_runs)
+                return true;
+        return declare_is_needed(plan->tool->dlock, declaration) ||
                !units_have_text(units_variables_path(setup->name), units_compose_variables(setup));
 }
 
 /* L22: a job that goes while another comes may be the same work under a new name, and so under another lock. */
-static void check_rename(struct apply_plan *plan, const struct job *old)
+static void refuse_unsafe_rename(struct apply_plan *plan, const struct job *old)
 {
         const char *others = hosts_list_others(plan->tool->dlock, old);
 
@@ -261,7 +262,7 @@ static void compare_with_cluster(struct apply_plan *plan)
                 if (!step->change && is_changed(plan, &declaration, stopped))
                         step->change = "changed";
                 if (!step->place && plan->added_job)
-                        check_rename(plan, &declaration.job);
+                        refuse_unsafe_rename(plan, &declaration.job);
         }
 }
 
