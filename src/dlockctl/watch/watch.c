@@ -19,8 +19,7 @@ static void print_change(const struct dlock_change *change)
                  *change->note ? "  " : "", change->note);
 }
 
-/* follow() calls this for each change. Returns true if it counts for --count, which only a real change of a lock does.
- * The kinds from DLOCK_CHANGE_LISTED on are the rows of the list of held locks, and the marks around that list. */
+/* follow() calls this for each change. Returns true if it counts for --count. */
 static bool report_change(const struct tool *tool, const struct dlock_change *change, _unused_ void *state)
 {
         if (tool->json)
@@ -31,7 +30,7 @@ static bool report_change(const struct tool *tool, const struct dlock_change *ch
                 (void)printf("(some changes are lost: the locks that are held now follow)\n");
         else
                 print_change(change);
-        return change->kind < DLOCK_CHANGE_LISTED;
+        return IS_REAL_CHANGE(change);
 }
 
 static int command_watch(struct tool *tool, char **operands)

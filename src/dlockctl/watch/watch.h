@@ -11,6 +11,9 @@ struct watch_options {
         const char *exec, *state;
 };
 
+/* False for the rows of the list of held locks, and for the marks around that list. They arrive as changes too. */
+#define IS_REAL_CHANGE(change) ((change)->kind < DLOCK_CHANGE_LISTED)
+
 /* Runs the command of --exec for each change of the locks with this prefix. Returns the exit status. */
 int watch_exec(struct tool *tool, const char *prefix);
 
@@ -23,7 +26,7 @@ struct watch_state {
         /* How many changes after that index are done too. While "after" is 0, it says only whether a command has
          * run. */
         uint64_t done;
-        bool is_entry_synced;  /* the file's directory entry is synced */
+        bool is_directory_synced;
         bool write_has_failed; /* the last write failed, and the user was told */
 };
 

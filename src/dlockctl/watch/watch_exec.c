@@ -1,8 +1,7 @@
 /* watch_exec.c - dlockctl watch --exec: runs a shell command, the "hook", for each change of a lock, one at a time.
  *
  * follow() has the loop, and passes each change to handle_change. A new watch first lists the locks that are held. The
- * rows of that list and the marks around it also arrive as changes, with the kinds from DLOCK_CHANGE_LISTED on. All
- * lower kinds are real changes, such as a grant.
+ * rows of that list and the marks around it also arrive as changes.
  *
  * With --state, a file records the progress, and the next watch resumes there. A watch can resume only after a whole
  * log entry, but one entry can change many locks. So the file has a log index (state.after), and the number of later
@@ -26,7 +25,7 @@
 #define RETRY_MS 1000
 
 struct hook {
-        const struct tool *tool;
+        const char *command;
         sigset_t mask; /* the signal mask for the command, saved before follow() blocks signals */
         struct watch_state state;
         uint64_t left_to_skip; /* changes that will arrive again, although the previous watch has done them */
@@ -65,8 +64,7 @@ static void set_environment(const struct dlock_change *change)
 
 static int run_shell(const struct hook *hook, int *ret_status)
 {
-        const struct watch_options *options = hook->tool->options;
-        char *argv[] = { "/bin/sh", "-c", (char *)options->exec, NULL };
+        char *argv[] = { "/bin/sh", "-c", (char *)hook->command, NULL };
         const struct spawn plan = {
                 .argv = argv, .mask = &hook->mask, .group = getpgrp(), .cgroup = "", .output = STDOUT_FILENO
         };
@@ -126,7 +124,7 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         if (hook->must_tell_loss && change->kind != DLOCK_CHANGE_ANEW && !run_hook(hook, &lost_changes))
                 return false;
         hook->must_tell_loss = false;
-        if (hook->left_to_skip > 0 && change->kind < DLOCK_CHANGE_LISTED) {
+        if (hook->left_to_skip > 0 && IS_REAL_CHANGE(change)) {
                 hook->left_to_skip--;
                 /* Changes of other locks may lie between the saved index and this change, so change->after can be
                  * higher. Adopt it now, or watch_state_done would see a new index and reset state.done. */
@@ -136,7 +134,7 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         hook->left_to_skip = 0;
         if (run_hook(hook, change) && hook->state.path)
                 watch_state_done(&hook->state, change);
-        return change->kind < DLOCK_CHANGE_LISTED;
+        return IS_REAL_CHANGE(change);
 }
 
 /* follow() calls this before each change, and holds the change back while the result is false. Without --state,
@@ -162,7 +160,7 @@ int watch_exec(struct tool *tool, const char *prefix)
 {
         const struct watch_options *options = tool->options;
         struct follow_limits limits = options->limits;
-        struct hook hook = { .tool = tool };
+        struct hook hook = { .command = options->exec };
         int code;
 
         if (tool->json)

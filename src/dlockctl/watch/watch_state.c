@@ -53,21 +53,21 @@ static void write_state(struct watch_state *state)
 {
         char line[LINE_BYTES];
         size_t size = format_state(state, line);
-        bool done;
+        bool is_written;
 
         /* On a full disk, pwrite may write only a part of the line, and then sets no errno. */
         errno = ENOSPC;
-        done = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 &&
-               fdatasync(state->fd) == 0;
+        is_written = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 &&
+                     fdatasync(state->fd) == 0;
 
         /* A power cut could remove a new file, so the first write also syncs the directory. */
-        if (done && !state->is_entry_synced)
-                done = state->is_entry_synced = file_sync_directory_of(state->path) == 0;
-        if (!done)
+        if (is_written && !state->is_directory_synced)
+                is_written = state->is_directory_synced = file_sync_directory_of(state->path) == 0;
+        if (!is_written)
                 report_write_error(state);
         else if (state->write_has_failed)
                 tool_warn("%s can be written again", state->path);
-        state->write_has_failed = !done;
+        state->write_has_failed = !is_written;
 }
 
 /* Also accepts a partial line or zeros, which a crash of the host can leave. The watch then begins anew. */
