@@ -1,5 +1,9 @@
 /* options.c - reads the command line word by word: options, the command and its operands.
- * A function that reads or takes a word returns OPTIONS_GO_ON, or the status with which dlockctl ends. */
+ * A function that reads or takes a word returns OPTIONS_GO_ON, or the status with which dlockctl ends.
+ *
+ * People often forget the name of the lock, as in "run -- sync -j". The program is then taken as the name, and its
+ * options as those of dlockctl. If that seems so, read_operand sets line->program. From then on, most errors are
+ * reported as a missing name. */
 #include "options.h"
 
 #include <string.h>
@@ -169,6 +173,9 @@ static int refuse_missing_name(const struct command_line *line)
                          format_line_with_name(line));
 }
 
+/* Prints a usage error. If the name seems to be forgotten, that is the likely cause, so it is reported instead. */
+#define REFUSE(line, ...) ((line)->program ? refuse_missing_name(line) : tool_fail(EXIT_USAGE, __VA_ARGS__))
+
 /* In "run -- sync -j -- true", the options before the second "--" are those of run. */
 static bool may_be_for_program(const struct command_line *line)
 {
@@ -186,11 +193,11 @@ const char *options_doubt_name(const struct command_line *line)
 /* --- wrong options --- */
 
 /* The arguments that show all options of this command. */
-static const char *format_help_arguments(const struct command *command)
+static const char *help_words(const struct command_line *line)
 {
-        if (!command)
+        if (!line->tool.command)
                 return "--help";
-        return phrase(command->short_help ? "help --all %s" : "%s --help", command->name);
+        return phrase(line->tool.command->short_help ? "help --all %s" : "%s --help", line->tool.command->name);
 }
 
 /* Names the commands that have the option. */
@@ -207,10 +214,8 @@ static int refuse_option(const struct command_line *line, const char *typed)
                 last = commands[at]->name;
         }
         if (!last)
-                return tool_fail(EXIT_USAGE, "unknown option %s: dlockctl %s lists the options", typed,
-                                 format_help_arguments(line->tool.command));
-        return tool_fail(EXIT_USAGE, "misplaced option %s: expected after %s%s%s", typed, others, *others ? " or " : "",
-                         last);
+                return REFUSE(line, "unknown option %s: dlockctl %s lists the options", typed, help_words(line));
+        return REFUSE(line, "misplaced option %s: expected after %s%s%s", typed, others, *others ? " or " : "", last);
 }
 
 static int refuse_long_option(const struct command_line *line, const char *name)
@@ -218,23 +223,23 @@ static int refuse_long_option(const struct command_line *line, const char *name)
         const struct command *command = line->tool.command;
         const struct command_option *option;
         struct suggest_guess guess = { .typed = name };
-        const char *other_option = NULL;
+        const char *misplaced = NULL;
 
         for (size_t at = 0; commands[at]; at++)
                 for (size_t i = 0; (option = options_at(commands[at], i)); i++)
                         if (text_after(option->value.name, name) &&
-                            (!other_option || strcmp(option->value.name, name) == 0))
-                                other_option = option->value.name;
-        if (other_option && strcmp(other_option, "force") == 0 && command && command->force_refusal)
-                return tool_fail(EXIT_USAGE, "%s", command->force_refusal);
-        for (size_t i = 0; !other_option && (option = accepted_at(command, i)); i++)
+                            (!misplaced || strcmp(option->value.name, name) == 0))
+                                misplaced = option->value.name;
+        if (misplaced && strcmp(misplaced, "force") == 0 && command && command->force_refusal)
+                return REFUSE(line, "%s", command->force_refusal);
+        for (size_t i = 0; !misplaced && (option = accepted_at(command, i)); i++)
                 suggest_compare(&guess, option->value.name);
         /* The words of flock(1). */
         if (TEXT_IS_ONE_OF(name, "nb", "nonblock", "nonblocking") && has_option(command, "--try"))
                 guess.word = "try";
         if (guess.word)
-                return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", name, guess.word);
-        return refuse_option(line, phrase("--%s", other_option ?: name));
+                return REFUSE(line, "unknown option --%s: did you mean --%s?", name, guess.word);
+        return refuse_option(line, phrase("--%s", misplaced ?: name));
 }
 
 /* --- options and their values --- */
@@ -265,7 +270,7 @@ int options_take_value(struct command_line *line, const struct command_option *o
                                  value->expected);
         if (value_parse(value, text, option->is_in_tool ? &line->tool : line->options)) {
                 if (is_duration)
-                        line->doubt = duration_doubt(value, text, next) ?: line->doubt;
+                        line->warning = duration_doubt(value, text, next) ?: line->warning;
                 return OPTIONS_GO_ON;
         }
         if (may_be_for_program(line))
@@ -287,10 +292,7 @@ static int take_next_word(struct command_line *line, const struct command_option
 {
         if (*line->next)
                 return take_option(line, option, *line->next++);
-        if (line->program)
-                return refuse_missing_name(line);
-        return tool_fail(EXIT_USAGE, "option %s needs a value: dlockctl %s shows which", line->next[-1],
-                         format_help_arguments(line->tool.command));
+        return REFUSE(line, "option %s needs a value: dlockctl %s shows which", line->next[-1], help_words(line));
 }
 
 /* word: "ttl" or "ttl=5s". */
@@ -300,18 +302,15 @@ static int read_long_option(struct command_line *line, const char *word)
         bool is_ambiguous;
         const struct command_option *option = options_find(line->tool.command, name, &is_ambiguous);
 
-        if (line->program && (!option || (equals && !option->word)))
-                return refuse_missing_name(line);
         if (!option && is_ambiguous)
-                return tool_fail(EXIT_USAGE, "ambiguous option --%s: dlockctl %s lists the options", name,
-                                 format_help_arguments(line->tool.command));
+                return REFUSE(line, "ambiguous option --%s: dlockctl %s lists the options", name, help_words(line));
         if (!option)
                 return refuse_long_option(line, name);
         if (equals && !option->word)
-                return tool_fail(EXIT_USAGE, "option --%s takes no value", option->value.name);
+                return REFUSE(line, "option --%s takes no value", option->value.name);
         /* read_command() will check that the command has this option too. */
-        if (option->may_precede && (!line->early || !option->is_in_tool))
-                line->early = phrase("--%s", option->value.name);
+        if (option->may_precede && (!line->early_option || !option->is_in_tool))
+                line->early_option = phrase("--%s", option->value.name);
         /* An option takes a value if it has a word for it in the help, such as TIME. */
         if (!equals && option->word && !option->may_lack_value)
                 return take_next_word(line, option);
@@ -326,8 +325,6 @@ static int read_short_options(struct command_line *line, const char *letters)
         for (; *letters && code == OPTIONS_GO_ON; letters++) {
                 const struct command_option *option = options_find_letter(line->tool.command, *letters);
 
-                if (!option && line->program)
-                        return refuse_missing_name(line);
                 if (!option)
                         return refuse_option(line, phrase("-%c", *letters));
                 if (option->word)
@@ -370,8 +367,8 @@ static int read_command(struct command_line *line, const char *name)
                 line->tool.command = &help_command;
                 return command_refuse_unknown(name);
         }
-        if (line->early && !has_option(line->tool.command, line->early))
-                return refuse_option(line, line->early);
+        if (line->early_option && !has_option(line->tool.command, line->early_option))
+                return refuse_option(line, line->early_option);
         if (line->tool.command != &status_command)
                 set_defaults(line, line->tool.command);
         return OPTIONS_GO_ON;
@@ -381,9 +378,9 @@ static int read_operand(struct command_line *line, char *word)
 {
         const struct command *command = line->tool.command;
         bool is_file = command_takes_files(command, *line->operands);
+        bool may_have_dash = (command && command->takes_dash) || (is_file && strcmp(word, "-") == 0);
 
-        if (!line->only_operands && begins_with_dash(word) && !(command && command->takes_dash) &&
-            !(is_file && strcmp(word, "-") == 0))
+        if (!line->only_operands && !may_have_dash && begins_with_dash(word))
                 return tool_fail(EXIT_USAGE,
                                  "invalid argument %s: expected '-' in an option, or -- before a name "
                                  "that begins with a dash",
@@ -427,11 +424,9 @@ static int check_line(struct command_line *line)
 
         if (code != OPTIONS_GO_ON || (line->count >= command->operands_min && line->count <= command->operands_max))
                 return code;
-        if (line->program)
-                return refuse_missing_name(line);
-        return tool_fail(EXIT_USAGE, "%s for %s: expected dlockctl %s [OPTIONS]%s%s",
-                         line->count < command->operands_min ? "missing argument" : "too many arguments", command->name,
-                         command->name, *command->operands ? " " : "", command->operands);
+        return REFUSE(line, "%s for %s: expected dlockctl %s [OPTIONS]%s%s",
+                      line->count < command->operands_min ? "missing argument" : "too many arguments", command->name,
+                      command->name, *command->operands ? " " : "", command->operands);
 }
 
 int options_read(struct command_line *line, int argc, char **argv)
@@ -449,8 +444,8 @@ int options_read(struct command_line *line, int argc, char **argv)
                 line->tool.command = line->tool.command ?: &status_command;
                 code = check_line(line);
         }
-        if (code == OPTIONS_GO_ON && line->doubt)
-                tool_warn("%s", line->doubt);
+        if (code == OPTIONS_GO_ON && line->warning)
+                tool_warn("%s", line->warning);
         command = guess_command(line);
         return code == EXIT_USAGE && command && command->usage_status ? command->usage_status : code;
 }
