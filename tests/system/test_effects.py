@@ -106,7 +106,8 @@ def test_work_that_does_not_get_done_is_mailed_once(labs):
     assert re.search("keeps crashing.*status 75", reader.wait_for("odd", 1, 120)) and "SuccessExitStatus=" in manual
     for host in b, c:
         host.run("echo SuccessExitStatus=75 >>/etc/systemd/system/odd.service && systemctl daemon-reload")
-    assert re.search(r"stopping on a.* for [56] min", reader.wait_for("postgresql", 1, 330)) and time.monotonic() - begin > 295
+    # The seconds of its first start count towards the five minutes too.
+    assert re.search(r"stopping on a.* for [456] min", reader.wait_for("postgresql", 1, 330)) and time.monotonic() - begin > 240
     assert "deactivating" in a.run(wait_for_problem(c, "service-nowhere", "postgresql")["command"], check=False).stdout
     c.run(re.search("dlockctl break --reason hangs LOCK", manual)[0].replace("LOCK", "postgresql"))
     assert holder_of(hosts, "postgresql") is b
