@@ -72,7 +72,8 @@ def hang_postgresql(host):
     """A frozen checkpointer never finishes the shutdown. Unlike SIGSTOP, a tracer keeps it frozen through systemd's SIGCONT."""
     assert host.unit(CLUSTER, "TimeoutStopUSec") == "1h"
     pid = host.out("pgrep -u postgres -f checkpointer")
-    host.run(["systemd-run", "python3", "-c", f"import ctypes, os\nctypes.CDLL(None).ptrace({PTRACE_ATTACH}, {pid}, 0, 0)\nwhile os.WIFSTOPPED(os.wait()[1]): pass"])
+    tracer = f"import ctypes, os\nctypes.CDLL(None).ptrace({PTRACE_ATTACH}, {pid}, 0, 0)\nwhile os.WIFSTOPPED(os.wait()[1]): pass"
+    host.run(["systemd-run", "python3", "-c", tracer])
     wait_until(lambda: "tracing stop" in host.out(f"cat /proc/{pid}/status"), "the checkpointer to freeze")
     host.run("systemctl restart --no-block postgresql")
 
