@@ -10,7 +10,7 @@
 #define SERVERS_INI_PATH "/etc/dlock/client.ini"
 #define SERVERS_MAX 512
 #define SERVERS_ERROR_BYTES 512
-#define SERVERS_ADVICE_BYTES 200
+#define SERVERS_ADVICE_BYTES 208
 #define SERVERS_STATE_DIRECTORY "/var/lib/dlock"
 
 /* What was asked for: addresses, and "local" for the sockets of this host. */
