@@ -65,6 +65,11 @@ def is_of_caller(name: str) -> bool:
         return False
 
 
+def may_be_own(names: tuple[str, ...]) -> bool:
+    """A quick test before refuse_own: most waits are for a lock that neither this process nor its caller holds."""
+    return bool(find_holds(names)) or "DLOCK_HELD" in os.environ
+
+
 def find_holds(names: tuple[str, ...]) -> list[Hold]:
     return [hold for engine in ENGINES[:1] for name in names for hold in list(engine.holds_by_name.get(name, ()))]
 
