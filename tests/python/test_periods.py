@@ -204,7 +204,7 @@ def check_one_run_and_no_job(cluster):
 def test_help_warns_of_the_period_and_a_failed_block_is_no_job_and_no_problem():
     with Cluster(followers=0, settings=STEADY) as cluster:
         text = " ".join(run(cluster, "import dlock; help(dlock.lock)"))
-        assert "ends before the task is due again" in text and "equals the schedule skips" in text and "A failed block is no listed problem" in text
+        assert "ends before the task is due again" in text and "equals the schedule skips" in text and "nor the alarm reports that failure" in text
         check_one_run_and_no_job(cluster)
         assert [json.loads(line)["kind"] for line in tool(cluster, "--json", "history", "report")[1].splitlines()] == ["preempt", "begin", "release"]
 
