@@ -99,18 +99,24 @@ TEST(open_fails_while_another_program_reads_when_the_wal_cannot_be_synced)
 
 TEST(wal_that_another_program_holds_is_told_with_its_length)
 {
+        /* Large rows fill the WAL quickly, even under a sanitizer. */
+        static char body[60000];
         static struct seen seen;
         struct store *store;
         sqlite3 *reader;
-        uint64_t last = 0;
 
         make_database(10);
-        last = 10;
         store = open_store();
         reader = begin_to_read();
-        for (; seen.wal_held < 2; last += 2000) {
-                ck_assert_uint_lt(last, 2000000);
-                append(store, 1, last + 1, last + 2000, NULL);
+        for (uint64_t next = 11; seen.wal_held < 2; next++) {
+                const struct raft_base base = base_of(next, 1);
+                struct raft_record records[8];
+
+                ck_assert_uint_lt(next, 1000);
+                memset(body, 'a' + (int)(next % 2), sizeof(body) - 1);
+                for (size_t i = 0; i < ARRAY_SIZE(records); i++)
+                        records[i] = record_of(RAFT_TABLE_LOCK, &"abcdefgh"[i], "c1", next, body);
+                append(store, 1, next, next, &(struct store_batch){ .base = &base, .records = records, .record_count = ARRAY_SIZE(records) });
                 ck_assert_int_eq(store_flush(store), 0);
                 store_process(store, keep, &seen);
         }
