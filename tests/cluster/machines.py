@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import select
 import shutil
 import subprocess
 import sys
@@ -41,14 +42,17 @@ class Machine:
         return done
 
     def at_terminal(self, answer, *words, expected=0):
-        """All that dlockctl prints to a person who gives this answer."""
+        """All that dlockctl prints to a person who gives this answer, after the question has appeared."""
+        screen = b""
         keyboard, terminal = os.openpty()
         command = self.command(DLOCKCTL, *words)
         with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as process:
             os.close(terminal)
+            while b"[y/N] " not in screen and select.select([keyboard], [], [], 2 * PATIENCE)[0]:
+                screen += os.read(keyboard, 4096)
             os.write(keyboard, f"{answer}\n".encode())
             status = process.wait(2 * PATIENCE)
-        screen = b""
+        assert b"[y/N] " in screen, screen.decode()
         try:
             while piece := os.read(keyboard, 4096):
                 screen += piece

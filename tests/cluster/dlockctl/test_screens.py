@@ -1,6 +1,7 @@
 """What a terminal shows in other words than a pipe."""
 import os
 import re
+import select
 import subprocess
 
 from commands import tool, variables_of
@@ -60,3 +61,13 @@ def test_status_tells_the_name_leader_from_the_role_and_says_that_no_voter_is_sp
         wait_for(second, r'^The voter named "leader" on \S+ is not connected\.$')
         wait_for(second, r"2 of 3 voters are connected, but the loss of one can stop the cluster\nnode +follower-1 on \S+ \(this node leads\)$")
         assert "connected, and 0 more may fail" in tool(cluster, "status", server=second.address)[1]
+
+
+def test_a_message_takes_one_write_so_that_other_output_cannot_split_it():
+    # Each read of such a pipe returns one write.
+    reader, writer = os.pipe2(os.O_DIRECT)
+    with open(reader, "rb", buffering=0) as packets:
+        subprocess.run([DLOCKCTL, "no-such-command"], stderr=writer, check=False)
+        os.close(writer)
+        first = packets.read(select.PIPE_BUF)
+    assert first.startswith(b"dlockctl: ") and first.endswith(b"\n"), first
