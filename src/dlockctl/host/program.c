@@ -39,13 +39,13 @@ int program_run(const char *const argv[], const char *input, const char **ret_ou
 {
         _cleanup_close_ int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
         int ends[2], status;
-        pid_t pid;
 
         if (ret_output)
                 *ret_output = "";
         if (in < 0 || out < 0 || (input && pwrite(in, input, strlen(input), 0) < 0) || pipe2(ends, O_CLOEXEC) < 0)
                 return -errno;
-        pid = child_start(argv, (int[]){ in, out, ends[1] }, 0);
+        const pid_t pid = child_start(argv, (int[]){ in, out, ends[1] }, 0);
+
         (void)close(ends[1]);
         relay_errors(ends[0], argv[0]);
         status = child_wait(pid);
@@ -71,7 +71,6 @@ int program_check_interpreter(const char *program)
 {
         _cleanup_fclose_ FILE *file = fopen(program, "re");
         char line[256], *interpreter = line + strlen("#!");
-        int problem;
 
         if (!file || !fgets(line, sizeof(line), file) || strncmp(line, "#!", strlen("#!")) != 0)
                 return 0;
@@ -79,7 +78,8 @@ int program_check_interpreter(const char *program)
         interpreter[strcspn(interpreter, " \t\n")] = 0;
         if (!*interpreter || access(interpreter, X_OK) == 0)
                 return 0;
-        problem = errno;
+        const int problem = errno;
+
         return tool_fail(program_status_of(problem), "%s cannot be run: its interpreter %s: %s", program, interpreter,
                          strerror(problem));
 }
