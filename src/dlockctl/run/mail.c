@@ -1,4 +1,10 @@
-/* mail.c - with MAILTO, the output of a job goes through pipes to the script job-mail, which mails it as cron would. */
+/* mail.c - with MAILTO, the output of a job goes through pipes to the script job-mail, which mails it as cron would.
+ *
+ * The script gets a socket as its standard input, and keeps the standard output and error of this process. Since
+ * child_start() passes only these three descriptors, the two pipes are given as paths in /proc. The script opens them,
+ * goes to the background, and its first process exits. So mail_open() waits only until the pipes are open.
+ *
+ * After a failed run, mail_close() sends a subject on the socket. Without a subject, the script mails nothing. */
 #include "mail.h"
 
 #include <fcntl.h>
@@ -49,6 +55,7 @@ struct mail mail_open(void)
         return r == 0 ? (struct mail){ output[1], errors[1], ends[0] } : (struct mail){ -1, -1, -1 };
 }
 
+/* Without mail, all descriptors are -1. The calls here and in mail_close() then fail, and change nothing. */
 void mail_take_output(const struct mail *mail)
 {
         (void)dup2(are_streams_apart() ? mail->errors : mail->output, STDERR_FILENO);

@@ -45,8 +45,8 @@ void relay_close(struct relay *relay)
         *relay = (struct relay){ .command = -1, .systemd = -1 };
 }
 
-/* Everybody can send to an abstract socket, so the sender is checked. Its uid identifies a sender that has ended by
- * now. Its place in the process tree identifies one that has become another user. */
+/* Everybody can send to an abstract socket, so the sender is checked. Its uid identifies a sender even if it has
+ * exited. Its place in the process tree identifies one that has become another user. */
 static bool is_trusted(const struct cmsghdr *part)
 {
         struct ucred sender;
