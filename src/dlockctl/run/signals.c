@@ -5,29 +5,34 @@
  * everything at the second. The kernel does not tell the parent who else got a signal. So there is a signal probe, a
  * process that does nothing else, in the command's group and in its scope or service: what has reached the signal probe
  * has reached the command. */
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
-#include "base/os/tree.h"
-#include "run.h"
 #include "signals.h"
 
 #define PROBE_NAME "dlock-canary"
-/* For the sender to go on to the next process, and for the signal probe to wake up. */
+/* The pause in which the sender can signal the next process, and the signal probe can wake up. */
 #define SETTLE_MS 5
+/* An extra pause if /proc does not show whether the sender is still busy. */
 #define SETTLE_HIDDEN_MS 100
+/* The wait for a busy process ends after this time, because it may never become idle. */
 #define SETTLE_MS_MAX 500
 /* An older signal at the probe is unrelated to the present one. */
 #define SAME_SIGNAL_MS 2000
+
+/* A signal that was ignored when this process started is ignored by the command, too. */
+static bool is_ignored(int number)
+{
+        struct sigaction action;
+
+        return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+}
 
 /* Blocks all signals before the guardian is forked. It keeps them blocked, because nothing may stop it: neither ^Z
  * while it leaves the process group ("fg" would not continue it), nor its own messages under "stty tostop". */
@@ -37,6 +42,8 @@ void signals_block(struct run_plan *plan)
 
         (void)sigfillset(&all);
         (void)sigprocmask(SIG_BLOCK, &all, &plan->mask);
+        /* dlockctl needs SIGCHLD to wait for its children. The command gets the former setting back. */
+        plan->ignores_child = is_ignored(SIGCHLD);
         (void)signal(SIGCHLD, SIG_DFL);
 }
 
@@ -60,14 +67,14 @@ int signals_open(const struct run_plan *plan)
 static void change_name(const struct run_plan *plan)
 {
         char *begin = program_invocation_name, *end = begin;
-        size_t size;
 
         (void)prctl(PR_SET_NAME, PROBE_NAME, 0, 0, 0);
         for (char **word = plan->command; *word; word++)
                 end = *word + strlen(*word);
         if (end <= begin)
                 return;
-        size = (size_t)(end - begin);
+        const size_t size = (size_t)(end - begin);
+
         /* The words of the command are the end of argv, so this overwrites the whole command line. */
         (void)memset(begin, 0, size);
         (void)memcpy(begin, PROBE_NAME, MIN(size, sizeof(PROBE_NAME)) - 1);
@@ -75,7 +82,6 @@ static void change_name(const struct run_plan *plan)
 
 _Noreturn static void run_signal_probe(const struct run_plan *plan)
 {
-        struct run_shared *shared = plan->shared;
         sigset_t all;
 
         (void)sigfillset(&all);
@@ -90,7 +96,7 @@ _Noreturn static void run_signal_probe(const struct run_plan *plan)
                 int number = sigwaitinfo(&all, NULL);
 
                 if (number > 0)
-                        atomic_store(&shared->probe_ms[number], clock_boottime_ms());
+                        atomic_store(&plan->shared->probe_ms[number], clock_boottime_ms());
         }
 }
 
@@ -131,6 +137,8 @@ static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t 
         while ((tree_is_busy(sender) || tree_is_busy(plan->signal_probe)) && clock_boottime_ms() < end_ms);
 }
 
+/* The guardian hears of each signal, because it must know when the run is told to end. of_group says that the probe got
+ * the signal too. The guardian decides by that whether the command still needs it. */
 static void forward_signal(const struct signals *signals, int number, uint32_t count)
 {
         uint64_t probe_ms = atomic_exchange(&signals->plan->shared->probe_ms[number], 0);
@@ -139,15 +147,7 @@ static void forward_signal(const struct signals *signals, int number, uint32_t c
 
         /* As in the kernel, pending signals of one number merge, except real-time signals. */
         for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
-                (void)send(signals->guardian, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
-}
-
-/* A signal that was ignored when this process started is ignored by the command, too. */
-static bool is_ignored(int number)
-{
-        struct sigaction action;
-
-        return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+                (void)send(signals->guardian_fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 static bool ends_by_default(int number)
@@ -179,7 +179,7 @@ int signals_take(struct signals *signals)
                         signals->interrupted = true;
                 if (ends_by_default(number) && withdraw_run(shared))
                         return 128 + number;
-                if (signals->guardian < 0 || atomic_load(&shared->phase) < RUN_HELD)
+                if (signals->guardian_fd < 0 || atomic_load(&shared->phase) < RUN_HELD)
                         continue;
                 atomic_store(&shared->passing_on, true);
                 counts[number]++;
@@ -196,7 +196,8 @@ int signals_take(struct signals *signals)
 void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms)
 {
         end_ms = MIN(end_ms, clock_boottime_ms() + SETTLE_MS_MAX);
-        /* In this order: the parent sets passing_on while it is busy, and sleeps afterwards. */
+        /* A parent with a signal is busy, sets passing_on, and then sleeps in wait_for_sender(). If the flag were read
+         * first, the parent could set it and fall asleep between the two tests, and both would be false. */
         while ((tree_is_busy(plan->parent) || atomic_load(&plan->shared->passing_on)) && clock_boottime_ms() < end_ms)
                 (void)poll(NULL, 0, 1);
 }

@@ -6,16 +6,17 @@
 struct signals {
         const struct run_plan *plan;
         int fd;           /* a signalfd(2) that does not block */
-        int guardian;     /* the socket to it; -1: it is dead, and nothing is passed on */
+        int guardian_fd;  /* the socket to the guardian; -1: it is dead, and nothing is passed on */
         bool interrupted; /* by the terminal */
 };
 
-/* Blocks all signals until signals_open. */
+/* Blocks all signals until signals_open. It first notes in plan which settings the command must inherit. */
 void signals_block(struct run_plan *plan);
 /* Returns a signalfd(2) for all catchable signals except those of job control, or -1 and errno. */
 int signals_open(const struct run_plan *plan);
 
-/* Forks the signal probe, and stores its pid in plan. Call it before the watcher starts. */
+/* Forks the signal probe, and stores its pid in plan. Call it before run_start_watcher(), whose process needs
+ * that pid to move the probe into the command's scope. */
 void signals_start_probe(struct run_plan *plan);
 /* Kills the signal probe. Without this call, it ends with the parent. */
 void signals_end_probe(struct run_plan *plan);
