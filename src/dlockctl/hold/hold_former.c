@@ -9,11 +9,8 @@
 
 void hold_former_begin(struct hold *hold)
 {
-        char error[ERROR_BYTES];
-
         if (hold_read_former(hold, &hold->former.record))
-                (void)tool_make_handle(hold->tool, hold->former.record.client, &hold->former.dlock, error,
-                                       sizeof(error));
+                (void)tool_make_handle(hold->tool, hold->former.record.client, &hold->former.dlock, NULL, 0);
 }
 
 /* hold_wait calls this each time. It sends the request or checks for its answer, until the outcome is certain. */
@@ -21,6 +18,7 @@ void hold_former_release(struct hold *hold)
 {
         const struct hold_record *record = &hold->former.record;
         const struct dlock_request release_lock = request_release(record->lock, record->token, (struct run_end){ 0 });
+        /* The record has a session only if the process held several locks. Closing it releases them all. */
         const struct dlock_request close_session = { .operation = DLOCK_OP_CLOSE, .session = record->session };
         struct dlock *dlock = hold->former.dlock;
         struct dlock_answer answer;

@@ -5,7 +5,6 @@
  * turn, and releases it without starting anything. After that, all holds stay out of the queue, and ask their node once
  * a second whether the stop has ended. */
 #include <string.h>
-#include <unistd.h>
 
 #include "base/os/clock.h"
 #include "base/text.h"
@@ -19,13 +18,7 @@
  * it may have data that they lack. */
 #define HEAD_START_MS 3000
 
-/* False: this hold is no service. */
-static bool make_request(const struct hold *hold, char lock[DLOCK_NAME_MAX + 1], struct dlock_request *ret_request)
-{
-        *ret_request = (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
-        return hold->bound.unit && services_stop_lock(hold->bound.unit, lock);
-}
-
+/* Updates hold->stop. Returns false if the answer says nothing about the stop. */
 bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE;
@@ -46,11 +39,11 @@ bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
 static bool read_stop(struct hold *hold)
 {
         char lock[DLOCK_NAME_MAX + 1];
-        struct dlock_request request;
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
         struct dlock_answer answer;
 
-        if (!make_request(hold, lock, &request))
-                return true;
+        if (!hold->bound.unit || !services_stop_lock(hold->bound.unit, lock))
+                return true; /* this hold is no service, so nobody can stop it in that way */
         return dlock_ask(hold->lease.dlock, &request, &answer) >= 0 && hold_hear_of_stop(hold, &answer);
 }
 
@@ -70,8 +63,8 @@ bool hold_may_start(struct hold *hold)
 void hold_ask_for_stop(struct hold *hold)
 {
         char lock[DLOCK_NAME_MAX + 1];
-        struct dlock_request request;
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
 
-        if (make_request(hold, lock, &request))
+        if (hold->bound.unit && services_stop_lock(hold->bound.unit, lock))
                 (void)dlock_submit(hold->lease.dlock, &request);
 }
