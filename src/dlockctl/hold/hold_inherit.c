@@ -34,6 +34,8 @@ static void adopt_times(struct hold *hold, const struct dlock_row *row)
         times->ttl_ms = row->ttl_ms;
         times->lock_delay_ms = row->lock_delay_ms;
         times->margin_ms = (uint32_t)hold->record.margin_ms;
+        /* The time from SIGTERM to SIGKILL must fit into that lease, and together with the margin into its
+         * lock-delay. */
         times->grace_ms = MIN(times->grace_ms, row->ttl_ms / 4);
         if (row->lock_delay_ms >= times->margin_ms)
                 times->grace_ms = MIN(times->grace_ms, row->lock_delay_ms - times->margin_ms);
@@ -49,15 +51,14 @@ static bool renew_lease(struct hold *hold)
                                          .timeout_ms = ANSWER_MS };
         struct dlock_answer answer;
         struct service_state state;
-        char error[ERROR_BYTES];
 
-        if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, error, sizeof(error)) < 0 ||
+        if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, NULL, 0) < 0 ||
             dlock_ask(hold->lease.dlock, &request, &answer) < 0 || answer.count == 0 ||
             answer.rows->token != hold->record.token)
                 return false;
         adopt_times(hold, answer.rows);
         service_state_parse(dlock_answer_state(&answer, 0), &state);
-        hold->was_chosen = state.was_chosen;
+        hold->was_moved_here = state.was_chosen;
         request = (struct dlock_request){ .operation = DLOCK_OP_RENEW,
                                           .session = answer.rows->session,
                                           .ttl_ms = hold->times.ttl_ms,
@@ -96,7 +97,7 @@ static bool run_heir(struct hold *hold, int old, int pipe)
         hold->granted_at_ms = clock_boottime_ms();
         /* A person may have stopped the service's supervisor for maintenance. With this flag, the heir keeps the lock
          * although no supervisor runs. */
-        hold->was_watched = true;
+        hold->supervisor_has_run = true;
         /* A hold deletes its gate file when it begins to stop. If the old process has done so, the heir completes that
          * stop. */
         if (!hold_gate_is_open(hold))
@@ -116,23 +117,28 @@ static int appoint_heir(const struct hold *hold, int pipe)
         return tool_fail(LEASE_EXIT_FAILED, "%s: cannot take the lease over, so the old process keeps it", hold->label);
 }
 
+/* This returns in two processes. The caller gets the exit status for ExecReload=. The heir gets HOLD_ACQUIRED, or an
+ * exit status if it has failed. */
 int hold_inherit(struct hold *hold)
 {
         const char *variable = getenv("MAINPID");
-        _cleanup_close_ int old = -1, from_heir = -1, to_parent = -1;
         uint64_t pid;
         int ends[2];
-        pid_t child;
 
         if (!hold->bound.unit || !variable || !parse_u64(variable, &pid) || pid > INT_MAX)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid --inherit: expected only with --unit, in ExecReload=");
-        old = pidfd_open((pid_t)pid, 0);
+
+        _cleanup_close_ int old = pidfd_open((pid_t)pid, 0);
+
         if (old < 0 || pipe2(ends, O_CLOEXEC) < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "cannot take the lease over: %s", strerror(errno));
-        from_heir = ends[0];
-        to_parent = ends[1];
+
+        _cleanup_close_ int from_heir = ends[0], to_parent = ends[1];
+
         hold->lease.dlock = dlock_free(hold->lease.dlock);
-        child = fork();
+
+        const pid_t child = fork();
+
         if (child == 0) {
                 /* systemd notices the end only of its own children. The second fork makes the heir an orphan, which
                  * systemd adopts. */

@@ -210,7 +210,7 @@ TEST(only_root_moves_a_service_and_only_from_the_named_holder_to_the_named_waite
 
 TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
 {
-        hold.was_chosen = true;
+        hold.was_moved_here = true;
         write_file("app", "the check fails\n", 30000);
         ck_assert(!leaves_for("other", 20000));
         write_file("app", "the check fails\n", 0);
@@ -219,7 +219,7 @@ TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
 
 TEST(a_host_whose_check_fails_leaves_for_one_that_passes_even_if_it_was_chosen_or_has_just_passed_the_lock_on)
 {
-        hold.was_chosen = true;
+        hold.was_moved_here = true;
         hold.stay_until_ms = UINT64_MAX;
         write_file("app.state", "stopped; address=none; check=fails\n", 0);
         ck_assert(leaves_for("other", 0) && !leaves_for(unhealthy_client(), 20000));
