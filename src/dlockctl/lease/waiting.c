@@ -1,13 +1,13 @@
 /* waiting.c - waits for the answer to a request, and prints why it takes long. Begin with waiting_for().
  *
- * During the wait, it sends DLOCK_OP_SHOW on the same handle, each time that look_at_ms has come. The answer names the
- * holder, or shows that the cluster has no leader. explain_wait() prints that reason if it is new.
+ * From time to time during the wait, it takes a "look": it sends DLOCK_OP_SHOW on the same handle. The answer names the
+ * holder, or shows that the cluster has no leader. explain_wait() gets that answer, and knows three audiences:
  *
- * What is printed depends on who waits:
+ * - A person at a terminal is told of the holder and of trouble in the cluster.
+ * - The log of a hold unit, or of a job that may repeat a failed run, gets only the holder (waiting->tells_at_once).
+ * - Any other script is told of the holder only if it waits by mistake.
  *
- * - A person at a terminal (waiting_is_watched) gets both kinds of reason, after a second.
- * - A hold unit, or a job that may take over and is not run by cron, gets the holder at once (tells_at_once).
- * - Any other script gets the holder only if it waits by mistake (is_mistake). */
+ * A reason is printed only when it changes, and never with --quiet. */
 #include "waiting.h"
 
 #include <poll.h>
@@ -59,7 +59,8 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
 
 bool waiting_update_reason(struct waiting *waiting, const char *text)
 {
-        /* The time of the hold follows the first comma, and changes at each look. */
+        /* Only the text before the first comma is compared. In "db is held by ann, for 3 s", the rest changes at each
+         * look, although the reason is the same. */
         size_t stable_length = strcspn(text, ",");
         bool is_news = !*waiting->last_reason || strncmp(waiting->last_reason, text, stable_length) != 0;
 
@@ -67,6 +68,7 @@ bool waiting_update_reason(struct waiting *waiting, const char *text)
         return is_news;
 }
 
+/* lease_is_silent() is true for a scheduled job under cron, which would mail each line. */
 static void print_if_new(struct waiting *waiting, const char *text)
 {
         if (waiting_update_reason(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->terms))
@@ -84,7 +86,8 @@ static void print_if_host_is_gone(struct waiting *waiting, const struct dlock_ro
         tool_warn("%s: %s", hold->lock, loss);
 }
 
-/* The holder is another run of this job, or this run, whose grant is on its way. */
+/* The holder is a run of this job. It may be this very run, whose grant is on its way. Each other run is named once, so
+ * its client id is remembered as the reason. */
 static void print_other_run(struct waiting *waiting, const struct dlock_row *row)
 {
         bool is_this_run = strcmp(row->owner, dlock_get_client(waiting->dlock)) == 0;
@@ -93,7 +96,7 @@ static void print_other_run(struct waiting *waiting, const struct dlock_row *row
                 tool_warn("%s: %s runs it for %s; waiting", row->lock, row->host, words_duration(row->held_ms));
 }
 
-/* Asks for one lock after the other, until one is not free. */
+/* A request can be for several locks. This asks about the one with this index, if there is one, and does not wait. */
 static void ask_for_holder(struct waiting *waiting, size_t index)
 {
         const char *lock = terms_lock_of(waiting->terms, waiting->lock, index);
@@ -104,15 +107,18 @@ static void ask_for_holder(struct waiting *waiting, size_t index)
                 (void)dlock_process(waiting->dlock);
 }
 
-/* Prints what blocks the lock. If nothing does, it asks for the next lock. */
+/* Prints what blocks the lock. If the lock is free, it asks about the next lock, whose answer comes here again. If this
+ * user holds the lock by "dlockctl lock", advice says what to type. Otherwise it is "". */
 static void explain_lock(struct waiting *waiting, const struct dlock_answer *answer, const char *advice)
 {
         char text[WAITING_TEXT_BYTES], words[80];
 
+        if (!waiting->queues)
+                return; /* the request waits only for the cluster, so the holder does not matter */
         if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
                 print_other_run(waiting, answer->rows);
         } else if (answer->count > 0) {
-                USER_TEXT_LEND(waiting->dlock);
+                USER_TEXT_LEND(waiting->dlock); /* describing the holder may need further requests on this handle */
 
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
                 print_if_new(waiting, phrase("%s%s", text, advice));
@@ -124,33 +130,38 @@ static void explain_lock(struct waiting *waiting, const struct dlock_answer *ans
         }
 }
 
-/* There are two mistakes: a calling script has acquired the lock itself, or the holders have other --slots. */
-static bool is_mistake(const struct waiting *waiting, const struct dlock_row *holder, bool is_own_lock)
+/* A script can wait by two mistakes: it has acquired the lock itself, or the holders have other --slots. One look rules
+ * the first mistake out. The second can come with any new holder, so only a request with slots needs further looks. */
+static void explain_to_script(struct waiting *waiting, const struct dlock_answer *answer, const char *advice)
 {
-        char difference[LEASE_SLOTS_BYTES];
+        char text[LEASE_SLOTS_BYTES];
+        const uint32_t slots = waiting->terms->slots;
+        const bool is_held = answer->count > 0, is_held_by_this_user = is_held && *advice;
+        const bool waits_for_itself = is_held_by_this_user && tree_is_below(getpid(), (pid_t)answer->rows->pid);
+        const bool slots_differ = is_held && *lease_compare_slots(slots, answer->rows->slots, text);
 
-        if (is_own_lock && tree_is_below(getpid(), (pid_t)holder->pid))
-                return true;
-        return *lease_compare_slots(waiting->terms->slots, holder->slots, difference) != 0;
+        if (waits_for_itself || slots_differ)
+                explain_lock(waiting, answer, advice);
+        else if (slots <= 1)
+                waiting->look_at_ms = NEVER;
 }
 
 static void explain_wait(struct waiting *waiting, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE;
-        const char *own_lock_advice = callers_advise_holder(waiting->tool, answer);
-        const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
-        bool waits_by_mistake = answer->count > 0 && is_mistake(waiting, answer->rows, *own_lock_advice != 0);
-        bool names_holder = waiting_is_watched(waiting->tool) || waiting->tells_at_once || waits_by_mistake;
+        const char *advice = callers_advise_holder(waiting->tool, answer);
+        const bool is_for_person = waiting_is_watched(waiting->tool);
+        const char *trouble = is_for_person ? waiting_find_trouble(answer) : NULL;
 
         /* If no node were running, the request itself would have failed. As it still waits, a node may be starting. */
         if (trouble && answer->outcome == DLOCK_UNREACHABLE)
                 print_if_new(waiting, "no node has answered yet, for example because the cluster starts");
         else if (trouble)
                 print_if_new(waiting, trouble);
-        else if (names_holder && waiting->queues)
-                explain_lock(waiting, answer, own_lock_advice);
-        else if (!names_holder && waiting->terms->slots <= 1)
-                waiting->look_at_ms = NEVER; /* the script does not wait for itself, so one look was enough */
+        else if (is_for_person || waiting->tells_at_once)
+                explain_lock(waiting, answer, advice);
+        else
+                explain_to_script(waiting, answer, advice);
 }
 
 /* If the library knows what delays the request, this prints that. Otherwise it asks a node from time to time. */
@@ -183,16 +194,16 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
         int64_t id = dlock_submit(waiting->dlock, request);
         int r = id < 0 ? (int)id : 0;
-        bool looks_for_mistakes = waiting->is_run || waiting->terms->slots > 1;
-        uint64_t now_ms;
+        bool may_wait_by_mistake = waiting->is_run || waiting->terms->slots > 1;
 
         waiting->id = (uint64_t)id;
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->lock_index = 0;
+        /* Plan the first look. A script that cannot wait by mistake needs none. */
         waiting->look_at_ms = NEVER;
         if (waiting->tells_at_once)
                 waiting->look_at_ms = 0;
-        else if (waiting_is_watched(waiting->tool) || (waiting->queues && looks_for_mistakes))
+        else if (waiting_is_watched(waiting->tool) || (waiting->queues && may_wait_by_mistake))
                 waiting->look_at_ms = clock_boottime_ms() + SILENT_MS;
         while (r >= 0 && (r = dlock_process(waiting->dlock)) >= 0) {
                 while (dlock_next(waiting->dlock, ret_answer) > 0) {
@@ -201,7 +212,9 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
                         if (waiting->look_at_ms != NEVER && ret_answer->operation == DLOCK_OP_SHOW)
                                 explain_wait(waiting, ret_answer);
                 }
-                now_ms = clock_boottime_ms();
+
+                const uint64_t now_ms = clock_boottime_ms();
+
                 look_for_reason(waiting, now_ms);
                 if (waiting->pause)
                         r = waiting->pause(waiting, find_timeout_ms(waiting, now_ms));

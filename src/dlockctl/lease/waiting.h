@@ -18,7 +18,7 @@ struct waiting {
         struct dlock *dlock;
         const char *lock;   /* the first, of several */
         bool tells_at_once; /* it names the holder without a delay, and also to a service */
-        bool is_run;        /* a script is told if it waits for a lock that it has acquired itself */
+        bool is_run;        /* the command is "dlockctl run" */
         /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
         int (*pause)(struct waiting *waiting, int timeout_ms);
         void *data; /* for pause */
@@ -45,7 +45,7 @@ static inline bool answer_is_yes_or_no(const struct dlock_answer *answer)
 
 /* Somebody at a terminal reads standard error, and did not ask for silence. */
 bool waiting_is_watched(const struct tool *tool);
-/* Why no lock is granted now, whoever holds it, as an answer to SHOW tells it; NULL: it tells nothing of that. */
+/* Takes an answer to SHOW, and returns why the cluster can grant no lock at all. NULL: the cluster seems to work. */
 const char *waiting_find_trouble(const struct dlock_answer *answer);
 
 /* After a refusal: names the holder on a terminal. The answer has only a client id, which tells people little. */
