@@ -1,4 +1,7 @@
-/* loss.c - asks the cluster until a lost hold is gone, and then for the rest of its lock-delay. */
+/* loss.c - asks the cluster until a lost hold is gone, and then for the rest of its lock-delay.
+ *
+ * Both questions are a SHOW, which lists the holds whose tokens are above after_token. The first question starts just
+ * below the lost token. So while that hold exists, it comes first, and answer->token is its token. */
 #include "loss.h"
 
 #include "base/os/clock.h"
@@ -15,11 +18,12 @@ void loss_ask(struct loss *loss, const struct lease *lease, uint64_t token)
                                                .lock = lease->lock,
                                                .after_token = loss->is_gone ? AFTER_ALL_HOLDERS : token - 1,
                                                .timeout_ms = ANSWER_TIMEOUT_MS };
-        int64_t id;
 
         if (!lease->dlock || loss->request_id != 0 || clock_boottime_ms() < loss->ask_at_ms)
                 return;
-        id = dlock_submit(lease->dlock, &request);
+
+        const int64_t id = dlock_submit(lease->dlock, &request);
+
         loss->request_id = id > 0 ? (uint64_t)id : 0;
         loss->token = token;
         loss->delay_ms = lease->times->lock_delay_ms;
@@ -28,7 +32,7 @@ void loss_ask(struct loss *loss, const struct lease *lease, uint64_t token)
 
 bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
 {
-        /* A longer delay is that of another holder. */
+        /* Another holder may have lost the lock too, with a longer lock-delay. This hold relies only on its own. */
         uint32_t left_ms = MIN(answer->free_in_ms, loss->delay_ms);
 
         if (answer->id != loss->request_id)
@@ -45,8 +49,9 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         return true;
 }
 
-/* SIGKILL comes at most half a margin before the lock is free. The lock-delay of a service is only its time to stop
- * plus one margin, and the news of the loss needs the other half to arrive. */
+/* The margin is the time that a lease reserves for processes to die after SIGKILL. Here they get at most half of it.
+ * The lock-delay of a service is only its --kill-after plus one margin, and the news of the loss needs the other half
+ * to arrive. */
 uint64_t loss_kill_ms(const struct loss *loss, const struct lease_times *times)
 {
         return loss->free_ms != 0 ? loss->free_ms - MIN(times->margin_ms / 2, KILL_LEAD_MS_MAX) : UINT64_MAX;

@@ -90,11 +90,11 @@ const char *terms_label(const struct terms *terms, const char *first, char buffe
 
 void terms_json_locks(struct json_object *object, const struct terms *terms, const char *first)
 {
-        struct json_object *locks;
-
         if (terms->extra_lock_count == 0)
                 return;
-        locks = json_object_new_array();
+
+        struct json_object *locks = json_object_new_array();
+
         for (size_t i = 0; i <= terms->extra_lock_count; i++)
                 json_object_array_add(locks, json_object_new_string(terms_lock_of(terms, first, i)));
         json_object_object_add(object, "locks", locks);

@@ -1,11 +1,14 @@
-/* times.c - the lease times of services and jobs, and which outages they survive. */
+/* times.c - the lease times of services and jobs, and which outages they survive.
+ *
+ * A holder that cannot renew must stop its work before the lease ends. It sends SIGTERM, and SIGKILL after the time of
+ * --kill-after (times->grace_ms). Then times->margin_ms is left until the deadline. */
 #include "times.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define SERVICE_GRACE_MS_MAX 10000u
+#define SERVICE_KILL_AFTER_MS_MAX 10000u
 /* A job that runs every 10 minutes gets a lease of 1 minute. */
 #define LEASES_PER_INTERVAL 10
 #define JOB_TTL_MS_MAX UINT64_C(300000)
@@ -14,11 +17,11 @@
 /* TCP repeats a SYN after a second. An election and a renewal follow. */
 #define RECONNECT_MS UINT64_C(1500)
 
-static uint32_t times_service_grace_ms(uint32_t ttl_ms)
+static uint32_t service_kill_after_ms(uint32_t ttl_ms)
 {
         const uint32_t fifteen_percent_ms = ttl_ms / 20 * 3;
 
-        return MIN(fifteen_percent_ms, SERVICE_GRACE_MS_MAX);
+        return MIN(fifteen_percent_ms, SERVICE_KILL_AFTER_MS_MAX);
 }
 
 const char *times_write_ttl(uint32_t ttl_ms)
@@ -28,34 +31,37 @@ const char *times_write_ttl(uint32_t ttl_ms)
 
 const char *times_write_service(uint32_t ttl_ms)
 {
-        return phrase("--ttl %s --kill-after %" PRIu32 "ms", times_write_ttl(ttl_ms), times_service_grace_ms(ttl_ms));
+        return phrase("--ttl %s --kill-after %" PRIu32 "ms", times_write_ttl(ttl_ms), service_kill_after_ms(ttl_ms));
 }
 
 uint32_t times_read_service(const char *text)
 {
         const char *option = strstr(text, "--ttl ");
-        uint64_t number;
         char *unit;
 
         if (!option)
                 return 0;
-        number = strtoull(option + strlen("--ttl "), &unit, 10);
+
+        uint64_t number = strtoull(option + strlen("--ttl "), &unit, 10);
+
         if (*unit == 's' && number <= DLOCK_TTL_MAX)
                 number *= 1000;
         return number >= DLOCK_TTL_MIN && number <= DLOCK_TTL_MAX ? (uint32_t)number : 0;
 }
 
-int times_plan_service(const struct terms *terms, const char *service, struct lease_times *ret_times)
+int times_plan_service(const struct terms *terms, const char *added_options, struct lease_times *ret_times)
 {
-        uint32_t written_ms = times_service_grace_ms(times_read_service(service));
+        const uint32_t added_kill_after_ms = service_kill_after_ms(times_read_service(added_options));
         struct terms fitted = *terms;
-        int code;
+        const bool is_too_long = terms->ttl_ms != 0 && added_kill_after_ms > lease_most_grace(terms->ttl_ms);
 
         /* "service add" has written this --kill-after, and the administrator has since set a --ttl that is too short
          * for it. That is not refused: the time is computed again for the new ttl. */
-        if (terms->ttl_ms != 0 && terms->kill_after_ms == written_ms && written_ms > lease_most_grace(terms->ttl_ms))
-                fitted.kill_after_ms = times_service_grace_ms(terms->ttl_ms);
-        code = lease_plan_times(&fitted, false, ret_times);
+        if (terms->kill_after_ms == added_kill_after_ms && is_too_long)
+                fitted.kill_after_ms = service_kill_after_ms(terms->ttl_ms);
+
+        const int code = lease_plan_times(&fitted, /* kills_at_once= */ false, ret_times);
+
         /* The default lock-delay has a spare second. A service does without it, so that a take-over fits into 15 s. */
         if (terms->lock_delay_ms < 0)
                 ret_times->lock_delay_ms = MIN(ret_times->lock_delay_ms, ret_times->grace_ms + ret_times->margin_ms);
@@ -70,11 +76,15 @@ void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uin
         times->ttl_ms = MAX(times->ttl_ms, (uint32_t)ttl_ms);
 }
 
+/* At worst, the silence begins just before a renewal is due. After the silence, the holder needs time to retry, for
+ * which this allows a twentieth of the ttl or a new connection. The retry must succeed before the stop would begin. The
+ * rest of the lease is the silence that it survives. */
 uint64_t times_silence_ms(const struct lease_times *times)
 {
         uint64_t ttl_ms = times->ttl_ms, clock_drift_ms = ttl_ms / 100, retry_ms = MAX(ttl_ms / 20, RECONNECT_MS);
         uint64_t renewal_ms = limit_renewal_ms(ttl_ms), renewal_jitter_ms = renewal_ms / 10;
-        /* A service loses its floating address a little more than an eighth of the ttl before the deadline. */
+        /* A service loses its floating address a little more than an eighth of the ttl before the deadline. A seventh
+         * covers that. */
         uint64_t address_reserve_ms = ttl_ms / 7;
         uint64_t stop_ms = MAX((uint64_t)times->grace_ms + times->margin_ms, address_reserve_ms);
         uint64_t needed_ms = renewal_ms + renewal_jitter_ms + retry_ms + stop_ms + clock_drift_ms;

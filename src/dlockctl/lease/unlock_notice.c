@@ -44,14 +44,15 @@ bool unlock_notice_receive(int fd, char lock[DLOCK_NAME_MAX + 1], enum unlock_no
         };
         ssize_t size = recvmsg(fd, &message, MSG_DONTWAIT);
         struct cmsghdr *header = CMSG_FIRSTHDR(&message);
-        bool is_trusted;
 
         if (size < 0)
                 return false;
         if (header && header->cmsg_type == SCM_CREDENTIALS)
                 (void)memcpy(&sender, CMSG_DATA(header), sizeof(sender));
+
         /* The notice of another user gets an empty name, which matches no lock. */
-        is_trusted = sender.uid == 0 || sender.uid == getuid();
+        const bool is_trusted = sender.uid == 0 || sender.uid == getuid();
+
         lock[is_trusted && size > 0 ? size - 1 : 0] = 0;
         *ret_notice = notice;
         return true;
