@@ -47,20 +47,24 @@ static int command_watch(struct tool *tool, char **operands)
 
 /* The unit dlock-watch@ runs this command with --state, and takes PREFIX= and COMMAND= from a file in
  * /etc/dlock/watch.d. If somebody ends such a line with a comment, systemd takes the comment as a part of the value.
- * After a closing quote, systemd also drops the space before "#". The two patterns look for such a comment. */
+ * After a closing quote, systemd also drops the space before "#". This warns of such a comment. */
 static int check_line(struct command_line *line)
 {
         const struct watch_options *options = line->options;
-        const char *prefix = line->count > 0 ? line->operands[0] : "", *exec = options->exec ? options->exec : "";
-        bool prefix_has_comment = fnmatch("@(?(*[[:blank:]/])#*|*#[[:blank:]]*)", prefix, FNM_EXTMATCH) == 0;
-        bool exec_has_comment = fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0;
+        const char *prefix = line->count > 0 ? line->operands[0] : "", *exec = options->exec ?: "";
+        /* These match "#note", then "db #note" or "db/#note", and then "db# note". None matches "db#5". */
+        const bool prefix_has_comment = *prefix == '#' || fnmatch("*[[:blank:]/]#*", prefix, 0) == 0 ||
+                                        fnmatch("*#[[:blank:]]*", prefix, 0) == 0;
+        /* This matches "reload# note". The shell itself understands "reload # note", "## note" and "$# ". */
+        const bool exec_has_comment = fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0;
+        /* A prefix such as "issue #5" may be meant, so it gets only the warning. */
+        const bool is_surely_comment = prefix_has_comment && (line->count > 1 || strstr(prefix, "# "));
+        const bool is_run_by_unit = options->state && getenv("COMMAND");
 
         if (options->state && (prefix_has_comment || exec_has_comment))
                 tool_warn("\"%s\" seems to end with a comment: in /etc/dlock/watch.d, a comment needs its own line",
                           prefix_has_comment ? prefix : exec);
-        /* $COMMAND shows that the unit runs this. It fails if the comment is obvious. A prefix such as "issue #5" may
-         * be meant, so it gets only the warning. */
-        if (options->state && prefix_has_comment && getenv("COMMAND") && (line->count > 1 || strstr(prefix, "# ")))
+        if (is_run_by_unit && is_surely_comment)
                 return EXIT_USAGE;
         if (options->exec && line->count > 1)
                 return tool_fail(EXIT_USAGE,

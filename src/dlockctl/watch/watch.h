@@ -23,8 +23,7 @@ struct watch_state {
         const char *path, *prefix;
         struct dlock *dlock; /* knows the cluster */
         uint64_t after;      /* all changes up to this log index are done; 0: the list of held locks is unfinished */
-        /* How many changes after that index are done too. While "after" is 0, it says only whether a command has
-         * run. */
+        /* How many changes after that index are done too. During the list, it counts the commands that have run. */
         uint64_t done;
         bool is_directory_synced;
         bool write_has_failed; /* the last write failed, and the user was told */

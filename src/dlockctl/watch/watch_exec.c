@@ -97,7 +97,6 @@ static bool run_with_retries(const struct hook *hook, int *ret_status)
 static bool run_hook(struct hook *hook, const struct dlock_change *change)
 {
         PHRASE_SCOPE;
-        const char *how_it_ended;
         int status = 0;
 
         set_environment(change);
@@ -105,8 +104,10 @@ static bool run_hook(struct hook *hook, const struct dlock_change *change)
                 return false;
         if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
                 return true;
-        how_it_ended = WIFSIGNALED(status) ? phrase("was ended by signal %d", WTERMSIG(status))
-                                           : phrase("exited with %d", WEXITSTATUS(status));
+
+        const char *how_it_ended = WIFSIGNALED(status) ? phrase("was ended by signal %d", WTERMSIG(status))
+                                                       : phrase("exited with %d", WEXITSTATUS(status));
+
         (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", how_it_ended,
                                   dlock_change_name(change->kind), *change->lock ? " " : "", change->lock);
         hook->has_failed = true;
@@ -126,8 +127,8 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         hook->must_tell_loss = false;
         if (hook->left_to_skip > 0 && IS_REAL_CHANGE(change)) {
                 hook->left_to_skip--;
-                /* Changes of other locks may lie between the saved index and this change, so change->after can be
-                 * higher. Adopt it now, or watch_state_done would see a new index and reset state.done. */
+                /* state.done already counts this change, so only the index advances. It may pass entries that have
+                 * changed no watched lock. */
                 hook->state.after = change->after;
                 return false;
         }
@@ -161,7 +162,6 @@ int watch_exec(struct tool *tool, const char *prefix)
         const struct watch_options *options = tool->options;
         struct follow_limits limits = options->limits;
         struct hook hook = { .command = options->exec };
-        int code;
 
         if (tool->json)
                 return tool_fail(EXIT_USAGE,
@@ -177,12 +177,14 @@ int watch_exec(struct tool *tool, const char *prefix)
         /* An ignored SIGCHLD is inherited, and would lose the exit status of each command. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
-        code = follow(tool, &(struct follow){ .limits = limits,
-                                              .lock = prefix,
-                                              .silent = true,
-                                              .ready = flush_state,
-                                              .tell = handle_change,
-                                              .passed = save_index,
-                                              .state = &hook });
+
+        const int code = follow(tool, &(struct follow){ .limits = limits,
+                                                        .lock = prefix,
+                                                        .silent = true,
+                                                        .ready = flush_state,
+                                                        .tell = handle_change,
+                                                        .passed = save_index,
+                                                        .state = &hook });
+
         return code == EXIT_YES && hook.has_failed ? EXIT_NO : code;
 }

@@ -4,8 +4,12 @@
  * change, and repeats at most the last one. While the file cannot be written, no command runs.
  *
  * A watch can resume only after a whole log entry, but one entry can change many locks. So the file has a pair of
- * numbers: AFTER is the index up to which all entries are done, and DONE counts the later changes that are done too. A
- * new watch first lists the held locks, and cannot resume within that list. AFTER is 0 until the list is complete.
+ * numbers: AFTER is the index up to which all entries are done, and DONE counts the later changes that are done too.
+ * For example, if entry 8 releases three locks, the pair goes from "7 0" over "7 1" and "7 2" to "8 0".
+ *
+ * A new watch first lists the held locks, and runs the command for each. It cannot resume within that list, so AFTER is
+ * 0 until the list is complete. If the next watch finds AFTER at 0 and DONE above 0, it knows that commands have run,
+ * and tells the command that changes are lost.
  *
  * The file has one line: "AFTER DONE AFTER DONE CLUSTER PREFIX". It is overwritten in place, which needs no free space
  * on the disk. If a crash of the host mixes the new line with the old one, the two pairs differ, and the next watch
@@ -49,25 +53,31 @@ static void report_write_error(struct watch_state *state)
         state->write_has_failed = true;
 }
 
-static void write_state(struct watch_state *state)
+/* Returns true if the state is on disk. Otherwise errno says why not. */
+static bool write_and_sync(struct watch_state *state)
 {
         char line[LINE_BYTES];
-        size_t size = format_state(state, line);
-        bool is_written;
+        const size_t size = format_state(state, line);
 
         /* On a full disk, pwrite may write only a part of the line, and then sets no errno. */
         errno = ENOSPC;
-        is_written = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 &&
-                     fdatasync(state->fd) == 0;
-
+        if (pwrite(state->fd, line, size, 0) != (ssize_t)size || ftruncate(state->fd, (off_t)size) < 0 ||
+            fdatasync(state->fd) < 0)
+                return false;
         /* A power cut could remove a new file, so the first write also syncs the directory. */
-        if (is_written && !state->is_directory_synced)
-                is_written = state->is_directory_synced = file_sync_directory_of(state->path) == 0;
-        if (!is_written)
+        if (!state->is_directory_synced)
+                state->is_directory_synced = file_sync_directory_of(state->path) == 0;
+        return state->is_directory_synced;
+}
+
+static void write_state(struct watch_state *state)
+{
+        if (!write_and_sync(state)) {
                 report_write_error(state);
-        else if (state->write_has_failed)
+        } else if (state->write_has_failed) {
                 tool_warn("%s can be written again", state->path);
-        state->write_has_failed = !is_written;
+                state->write_has_failed = false;
+        }
 }
 
 /* Also accepts a partial line or zeros, which a crash of the host can leave. The watch then begins anew. */
@@ -76,6 +86,7 @@ static bool looks_like_state(const char *line, size_t size)
         return *line == 0 || strspn(line, "0123456789 ") >= (size < NUMBERS_BYTES ? size : NUMBERS_BYTES);
 }
 
+/* The line is intact if its two pairs are equal. It is ours if it has the cluster and the prefix of own_line. */
 static bool is_intact_and_ours(const char *line, const char *own_line)
 {
         return strlen(line) > NUMBERS_BYTES && memcmp(line, line + PAIR_BYTES, PAIR_BYTES) == 0 &&
@@ -107,13 +118,13 @@ static void open_file(struct watch_state *state)
 bool watch_state_begin(struct watch_state *state)
 {
         char line[LINE_BYTES] = "", own_line[LINE_BYTES], *rest;
-        ssize_t size;
-        bool has_lost_changes;
 
         open_file(state);
         if (flock(state->fd, LOCK_EX | LOCK_NB) < 0)
                 tool_die(EXIT_USAGE, "%s is used by another watch: expected a file of its own for each", state->path);
-        size = pread(state->fd, line, sizeof(line) - 1, 0);
+
+        const ssize_t size = pread(state->fd, line, sizeof(line) - 1, 0);
+
         if (size < 0)
                 tool_die(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
         if (!looks_like_state(line, (size_t)size))
@@ -127,9 +138,11 @@ bool watch_state_begin(struct watch_state *state)
                 state->after = strtoull(line, &rest, 10);
                 state->done = strtoull(rest, NULL, 10);
         }
+
         /* If an earlier watch has run commands but left no usable index, the command must learn that changes are lost.
          * DONE is then set to 1, so that the next watch finds the same if this one ends early. */
-        has_lost_changes = size > 0 && state->after == 0 && !is_unused(line);
+        const bool has_lost_changes = size > 0 && state->after == 0 && !is_unused(line);
+
         if (state->after == 0)
                 state->done = has_lost_changes ? 1 : 0;
         write_state(state);
@@ -147,17 +160,20 @@ bool watch_state_flush(struct watch_state *state)
  * change of that entry. */
 void watch_state_done(struct watch_state *state, const struct dlock_change *change)
 {
-        bool completes_entry = change->index <= change->after;
+        const bool completes_entry = change->index <= change->after, is_in_list = change->after == 0;
 
-        if (completes_entry || change->after != state->after)
-                state->done = 0;
+        if (completes_entry && !is_in_list)
+                state->done = 0; /* the new AFTER covers this change */
+        else if (!completes_entry && change->after == state->after)
+                state->done++; /* it is one more change beyond the same AFTER */
+        else
+                state->done = 1; /* it is the first change of an entry, or of a list */
         state->after = change->after;
-        /* During the list of held locks, change->after is 0. DONE then only records that a command has run. */
-        if (!completes_entry || change->after == 0)
-                state->done++;
         write_state(state);
 }
 
+/* The log also grows by entries that change no watched lock. AFTER follows them, so that the next watch does not ask
+ * for entries that the cluster has forgotten. */
 void watch_state_passed(struct watch_state *state, uint64_t index)
 {
         if (index <= state->after)
