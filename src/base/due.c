@@ -1,4 +1,13 @@
-/* due.c - decides whether a host may run a job for the due time that it has computed, and which runs were missed. */
+/* due.c - decides whether a host may run a job for the due time that it has computed, and which runs were missed.
+ *
+ * Each host starts the job with the latest due time on its own clock. The cluster's record has the due time that was
+ * done last, and the one that is expected next. Suppose that a job runs daily at 02:00, so that the record has "done on
+ * Monday 02:00, next on Tuesday 02:00". A host may then come with one of these due times:
+ * - Tuesday 02:00 is the expected one, so the host runs the job.
+ * - Monday 02:00 is done, so the host skips it.
+ * - Monday 03:00 comes from a host in another zone. It means the same nightly run, so the host skips it too.
+ * - Sunday or Wednesday is outside the record. Runs were missed, or the clock of this host or of the last one is wrong.
+ *   Wall clocks cannot settle that, so the age of the cluster decides whether the next run is due. */
 #include "base/due.h"
 
 #include "base/cleanup.h"
@@ -6,20 +15,25 @@
 
 static bool is_new_due_time(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
-        uint64_t due_ms = start->due_wall_ms, done_ms = record->done_wall_ms, next_ms = record->next_wall_ms;
-        uint64_t since_due_ms = start->now_wall_ms - due_ms;
-        uint64_t interval_ms = MIN(next_ms - done_ms, due_ms - start->before_wall_ms);
+        const uint64_t due_wall_ms = start->due_wall_ms, since_due_ms = start->now_wall_ms - due_wall_ms;
 
-        /* The job has no schedule yet. A run with --every has served this due time if its period lasted beyond it. */
-        if (next_ms == 0)
-                return record->period_end_age_ms == 0 || record->period_end_age_ms + since_due_ms <= age_ms;
-        /* The record does not expect this due time, so runs were missed, or a clock is wrong. This host may run the job
-         * only a while after the expected due time, so that a host that agrees with the record comes first. */
-        if (due_ms < done_ms || due_ms > next_ms)
+        /* The job has no schedule yet, but it may have run with --every. The due time is new if the period of that run
+         * had ended by then. For example, a due time of 5 minutes ago is new if the period ended at least 5 minutes
+         * ago. */
+        if (record->next_wall_ms == 0)
+                return record->period_end_age_ms == 0 || age_ms >= record->period_end_age_ms + since_due_ms;
+
+        /* The due time is outside the record. Even an earlier one must be able to run, or else one host with a clock
+         * far ahead would block the job. But hosts that agree with the record get a head start. */
+        if (due_wall_ms < record->done_wall_ms || due_wall_ms > record->next_wall_ms)
                 return age_ms >= record->next_age_ms + LIMIT_DUE_HEAD_START_MS;
-        /* A host with another zone or schedule may have 03:00 for the nightly run that was done at 02:00. So a due time
-         * is new only two thirds of an interval after the last one. */
-        return 3 * (due_ms - done_ms) >= 2 * interval_ms;
+
+        /* The due time is new from two thirds of an interval after the done one: from Monday 18:00 in the example. This
+         * host may have another schedule than the record. The shorter interval counts, so that a job that was changed
+         * from daily to hourly does not wait for 16 hours. */
+        const uint64_t recorded_interval_ms = record->next_wall_ms - record->done_wall_ms;
+        const uint64_t interval_ms = MIN(recorded_interval_ms, due_wall_ms - start->before_wall_ms);
+        return 3 * (due_wall_ms - record->done_wall_ms) >= 2 * interval_ms;
 }
 
 enum due_verdict due_judge(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
@@ -35,17 +49,25 @@ enum due_verdict due_judge(const struct due_record *record, const struct due_sta
         return record->is_running ? DUE_STAND_BY : DUE_RETRY;
 }
 
-/* The first due time that can have been missed is the one that the record expects next. Another host has computed it,
- * on its own clock. next_here_ms is the same moment on this host's clock, found through the age of the cluster. If the
- * two are close, the record's time is used. Otherwise next_here_ms is used, less a margin. */
+/* The first due time that can have been missed is the one that the record expects next. But another host has computed
+ * it, and the two clocks may differ. If that host was a year behind, this one must not report a year of missed runs. */
 uint64_t due_missed_from(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
-        uint64_t next_ms = record->next_wall_ms, next_here_ms = start->now_wall_ms + record->next_age_ms - age_ms;
-        uint64_t skew_ms = MAX(next_here_ms, next_ms) - MIN(next_here_ms, next_ms);
-
-        if (next_ms == 0)
+        if (record->next_wall_ms == 0)
                 return UINT64_MAX;
-        if (skew_ms <= MAX((uint64_t)LIMIT_DUE_SKEW_MS, (next_ms - record->done_wall_ms) / 2))
-                return next_ms;
-        return next_here_ms - MIN((uint64_t)LIMIT_DUE_HEAD_START_MS, (start->due_wall_ms - start->before_wall_ms) / 2);
+
+        /* This is the expected moment on this host's clock, found through the age of the cluster. */
+        const uint64_t here_wall_ms = start->now_wall_ms + record->next_age_ms - age_ms;
+        const uint64_t skew_ms = MAX(here_wall_ms, record->next_wall_ms) - MIN(here_wall_ms, record->next_wall_ms);
+
+        /* Within half an interval, both clocks are nearest to the same due time, so the recorded one is right. A skew
+         * of up to LIMIT_DUE_SKEW_MS is tolerated however short the interval is. */
+        const uint64_t recorded_interval_ms = record->next_wall_ms - record->done_wall_ms;
+        if (skew_ms <= MAX((uint64_t)LIMIT_DUE_SKEW_MS, recorded_interval_ms / 2))
+                return record->next_wall_ms;
+
+        /* Only this host's clock is of use. here_wall_ms includes the delays of requests, so it may be 02:00:01 for the
+         * due time 02:00. Go back a little to include that due time, but at most half the way to the one before. */
+        const uint64_t own_interval_ms = start->due_wall_ms - start->before_wall_ms;
+        return here_wall_ms - MIN((uint64_t)LIMIT_DUE_HEAD_START_MS, own_interval_ms / 2);
 }

@@ -29,7 +29,7 @@ bool lock_job_is_repeated(const struct lock_table *table, const struct period_re
         if (begin->run & RUN_ONCE_FOR)
                 return (job->state.kind & RUN_ONCE_FOR) && lock_table_age_ms(table, cluster_ms) < period->end_ms &&
                        has_same_note(job->state.holder, lock_record_holder(lock));
-        /* Asking is "in vain" while the stored period lasts, unless the request has a shorter period that is over. */
+        /* This is true while the stored period lasts, unless the request has a shorter period that is over. */
         return lock_record_is_in_vain(table, period, run_period_ms(begin->run, begin->period_ms), cluster_ms);
 }
 
@@ -49,7 +49,8 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
         /* A paused job must not run. The pause no longer counts once the job was removed on all its hosts. */
         if (job.pause_id != 0 && !lock_job_is_gone(&job))
                 return false;
-        if (!lock_job_is_repeated(table, period, &job, lock, begin, cluster_ms))
+        const bool is_within_period = lock_job_is_repeated(table, period, &job, lock, begin, cluster_ms);
+        if (!is_within_period)
                 return true;
         /* The lock was already used in this period. So only a retry after a failure may begin, and the client must ask
          * for that with RUN_UNTIL_SUCCESS (L4).
@@ -85,16 +86,18 @@ enum due_verdict lock_job_judge(const struct lock_table *table, const struct loc
                          &due->due.start, lock_table_age_ms(table, cluster_ms));
 }
 
-/* Returns false if this REMOVE_JOB, or this DUE without a token, needs no entry. asked->due.kind is 0 in a REMOVE_JOB.
- * A DUE that declares a job always gets an entry, even if it will change nothing. Removing a job that is already
- * removed needs an entry only if the asking host is still in the job's list. */
+/* Returns false if this request, which begins no run, needs no entry. There are three such requests:
+ * - A DUE that "amends" the job pauses or resumes it, or changes its hosts. It is tried on a copy.
+ * - Any other DUE declares the job's schedule. It always gets an entry, even if it will change nothing.
+ * - A REMOVE_JOB needs an entry if the job is not removed yet, or if the asking host is still in the job's list. */
 bool lock_job_would_change(const struct lock_table *table, const struct lock_fields *asked)
 {
+        const bool removes_job = asked->due.kind == 0; /* a REMOVE_JOB leaves asked->due empty */
         struct lock_job job;
 
         if (lock_due_amends(asked->due.kind))
                 return lock_job_amend_copy(table, asked, &job);
-        if (asked->due.kind != 0)
+        if (!removes_job)
                 return true;
         return lock_job_read(lock_table_get_period(table, &asked->name), &job) &&
                (!job.state.is_removed || lock_job_hosts_find(&job.hosts, asked->holder) != 0);

@@ -13,11 +13,10 @@ static const struct lock_job_host *find_name(const struct lock_job_hosts *hosts,
 
 uint64_t lock_job_hosts_find(const struct lock_job_hosts *hosts, struct holder_view holder)
 {
-        const struct lock_job_host *host;
         struct holder described;
 
         (void)holder_get(holder, &described);
-        host = find_name(hosts, described.host);
+        const struct lock_job_host *host = find_name(hosts, described.host);
         return host ? host->id : 0;
 }
 
@@ -44,14 +43,13 @@ bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *
         struct lock_job_host host = {
                 .id = index, .since_ms = now_ms, .zone = asked->due.zone, .has_timer = asked->due.has_timer
         };
-        const struct lock_job_host *old;
         struct holder holder;
 
         (void)holder_get(asked->holder, &holder);
         (void)memcpy(host.name, holder.host, sizeof(host.name));
         /* The request carries the host's schedule in the note of its holder. */
         (void)memcpy(host.schedule, holder.note, sizeof(host.schedule));
-        old = find_name(hosts, host.name);
+        const struct lock_job_host *old = find_name(hosts, host.name);
         /* The hash shows whether all hosts run the same command (L20). "dlockctl job apply" sends it, with
          * SET_COMMAND. A start of the job sends SET_HOST without a hash. That must not erase the hash, as long as the
          * host still has its timer. */

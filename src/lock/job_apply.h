@@ -1,0 +1,39 @@
+/* job_apply.h - for the files that apply entries to periods and jobs (L3 to L15). Internal to lock/.
+ *
+ * job_begin.c begins runs, job_end.c ends runs and periods, and job_manage.c declares, pauses and removes jobs. The
+ * entry for a job with a schedule is called DUE. It either begins a run, or only "declares" the schedule.
+ *
+ * A run begins a "period", in which the job must not run again. The period lasts from period->age_ms to period->end_ms,
+ * which are both ages of the cluster. A job with a schedule or --every is "watched": if no run succeeds in time, the
+ * job is "late", and the alarm tells people.
+ *
+ * The table stores each job as bytes in period->job. So every change decodes the job with lock_job_read, changes the
+ * copy, and stores it again with lock_job_write. If there is no job, the copy is all zero. */
+#pragma once
+
+#include "lock/job_users.h"
+
+/* As the length of a period: leave the start and the end of the current period as they are. */
+#define KEEP_PERIOD 0
+
+/* Returns the age of the cluster at the entry that is being applied. It never goes back. */
+static inline uint64_t age_now_ms(const struct lock_table *table)
+{
+        return lock_table_age_ms(table, table->last_cluster_ms);
+}
+
+/* A late job can stop being late although it never succeeded, for example because it is paused or removed. Call this
+ * function before such a change. It stores the current age in unwatched_ms, which keeps the alarm from reporting that
+ * the job has recovered (L8). */
+void lock_job_note_unwatched(const struct lock_table *table, struct lock_job_state *state);
+/* Moves the period, and its job if it has one, to the account of this user, where they count for the user's limits. */
+void lock_period_charge(struct lock_table *table, struct period_record *period, const struct principal *user);
+/* Gives the job the schedule and the grace of this request. "user" becomes the owner of the job in three cases: the
+ * request is "dlockctl job add", it changes the schedule, or "user" is root. */
+void lock_job_adopt_schedule(const struct lock_table *table, struct lock_job_state *state,
+                             const struct lock_fields *asked, const char *user);
+
+/* Applies a DUE that begins a run to *job, without storing it. Returns the job's period, which is created if "period"
+ * is NULL. */
+struct period_record *lock_job_begin_due(struct lock_table *table, const struct lock_change *change,
+                                         struct period_record *period, struct lock_job *job);

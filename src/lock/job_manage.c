@@ -1,0 +1,195 @@
+/* job_manage.c - applies the entries that change a job without running it (L9, L13).
+ *
+ * An entry of the type DUE can "declare" a job, which sets its schedule. It can also "amend" the job, which pauses or
+ * resumes it, or changes the list of the hosts that start it. A REMOVE_JOB removes the job. Other hosts may still start
+ * a removed job, so its record normally stays for a while, and a declaration can bring it back.
+ *
+ * A job is stored as bytes in the record of its period, the time in which it must not run again. lock_job_read decodes
+ * a copy, and lock_job_write stores it. Three fields of the job matter here:
+ * - can_undo says that the last run can be "taken back", which restores the state from before that run. A change that
+ *   must not get lost in this way clears the flag.
+ * - may_repeat says that a person has reset the period, and so allowed one extra run.
+ * - unwatched_ms is the moment at which a late job stopped being late without a success, as by a pause. It keeps the
+ *   alarm from reporting a recovery. */
+#include <string.h>
+
+#include "lock/job_apply.h"
+
+/* --- declaring --- */
+
+/* Clears the record of a removed job that is declared again. The job may have been removed on one host only, so the
+ * list of the other hosts stays. If there are such hosts, a paused job also stays paused. */
+static void clear_removed_job(struct lock_job *job)
+{
+        struct lock_job fresh = { .state.unwatched_ms = job->state.unwatched_ms, .hosts = job->hosts };
+
+        if (job->hosts.count > 0) {
+                fresh.pause_id = job->pause_id;
+                fresh.paused_wall_ms = job->paused_wall_ms;
+        }
+        *job = fresh;
+}
+
+/* Starts the job anew with the schedule of this declaration. Its first run is expected at the next due time. */
+static void start_schedule(const struct lock_table *table, struct lock_job *job, const struct lock_fields *asked,
+                           const char *owner)
+{
+        if (job->state.is_removed)
+                clear_removed_job(job);
+        lock_job_adopt_schedule(table, &job->state, asked, owner);
+        lock_schedule_move(&job->state.schedule, &asked->due.start, age_now_ms(table));
+        job->state.may_repeat = job->can_undo = false;
+        lock_schedule_watch(&job->state.schedule, age_now_ms(table));
+}
+
+/* Applies a DUE that declares a job without running it. Changes *job without storing it. Returns the job's period, or
+ * NULL if nothing changes, as when the user may not change the job. There are two kinds of such a DUE:
+ * - LOCK_DUE_ADD comes from "dlockctl job add", and replaces any earlier schedule.
+ * - LOCK_DUE_REVIVE is sent, for example, when a host skips a due time. It has an effect only if the job was removed,
+ *   or has no schedule yet. */
+static struct period_record *declare_job(struct lock_table *table, const struct lock_change *change,
+                                         struct period_record *period, struct lock_job *job)
+{
+        const bool is_revive = change->due.kind != LOCK_DUE_ADD;
+        const bool is_active = lock_job_is_scheduled(&job->state) && !job->state.is_removed;
+        const bool has_same_schedule = lock_job_has_schedule_of(job, &change->fields);
+        char owner[LIMIT_PRINCIPAL_BYTES + 1];
+
+        if (!lock_job_may_change(table, period, job, &change->principal) || (is_revive && is_active))
+                return NULL;
+        /* The sender becomes the owner. Only root can add a job for another user. */
+        (void)lock_job_user_of(&change->principal, owner);
+        if (!is_revive && strcmp(owner, PRINCIPAL_ROOT) == 0)
+                (void)strcpy(owner, principal_of_uid(change->due.uid).text);
+
+        if (has_same_schedule && is_revive)
+                /* A removed job comes back with its runs, and the alarm watches it again. */
+                lock_schedule_watch(&job->state.schedule, age_now_ms(table));
+        else if (has_same_schedule && is_active)
+                /* The job is added once more, which can change only its owner and its grace. */
+                lock_job_adopt_schedule(table, &job->state, &change->fields, owner);
+        else
+                start_schedule(table, job, &change->fields, owner);
+
+        if (!period) {
+                /* A request for a reset names the period by its token. So the period needs one, even before the first
+                 * run. */
+                period = lock_table_add_period(table, &change->name, 0);
+                period->client = change->client;
+                period->token = table->last_index;
+        }
+        if (!period->job)
+                lock_period_charge(table, period, &change->principal);
+        return period;
+}
+
+/* Applies a DUE that begins a run, or one that only declares the job. The former has the token of its hold, and
+ * job_begin.c does most of its work. */
+void lock_job_apply_due(struct lock_table *table, const struct lock_change *change)
+{
+        struct period_record *period = lock_table_get_period(table, &change->name);
+        bool begins_run = change->token != 0;
+        struct lock_job job;
+
+        /* If a removed job comes back, the alarm must not report the lateness or failure from before its removal. */
+        if (lock_job_read(period, &job) && job.state.is_removed) {
+                job.state.schedule.alarm_age_ms = 0;
+                job.state.schedule.has_failed = false;
+        }
+        period =
+                begins_run ? lock_job_begin_due(table, change, period, &job) : declare_job(table, change, period, &job);
+        if (!period)
+                return;
+        period->names_user = true;
+        /* state.kind describes the last run. So a DUE that begins no run sets it only while the job has no runs. */
+        if (begins_run || job.run_count == 0)
+                job.state.kind = change->due.start.until_success ? RUN_UNTIL_SUCCESS : 0;
+        job.state.changed_ms = age_now_ms(table);
+        if (job.state.expected_since_ms == 0)
+                job.state.expected_since_ms = job.state.changed_ms;
+        job.state.is_removed = false;
+        lock_job_write(table, period, &job);
+}
+
+/* --- amending and removing --- */
+
+/* Pauses the job (L13). Returns false if it is paused already. A run in progress can no longer be taken back, because
+ * that would restore the state from before the pause. */
+static bool pause_job(const struct lock_table *table, struct lock_job *job)
+{
+        if (job->pause_id != 0)
+                return false;
+        lock_job_note_unwatched(table, &job->state);
+        job->pause_id = table->last_index;
+        job->paused_wall_ms = table->last_wall_ms;
+        job->can_undo = false;
+        return true;
+}
+
+/* Resumes a paused job. The request must have the id of the current pause, or else the function returns false.
+ *
+ * The request carries the due times from which the schedule continues. A request that was delayed since before the last
+ * run could set the schedule back to a due time before that run. The id rules that out. A client can know the id only
+ * after the pause has begun, and no run begins during a pause. So a request with the right id is newer than the last
+ * run. */
+static bool resume_job(const struct lock_table *table, struct lock_job *job, const struct lock_due *due)
+{
+        if (job->pause_id == 0 || job->pause_id != due->id)
+                return false;
+        job->pause_id = job->paused_wall_ms = 0;
+        job->state.may_repeat = false;
+        job->state.changed_ms = age_now_ms(table);
+        lock_schedule_resume(&job->state.schedule, &due->start, age_now_ms(table));
+        return true;
+}
+
+/* Decodes the job into *job, and applies a pause, a resume or a change of the hosts to that copy. Returns false if the
+ * request changes nothing. */
+bool lock_job_amend_copy(const struct lock_table *table, const struct lock_fields *asked, struct lock_job *job)
+{
+        if (!lock_job_read(lock_table_get_period(table, &asked->name), job) || !lock_job_is_scheduled(&job->state))
+                return false;
+        if (lock_due_sets_host(asked->due.kind))
+                return lock_job_hosts_set(&job->hosts, asked, table->last_index, age_now_ms(table));
+        if (asked->due.kind == LOCK_DUE_FORGET_HOST)
+                return lock_job_hosts_forget(&job->hosts, asked->due.id);
+        if (asked->due.kind == LOCK_DUE_PAUSE)
+                return pause_job(table, job);
+        return resume_job(table, job, &asked->due);
+}
+
+void lock_job_amend(struct lock_table *table, const struct lock_fields *asked)
+{
+        struct lock_job job;
+
+        if (lock_job_amend_copy(table, asked, &job))
+                lock_job_write(table, lock_table_get_period(table, &asked->name), &job);
+}
+
+/* Removes a job. "remover" describes the client that asked, whose host is taken off the job's list. A job with a
+ * schedule keeps its record, and is only marked as removed. */
+void lock_job_remove(struct lock_table *table, const struct lock_name *name, struct holder_view remover)
+{
+        struct period_record *period = lock_table_get_period(table, name);
+        struct lock_job job;
+
+        /* The table may have forgotten the job since the leader decided. */
+        if (!lock_job_read(period, &job))
+                return;
+        lock_job_note_unwatched(table, &job.state);
+        if (!lock_job_is_scheduled(&job.state)) {
+                if (job.state.unwatched_ms == 0) {
+                        lock_period_forget(table, period);
+                        return;
+                }
+                /* The job is late now, or it was late earlier and has not succeeded since. Keep an empty record, so
+                 * that the alarm does not take the removal for a recovery. */
+                job = (struct lock_job){ .state.unwatched_ms = job.state.unwatched_ms };
+                period->age_ms = period->end_ms = 0;
+        }
+        job.can_undo = false;
+        (void)lock_job_hosts_forget(&job.hosts, lock_job_hosts_find(&job.hosts, remover));
+        job.state.is_removed = true;
+        job.state.changed_ms = age_now_ms(table);
+        lock_job_write(table, period, &job);
+}
