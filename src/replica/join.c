@@ -13,7 +13,14 @@
  * One entry adds the candidate as a learner and also counts the use of its invite. So an invite for three nodes can
  * never admit a fourth (K2). The candidate gets the reply JOIN_WELCOME when that entry is committed.
  *
- * The fields "key" and "signer" hold the hash of a public key, and not the key itself. */
+ * A candidate may first ask for an "offer", which says which name and role it would get, and does not admit it yet.
+ *
+ * A request takes three steps, which replica_enter drives. judge_request checks it and fills in candidate->member,
+ * propose_learner appends the entry, and answer_welcome replies after the commit. A function that returns a
+ * join_outcome returns JOIN_WELCOME to go on, or else the reason for a refusal.
+ *
+ * proof->key is the candidate's key. proof->signer is the key that has signed it, if any, such as that of an earlier
+ * node on its host. Both are hashes of public keys. */
 #include <stdio.h>
 #include <string.h>
 
@@ -36,11 +43,14 @@ struct join {
 static const struct question_kind join_kind;
 
 struct candidate {
-        const struct node_message *message;
-        const struct link_proof *proof;
-        const struct digest *secret; /* the hash of the secret in its code, which identifies the invite */
+        /* These fields come with the request. */
+        const struct node_message *message; /* the candidate's own claims */
+        const struct link_proof *proof;     /* the facts that its link has proved */
+        const struct digest *invite_hash;   /* the hash of message->secret, by which the cluster knows the invite */
         bool may_join_uninvited;
-        const struct raft_invite *invite;   /* NULL: it has no invite */
+
+        /* The leader fills in these fields while it decides. */
+        const struct raft_invite *invite;   /* NULL: no invite was found for it */
         struct raft_member member;          /* the member that it will become */
         const struct raft_member *replaced; /* the member that it replaces, or NULL */
         bool has_given_name;                /* its invite, or an earlier node of its host, determines its name */
@@ -62,7 +72,7 @@ static void answer_join(struct replica *replica, const struct replica_origin *or
                 answer->join.join = JOIN_LATER; /* older versions do not know these refusals */
 }
 
-/* --- the leader decides. A function with a join_outcome returns JOIN_WELCOME, or the reason for a refusal --- */
+/* --- keys and invites --- */
 
 /* A null key finds nobody, although old members may have a null key too. */
 static const struct raft_member *find_by_key(const struct replica *replica, const struct digest *key)
@@ -100,54 +110,7 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
         return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
 }
 
-/* A restore or a recovery makes a new cluster from the data of an old one. The list revoked[] then has the members of
- * the old cluster, with a null key, besides the members that were removed. */
-static bool is_of_old_cluster(const struct raft_revoked *former)
-{
-        return digest_is_null(&former->key);
-}
-
-/* The name of a member of the old cluster is kept for its host, which may still join again (K7). */
-static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
-{
-        for (size_t i = 0; i < configuration->revoked_count; i++)
-                if (is_of_old_cluster(&configuration->revoked[i]) && strcmp(configuration->revoked[i].name, name) == 0)
-                        return true;
-        return false;
-}
-
-/* True if the last member with this name was removed, either from this cluster or before a restore or a recovery. */
-static bool is_name_of_removed(const struct raft_configuration *configuration, const char *name)
-{
-        for (size_t i = configuration->revoked_count; i-- > 0;)
-                if (strcmp(configuration->revoked[i].name, name) == 0)
-                        return !is_of_old_cluster(&configuration->revoked[i]);
-        return false;
-}
-
-/* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
- * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
- *
- * It also skips a name to which a rule gives rights, as "@web-3" does, because the candidate would get those rights by
- * accident (G6). */
-static bool choose_name(const struct replica *replica, const struct candidate *candidate,
-                        char name[LIMIT_NODE_NAME_BYTES + 1])
-{
-        const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        const char *stem = candidate->invite->stem;
-
-        for (unsigned i = 0; i < 8 * FOLLOWERS_BYTES; i++) {
-                bool is_used_on_host = candidate->message->followers[i / 8] & (1u << (i % 8));
-
-                if (!*stem && is_used_on_host)
-                        continue;
-                (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
-                if (!raft_configuration_find_name(configuration, name) && !is_kept_name(configuration, name) &&
-                    !lock_rules_single_out(lock_table_rules(replica->table), name))
-                        return true;
-        }
-        return false;
-}
+/* --- whom a candidate may replace --- */
 
 static bool is_connected(const struct replica *replica, const struct raft_member *member)
 {
@@ -184,21 +147,22 @@ static bool is_on_host_of(const struct replica *replica, const struct candidate 
 static enum join_outcome claim_name(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        const struct raft_member *holder = raft_configuration_find_name(configuration, candidate->member.name);
+        const struct raft_member *namesake = raft_configuration_find_name(configuration, candidate->member.name);
 
-        candidate->replaced = holder;
-        if (!holder)
+        candidate->replaced = namesake;
+        if (!namesake)
                 return configuration->count < LIMIT_MEMBERS ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
-        if (is_connected(replica, holder) || (!candidate->invite && !is_on_host_of(replica, candidate, holder->id)))
+        if (is_connected(replica, namesake) || (!candidate->invite && !is_on_host_of(replica, candidate, namesake->id)))
                 return JOIN_NAME_TAKEN;
         /* The member may only be restarting, so wait a little. A candidate with an invite need not wait, because an
          * operator has decided to replace the member. */
-        if (!candidate->invite &&
-            raft_silent_ms(replica->raft, holder->id) < NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
+        if (!candidate->invite && raft_silent_ms(replica->raft, namesake->id) <
+                                          NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
                 return JOIN_LATER;
         return JOIN_WELCOME;
 }
 
+/* Returns the member with this key, unless it is connected. */
 static const struct raft_member *find_absent_member(const struct replica *replica, const struct digest *key)
 {
         const struct raft_member *member = find_by_key(replica, key);
@@ -206,8 +170,68 @@ static const struct raft_member *find_absent_member(const struct replica *replic
         return member && !is_connected(replica, member) ? member : NULL;
 }
 
-/* Returns the newest former member that ran on the candidate's host, or NULL if none is known. Former members are in
- * the list revoked[].
+/* --- the name of an invited candidate ---
+ *
+ * Rules give rights to a host by the name of its node. So a host that returns should get its old name, and no other
+ * host should get it by accident (K7, G6).
+ *
+ * A restore or a recovery makes a new cluster from the data of an old one, and the other hosts must join again. The
+ * list configuration->revoked[] remembers two kinds of former members, the oldest first:
+ * - A "left behind" member still belonged to the old cluster at its end. Its name is kept for its host.
+ * - A "removed" member was taken out of the old or the new cluster. Its host has no claim to the name.
+ *
+ * For example, a recovery leaves web-2 behind. Its host joins again, and is named web-2. Later an operator removes it.
+ * The list then has web-2 twice, and the newer element counts. */
+
+/* Only a removal revokes a key, so a member that was left behind is listed without one. */
+static bool was_left_behind(const struct raft_revoked *former)
+{
+        return digest_is_null(&former->key);
+}
+
+static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
+{
+        for (size_t i = 0; i < configuration->revoked_count; i++)
+                if (was_left_behind(&configuration->revoked[i]) && strcmp(configuration->revoked[i].name, name) == 0)
+                        return true;
+        return false;
+}
+
+/* True if the newest former member with this name was removed. */
+static bool is_name_of_removed(const struct raft_configuration *configuration, const char *name)
+{
+        for (size_t i = configuration->revoked_count; i-- > 0;)
+                if (strcmp(configuration->revoked[i].name, name) == 0)
+                        return !was_left_behind(&configuration->revoked[i]);
+        return false;
+}
+
+/* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
+ * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
+ *
+ * It also skips a name to which a rule gives rights, as "@web-3" does, because the candidate would get those rights by
+ * accident (G6). */
+static bool choose_name(const struct replica *replica, const struct candidate *candidate,
+                        char name[LIMIT_NODE_NAME_BYTES + 1])
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const char *stem = candidate->invite->stem;
+
+        for (unsigned i = 0; i < 8 * FOLLOWERS_BYTES; i++) {
+                /* The candidate sends one bit for each name "follower-N" that its host uses already. */
+                bool is_used_on_host = candidate->message->followers[i / 8] & (1u << (i % 8));
+
+                if (!*stem && is_used_on_host)
+                        continue;
+                (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
+                if (!raft_configuration_find_name(configuration, name) && !is_kept_name(configuration, name) &&
+                    !lock_rules_single_out(lock_table_rules(replica->table), name))
+                        return true;
+        }
+        return false;
+}
+
+/* Returns the newest former member that ran on the candidate's host, or NULL if none is known.
  *
  * A host that joined with a code is recognized by entrance.host, a hash of its machine id and its IP address. If no
  * such hash matches, the machine id alone is compared. This is needed for the host that founded the cluster: it never
@@ -217,8 +241,8 @@ static const struct raft_member *find_absent_member(const struct replica *replic
  * - The candidate is a guest, which could claim any id.
  * - The candidate asks for a name of its own.
  * - Former members with different names share the id, as cloned hosts do. */
-static const struct raft_revoked *find_earlier_member(const struct raft_configuration *configuration,
-                                                      const struct candidate *candidate)
+static const struct raft_revoked *find_former_member(const struct raft_configuration *configuration,
+                                                     const struct candidate *candidate)
 {
         uint32_t machine = candidate->message->machine;
         bool trusts_machine = machine != 0 && !candidate->invite->guest && !candidate->message->wants_name;
@@ -240,12 +264,12 @@ static const struct raft_revoked *find_earlier_member(const struct raft_configur
 
 /* After a restore or a recovery, returns the name that the candidate's host had in the old cluster, if that name is
  * free. Rules identify a host by the name of its node, so the host must get the same name to keep its rights (K7). */
-static const char *find_earlier_name(const struct raft_configuration *configuration, const struct candidate *candidate)
+static const char *find_kept_name(const struct raft_configuration *configuration, const struct candidate *candidate)
 {
-        const struct raft_revoked *former = find_earlier_member(configuration, candidate);
+        const struct raft_revoked *former = find_former_member(configuration, candidate);
 
         /* A host of the old cluster may have joined again, and have been removed later. It then loses its name. */
-        if (!former || !is_of_old_cluster(former) || is_name_of_removed(configuration, former->name) ||
+        if (!former || !was_left_behind(former) || is_name_of_removed(configuration, former->name) ||
             raft_configuration_find_name(configuration, former->name))
                 return NULL;
         return former->name;
@@ -260,16 +284,16 @@ static bool may_choose_name(const struct candidate *candidate)
 
 /* Finds the name of an invited candidate. The first of these that applies gives the name:
  * - The invite names a member.
- * - The candidate has signed its new key with the key of a member that is not connected, such as an earlier node of
- *   its host. The candidate takes that member's name.
+ * - The candidate has signed its new key with the key of a member that is not connected, such as an earlier node of its
+ *   host. The candidate takes that member's name. Unlike a successor, it still uses an invite, which gives its role.
  * - The candidate's host had a name before a restore or a recovery.
  * - The candidate asks for a name, and may choose one.
  * - Otherwise the leader chooses a name. */
 static enum join_outcome name_invited(const struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        const struct raft_member *former = find_absent_member(replica, &candidate->proof->signer);
-        const char *inherited = former ? former->name : find_earlier_name(configuration, candidate);
+        const struct raft_member *absent_signer = find_absent_member(replica, &candidate->proof->signer);
+        const char *inherited = absent_signer ? absent_signer->name : find_kept_name(configuration, candidate);
         const char *given = candidate->invite->name[0] ? candidate->invite->name : inherited;
         char *name = candidate->member.name;
 
@@ -282,12 +306,15 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
 
         memcpy(name, candidate->message->name, sizeof(candidate->member.name));
-        /* A host first asks for an offer, under the name of its old node. If that node was removed, refuse the name, or
-         * else a restore or a recovery would give the host its rights back (K7). The host then asks for any name. */
+        /* A host first asks for an offer, under the name of its old node. If that node was
+         * removed, refuse the name, or else a restore or a recovery would give the host its rights back (K7). The host
+         * then asks for any name. */
         if (candidate->message->wants_offer && is_name_of_removed(configuration, name))
                 return JOIN_NAME_TAKEN;
         return raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }
+
+/* --- the three kinds of candidates --- */
 
 static bool has_preferred(const struct raft_configuration *configuration)
 {
@@ -342,25 +369,25 @@ static const struct raft_member *find_predecessor(const struct replica *replica,
         return member && !member->guest && invite_code_replaces(candidate->message->secret, signer) ? member : NULL;
 }
 
-/* The candidate takes over the name and the role of the former member. That member was stopped only a moment ago, so
+/* The candidate takes over the name and the role of its predecessor. That member was stopped only a moment ago, so
  * its link may still be open. In that case the candidate is told to ask again. */
 static enum join_outcome prepare_successor(const struct replica *replica, struct candidate *candidate,
-                                           const struct raft_member *former)
+                                           const struct raft_member *predecessor)
 {
-        candidate->replaced = former;
-        candidate->member.witness = former->witness;
-        candidate->member.preferred = former->preferred;
-        memcpy(candidate->member.name, former->name, sizeof(former->name));
-        return is_connected(replica, former) ? JOIN_LATER : JOIN_WELCOME;
+        candidate->replaced = predecessor;
+        candidate->member.witness = predecessor->witness;
+        candidate->member.preferred = predecessor->preferred;
+        memcpy(candidate->member.name, predecessor->name, sizeof(predecessor->name));
+        return is_connected(replica, predecessor) ? JOIN_LATER : JOIN_WELCOME;
 }
 
 /* True if the candidate is a member that has lost only its database. It then asks without an invite, under its old name
  * and with its old key. */
 static bool has_lost_database(const struct replica *replica, const struct candidate *candidate)
 {
-        const struct raft_member *former = find_absent_member(replica, &candidate->member.key);
+        const struct raft_member *member = find_absent_member(replica, &candidate->member.key);
 
-        return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
+        return member && !candidate->message->invited && strcmp(member->name, candidate->message->name) == 0;
 }
 
 /* Decides whether the candidate may join, and fills in candidate->member. */
@@ -375,28 +402,34 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
          * refusal, so that the candidate can replace the member that it was. */
         if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
+        /* "invited" says only that the candidate shows a code. It may come from a predecessor, or from an invite. */
         if (!candidate->message->invited)
                 return candidate->may_join_uninvited ? prepare_uninvited(replica, candidate) : JOIN_NO_INVITE;
         if (predecessor)
                 return prepare_successor(replica, candidate, predecessor);
-        candidate->invite = raft_configuration_find_invite(configuration, candidate->secret);
+        candidate->invite = raft_configuration_find_invite(configuration, candidate->invite_hash);
         outcome = check_invite(replica, candidate->invite, reply);
         if (outcome != JOIN_WELCOME)
                 return outcome;
         /* The "entrance" records with which invite and from which host the member joins. If a member with the same
          * entrance was removed, its host is "barred": it cannot use that invite again. */
         if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
-                candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(candidate->secret->bytes),
-                                                                     .host = candidate->message->host };
+                candidate->member.entrance =
+                        (struct raft_entrance){ .invite = bytes_load_u64(candidate->invite_hash->bytes),
+                                                .host = candidate->message->host };
         if (raft_configuration_is_barred(configuration, &candidate->member.entrance))
                 return JOIN_BARRED;
         return prepare_invited(replica, candidate);
 }
 
+/* --- the request --- */
+
 /* Proposes the entry that adds the candidate as a learner. Returns the new member's id, or 0 if the configuration
  * cannot change now. */
 static uint64_t propose_learner(struct replica *replica, struct candidate *candidate)
 {
+        /* From these facts, users_of_newcomer finds the earlier members on the same host, so that the users of that
+         * host keep their locks (K5). "place" is the name that the invite gives. */
         const struct users_newcomer newcomer = {
                 .member = &candidate->member,
                 .replaced = candidate->replaced,
@@ -505,7 +538,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         /* An incarnation identifies a database, so this finds a candidate that was admitted before, and asks again. */
         const struct raft_member *admitted = raft_configuration_find_incarnation(configuration, message->incarnation);
-        struct candidate candidate = { .message = message, .proof = proof, .secret = secret };
+        struct candidate candidate = { .message = message, .proof = proof, .invite_hash = secret };
         struct node_message reply = { 0 };
 
         candidate.may_join_uninvited = proof->is_local || allow_insecure;
@@ -524,7 +557,6 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 /* The entry that admitted it may still be uncommitted, so wait for the newest configuration. */
                 welcome_after_commit(replica, origin, message, admitted->id, configuration->index);
         } else if (message->wants_offer) {
-                /* An offer says which name and role the candidate would get, and does not admit it yet. */
                 reply = describe_member(&candidate.member, JOIN_OFFER);
                 reply.name_is_free = may_choose_name(&candidate);
                 answer_join(replica, origin, message->kind, &reply);
