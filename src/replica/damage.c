@@ -61,11 +61,16 @@ void replica_distrust_disk(struct replica *replica)
                 damage_begin(replica, DAMAGE_ROWS);
 }
 
-/* --- loading --- */
+/* --- loading ---
+ *
+ * At its start, the node loads its rows one by one. damage_count_row adds each to a sum, and replica_skip_bad_row
+ * handles a malformed one. At the end, replica_verify_loaded compares the sum with the stored one. */
 
 void damage_count_row(struct stored_rows *stored, const struct raft_record *row)
 {
         base_sum_add(&stored->sum, row);
+        /* Two rows are outside the lock table: the cluster's time of birth, and the acked indexes. Remember their
+         * hashes, which write_sum needs. */
         if (replica_is_born(row))
                 stored->born_hash = base_hash_row(row);
         else if (replica_is_acked_row(row))
@@ -77,11 +82,16 @@ bool replica_has_right_sum(const struct replica *replica)
         return base_sum_is_right(&replica->stored.sum, &replica->base);
 }
 
-/* A bad row can be skipped only if a leader can repair this node. If this node is the only voter, no other node can
- * lead. And below LEVEL_SUM, the leader's version may be too old to make repairs. */
+/* A repair needs another node that leads, which the only voter cannot have. And if the base snapshot has no sum yet,
+ * the leader's version may be too old to make repairs. */
+static bool can_be_repaired(const struct replica *replica)
+{
+        return base_has_sum(&replica->base) && !is_only_voter(replica);
+}
+
 bool replica_skip_bad_row(struct replica *replica)
 {
-        if (!base_has_sum(&replica->base) || is_only_voter(replica))
+        if (!can_be_repaired(replica))
                 return false;
         damage_begin(replica, DAMAGE_ROWS);
         return true;
@@ -101,7 +111,8 @@ static void forget_rows(struct replica *replica)
 
 bool replica_verify_loaded(struct replica *replica)
 {
-        bool is_well_formed = replica->damage == DAMAGE_NONE && replica_load_finish(replica);
+        /* The node is damaged already if it has skipped a row. Otherwise check that the rows fit together. */
+        const bool is_well_formed = replica->damage == DAMAGE_NONE && replica_load_finish(replica);
 
         if (is_well_formed && replica_has_right_sum(replica))
                 return true;
@@ -110,10 +121,10 @@ bool replica_verify_loaded(struct replica *replica)
          * can restore those, so this node must not start. */
         if (replica->stored.sum.index > replica->base.index)
                 return false;
-        /* A row is malformed, or the sum is wrong. The node starts with an empty table and waits for a repair, unless
-         * no leader could make one. */
-        if (!is_well_formed && !replica_skip_bad_row(replica))
+        if (!is_well_formed && !can_be_repaired(replica))
                 return false;
+        /* The node starts with an empty table, and waits for a repair. The only voter gets here if its rows are well
+         * formed but their sum is wrong. It is marked as damaged too, but must not start. */
         damage_begin(replica, DAMAGE_ROWS);
         forget_rows(replica);
         return !is_only_voter(replica);
@@ -121,10 +132,10 @@ bool replica_verify_loaded(struct replica *replica)
 
 /* --- writing --- */
 
-/* Makes the row "sum". Its number is the total of four values: the sum of the lock table, born_hash, acked_hash, and
- * the parameter "more", which has whatever else the caller must add. damage.h explains the two hashes at struct
- * stored_rows. Returns false if the base snapshot needs no such row. */
-static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t more, struct raft_record *ret_row)
+/* Makes the row "sum", which covers the lock table, the two rows of struct stored_rows, and the addresses of the
+ * members. Returns false if the base snapshot needs no such row. */
+static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t addresses_sum,
+                      struct raft_record *ret_row)
 {
         struct bytes *body = &replica->sum_body;
 
@@ -137,24 +148,25 @@ static bool write_sum(struct replica *replica, const struct raft_base *base, uin
                 .table = RAFT_TABLE_PROMISE,
                 .key = BASE_SUM_KEY,
                 .label = "",
-                .number =
-                        lock_table_sum(replica->table) + replica->stored.born_hash + replica->stored.acked_hash + more,
+                .number = lock_table_sum(replica->table) + replica->stored.born_hash + replica->stored.acked_hash +
+                          addresses_sum,
                 .body = body->data,
                 .body_size = body->size,
         };
         return true;
 }
 
-/* The sum also includes the rows with the addresses of the members. A node that has just become damaged adds 1 to make
- * the sum wrong, so that it is still damaged after a restart (U5). */
+/* A node that has just become damaged starts at 1 instead of 0 to make the sum wrong, so that it is still damaged after
+ * a restart (U5). No right sum can follow, because a damaged node takes a base snapshot only while must_spoil_sum is
+ * set (state.c). */
 bool damage_write_sum(struct replica *replica, struct raft_record *ret_row)
 {
-        uint64_t more = replica->must_spoil_sum ? 1 : 0;
+        uint64_t addresses_sum = replica->must_spoil_sum ? 1 : 0;
 
         replica->must_spoil_sum = false;
         for (size_t i = 0; i < replica->directory.count; i++)
-                more += replica->directory.items[i].hash;
-        return write_sum(replica, &replica->base, more, ret_row);
+                addresses_sum += replica->directory.items[i].hash;
+        return write_sum(replica, &replica->base, addresses_sum, ret_row);
 }
 
 bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row)

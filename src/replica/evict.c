@@ -161,8 +161,7 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
         eviction->stage = stage;
         eviction->from = raft_last(replica->raft);
         eviction->after = 0;
-        eviction->after_name.size = 0;
-        eviction->after_name.text[0] = 0;
+        eviction->after_name = (struct lock_name){ .size = 0 };
         if (stage == PERIODS)
                 /* A waiter of the user may have got its lock since the eviction began. The period of that grant has a
                  * later token, and must go too. */

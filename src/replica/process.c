@@ -10,8 +10,12 @@
  * apart by the address. A process is "at home" if it is at the address that the log has for the member.
  * - A new process at home is accepted as soon as the link to the previous process has ended. If the previous process is
  *   still linked but is not at home, this node disconnects the previous process.
- * - A new process at another address, called a stray, must wait. If no process at home links in the meantime, this node
- *   assumes that the member has moved, and accepts the stray. */
+ * - A new process at another address must wait. If no process at home links in the meantime, this node assumes that the
+ *   member has moved, and accepts the new process.
+ *
+ * For each member, a struct member_process remembers two processes. "run" is the one that was accepted. "stray" is a
+ * new one that waits to be accepted, at whatever address. It asked first at stray_ms, and last at asked_ms. seen_ms is
+ * the time at which the member's last link ended. */
 #include <string.h>
 
 #include "base/parse.h"
@@ -19,7 +23,7 @@
 
 /* A process at another address must wait this long. This node dials the member's known address every second, so a
  * member that still runs there links first. */
-#define STRAY_MS 3000
+#define MOVE_MS 3000
 /* If a host crashes, its link can seem to be up for this long. The member may restart in that time. So a new process at
  * home is told to wait for this long, and is refused only if the old link is still up then. */
 #define DEAD_LINK_MS 6000
@@ -41,9 +45,9 @@ static struct member_process *find_or_add_process(struct replica *replica, uint6
 
                 if (process->node == node)
                         return process;
-                if (raft_is_linked(replica->raft, process->node) || (reusable && reusable->node == 0))
-                        continue;
-                if (!reusable || process->node == 0 || process->seen_ms < reusable->seen_ms)
+                const bool has_found_unused = reusable && reusable->node == 0;
+                const bool is_better = !reusable || process->node == 0 || process->seen_ms < reusable->seen_ms;
+                if (!raft_is_linked(replica->raft, process->node) && !has_found_unused && is_better)
                         reusable = process;
         }
         if (reusable)
@@ -86,18 +90,17 @@ static bool is_stray_a_copy(const struct member_process *process)
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several new processes may ask to be the same member, but only one of them is remembered as the waiting process. The
- * field process->stray has the run id of the waiting process, even if that process is at home. Returns true if the
- * process that asks now, with the id "run", is or becomes the waiting process.
+/* Several new processes may ask to be the same member, but only one of them is remembered as the waiting process.
+ * Returns true if the process that asks now, with the id "run", is or becomes the waiting process.
  *
  * The new process replaces the waiting one in three cases:
  * - The new process is at home.
- * - The waiting process has not asked for STRAY_MS, or no process waits.
+ * - The waiting process has not asked for MOVE_MS, or no process waits.
  * - The waiting process is a known copy. The new process may then be the real member at a new address. */
 static bool claim_waiting_place(const struct replica *replica, struct member_process *process, struct id128 run,
                                 bool at_home)
 {
-        bool is_silent = replica->now - process->asked_ms >= STRAY_MS || id128_is_null(process->stray);
+        bool is_silent = replica->now - process->asked_ms >= MOVE_MS || id128_is_null(process->stray);
 
         if (!id128_equal(process->stray, run)) {
                 if (!at_home && !is_silent && !is_stray_a_copy(process))
@@ -116,25 +119,23 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
                                   bool linked_at_home)
 {
         struct member_process *process = find_or_add_process(replica, node);
-        uint64_t waited_ms, silence_ms;
-        bool is_next;
 
         if (process && process->accepted && id128_equal(process->run, run))
                 return REPLICA_MEET;
         if (!process)
                 return REPLICA_REFUSE;
-        is_next = claim_waiting_place(replica, process, run, at_home);
-        waited_ms = replica->now - process->stray_ms;
+        const bool has_waiting_place = claim_waiting_place(replica, process, run, at_home);
+        const uint64_t waited_ms = replica->now - process->stray_ms;
         if (raft_is_linked(replica->raft, node) && at_home && !linked_at_home) {
                 process->accepted = false; /* otherwise the displaced process could link again first */
                 return REPLICA_REPLACE;
         }
         if (raft_is_linked(replica->raft, node))
                 return at_home && waited_ms < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
-        /* No process is linked now. A process at home is accepted at once. A stray must have waited, and the member
+        /* No process is linked now. A process at home is accepted at once. Any other must have waited, and the member
          * must have been silent. */
-        silence_ms = is_stray_a_copy(process) ? COPY_MS : STRAY_MS;
-        if (!at_home && (!is_next || waited_ms < STRAY_MS || replica->now - process->seen_ms < silence_ms))
+        const uint64_t silence_ms = is_stray_a_copy(process) ? COPY_MS : MOVE_MS;
+        if (!at_home && (!has_waiting_place || waited_ms < MOVE_MS || replica->now - process->seen_ms < silence_ms))
                 return REPLICA_WAIT;
         process->run = run;
         process->accepted = true;

@@ -49,6 +49,7 @@ void *question_add(struct replica *replica, const struct question_kind *kind, si
         question->deadline = deadline;
         (void)RB_INSERT(origin_tree, &replica->by_origin, question);
         (void)RB_INSERT(number_tree, &replica->waiting[FOR_LEADER], question);
+        /* The open questions of each guest are counted. For a node that is no guest, the call does nothing. */
         if (node != 0)
                 replica_count_guest(replica, node, 1);
         return question;
@@ -98,7 +99,7 @@ void question_share_leader(struct replica *replica, struct question *question, c
 {
         question->user = hash_user(replica, principal);
         /* More than one user is active. So until company_until, each user may have fewer entries in flight; see
-         * has_capacity. */
+         * update_and_check_capacity. */
         if (replica->last_user != 0 && replica->last_user != question->user)
                 replica->company_until = replica->now + LIMIT_COMPANY_MS;
         replica->last_user = question->user;
@@ -146,7 +147,8 @@ void question_abandon(struct replica *replica, struct question *question)
                 return;
         }
         RB_REMOVE(origin_tree, &replica->by_origin, question);
-        /* This node's own id marks the question as abandoned. */
+        /* This node's own id marks the question as abandoned. Only an eviction goes on, and a guest cannot ask for one,
+         * so no guest's count is affected. */
         question->node = raft_id(replica->raft);
         question->deadline = UINT64_MAX;
         (void)RB_INSERT(origin_tree, &replica->by_origin, question);
@@ -207,14 +209,15 @@ void questions_done(struct replica *replica)
  *
  * The variable "share" is the limit of one user. It is lower if several users have asked recently. A user has at most
  * one entry in each lap, so the function counts laps instead of the user's entries. For example, the last committed
- * entry is from lap 100, and "share" is 64. Then the questions up to lap 164 may be decided. entry_laps[] has the lap
- * of each recent entry, and the function first brings committed_lap up to date from there. */
-static bool has_capacity(struct replica *replica, const struct question *question)
+ * entry is from lap 100, and "share" is 64. Then the questions up to lap 164 may be decided. */
+static bool update_and_check_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), uncommitted = raft_last(replica->raft) - commit;
         uint64_t share = replica->now < replica->company_until ? LIMIT_USER_AHEAD_IN_COMPANY : LIMIT_USER_AHEAD;
 
+        /* Catch up with the commit index. entry_laps[] has the lap of each recent entry. */
         replica->committed_lap = MAX(replica->committed_lap, replica->entry_laps[commit % LIMIT_REQUESTS_AHEAD]);
+
         /* If all entries are committed, the lap is not checked. The first question can be many laps ahead, as when its
          * user's earlier questions were dropped. It would then wait for a commit that never comes. */
         return replica_may_decide(replica) && uncommitted < LIMIT_REQUESTS_AHEAD &&
@@ -230,7 +233,7 @@ void questions_ask(struct replica *replica)
         /* Reads that are forwarded in the same call share one message to the leader. Begin a new such batch. */
         replica->read_batch = 0;
         for (question = question_first(replica, FOR_LEADER, 0); question && (leads || may_forward); question = next) {
-                if (leads && question->user != 0 && !has_capacity(replica, question))
+                if (leads && question->user != 0 && !update_and_check_capacity(replica, question))
                         return;
                 next = question_next(question);
                 replica->lap = MAX(replica->lap, question->number);
@@ -238,7 +241,8 @@ void questions_ask(struct replica *replica)
                         question->kind->decide(replica, question);
                 else if (replica->now >= question->retry_at)
                         question->kind->forward(replica, question);
-                /* If the question has added an entry, this records the lap of that entry for has_capacity. */
+                /* The current lap counts as committed when the newest entry is, whether or not this question has added
+                 * that entry. Only a leader reads these laps. */
                 replica->entry_laps[raft_last(replica->raft) % LIMIT_REQUESTS_AHEAD] = replica->lap;
         }
 }
@@ -301,7 +305,7 @@ void questions_leader_changed(struct replica *replica, bool was_leader)
         for (enum waits_for waits = FOR_LEADER; waits <= FOR_COMMIT; waits++) {
                 RB_FOREACH_SAFE(question, number_tree, &replica->waiting[waits], next) {
                         question->retry_at = 0;
-                        question->goes_on = false;
+                        question->goes_on = false; /* the next leader begins the work anew */
                         if (was_leader && question->node != 0)
                                 question_drop(replica, question);
                         else if (waits == FOR_REPLY || (was_leader && waits != FOR_LEADER))

@@ -45,7 +45,7 @@ struct question_kind {
         enum replica_answer_kind answer;
         enum node_message_kind reply;
         /* Called in each iteration while the question waits FOR_LEADER, if this node leads. The call is put off while
-         * too many entries are in flight (has_capacity in question.c). */
+         * too many entries are in flight (update_and_check_capacity in question.c). */
         void (*decide)(struct replica *replica, struct question *question);
         /* Called instead of decide if another node leads, and this node has a link to it. */
         void (*forward)(struct replica *replica, struct question *question);
