@@ -38,11 +38,10 @@ const struct lock_account *lock_account_next(const struct lock_account_tree *acc
 struct lock_account *lock_account_of(struct lock_account_tree *accounts, const struct principal *principal)
 {
         struct lock_account *account = (struct lock_account *)lock_account_find(accounts, principal);
-        struct principal payer;
 
         if (account)
                 return account;
-        payer = principal_account(principal);
+        const struct principal payer = principal_account(principal);
         account = alloc_zeroed(1, sizeof(*account));
         account->principal = *principal;
         /* "payer" names the account to which the limits apply. Normally that is the user's own. But the users of a

@@ -121,12 +121,8 @@ struct lock_flight *lock_flight_free(struct lock_flight *flight)
 static struct mark *find_mark(const struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
                               size_t size)
 {
-        struct mark probe;
+        struct mark probe = { .subject = subject, .number = number, .data = data, .size = size };
 
-        probe.subject = subject;
-        probe.number = number;
-        probe.data = data;
-        probe.size = size;
         probe.hash = hash_mark(&probe);
         return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks[probe.hash % BUCKETS], &probe);
 }
@@ -143,10 +139,7 @@ static struct mark *add_mark(struct lock_flight *flight, enum subject subject, u
 {
         struct mark *mark = spares_take(&flight->spare_marks, sizeof(*mark) + size), *existing;
 
-        mark->subject = subject;
-        mark->number = number;
-        mark->data = mark->own;
-        mark->size = size;
+        *mark = (struct mark){ .subject = subject, .number = number, .data = mark->own, .size = size };
         if (size > 0)
                 memcpy(mark->own, data, size);
         mark->hash = hash_mark(mark);
@@ -263,6 +256,9 @@ static void drop_mark(struct lock_flight *flight, struct mark *mark)
 {
         RB_REMOVE(mark_tree, &flight->marks[mark->hash % BUCKETS], mark);
         TAILQ_REMOVE(&flight->order, mark, link);
+        /* Subtract what add_request has added. Other marks have no account, and lock_account_take ignores NULL. An
+         * account is freed when all its counts are 0. That can happen only in the last pass, because each request
+         * counts one result. */
         lock_account_take(&flight->accounts, mark->account, LOCK_LIMIT_BYTES, mark->bytes);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS && mark->account; limit++) {
                 flight->adds[limit] -= mark->adds[limit];
@@ -273,12 +269,10 @@ static void drop_mark(struct lock_flight *flight, struct mark *mark)
 
 static void drop_until(struct lock_flight *flight, uint64_t index)
 {
-        struct mark *mark, *next;
+        struct mark *mark;
 
-        for (mark = TAILQ_FIRST(&flight->order); mark && mark->index <= index; mark = next) {
-                next = TAILQ_NEXT(mark, link);
+        while ((mark = TAILQ_FIRST(&flight->order)) && mark->index <= index)
                 drop_mark(flight, mark);
-        }
 }
 
 void lock_flight_applied(struct lock_flight *flight, uint64_t index)

@@ -1,5 +1,14 @@
 /* quota.c - compares the counts of the accounts with the limits. It implements quota.h, which refuses requests, and
- * usage.h, which reports how near a limit is. */
+ * usage.h, which reports how near a limit is.
+ *
+ * An enum lock_limit names one thing that is counted, such as locks or sessions. An "account" has these counts for one
+ * user. The table has accounts for the applied entries, and "flight" has others for the entries in flight. For example,
+ * a user holds 90 locks, has 8 more in flight, and asks for 3. Then 101 must be within the user's limit. The same sum
+ * over all users must be within the cluster's limit. A user's limit is one share of the cluster's, and LIMIT_USERS is
+ * the number of shares.
+ *
+ * A job's run begins with a DUE request if the job has a schedule, and otherwise with a BEGIN. The field "run" has the
+ * flags of a BEGIN. */
 #include "lock/quota.h"
 
 #include "format/rule.h"
@@ -17,15 +26,10 @@ static size_t count_used(const struct lock_account *account, enum lock_limit lim
         return account ? account->counts[limit] : 0;
 }
 
-/* True if "count" exceeds the limit. That is the limit of one user if of_user is set, and otherwise the limit of the
- * cluster.
- *
- * A client must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So
- * a cancel may exceed the limit by a sixteenth (1 / LIMIT_CANCELS). */
-static bool is_over(const struct lock_change *change, enum lock_limit limit, bool of_user, size_t count)
+/* A client must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So
+ * a cancel may exceed the limit "most" by a sixteenth (1 / LIMIT_CANCELS). */
+static bool is_over(const struct lock_change *change, size_t count, size_t most)
 {
-        size_t most = lock_limit_most(limit, of_user);
-
         return count > (change->kind == LOCK_CHANGE_CANCEL ? most + most / LIMIT_CANCELS : most);
 }
 
@@ -51,14 +55,15 @@ static bool is_watched(enum lock_change_kind kind, uint16_t run)
 }
 
 /* True if this limit does not apply to the change. Only the limit of periods has exceptions:
- * - A request for a lock with the flag PERIOD_AT_BEGIN creates no period. The holder's later BEGIN request does.
+ * - A request for a lock (PREEMPT or WAIT) creates no period if it has the flag PERIOD_AT_BEGIN, the top bit of
+ *   period_ms. The holder's later BEGIN request does.
  * - A watched job is already counted against the limit of jobs (L11). But at that limit, the leader may accept a run
  *   with the flag RUN_UNRECORDED. The job then gets no record, so the limit of periods applies after all. */
 static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
 {
         if (limit != LOCK_LIMIT_PERIODS)
                 return false;
-        if (lock_change_wants(change->kind))
+        if (change->kind == LOCK_CHANGE_PREEMPT || change->kind == LOCK_CHANGE_WAIT)
                 return (change->period_ms & PERIOD_AT_BEGIN) != 0;
         return is_watched(change->kind, change->run) && !(change->run & RUN_UNRECORDED);
 }
@@ -74,15 +79,17 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
         bool is_root = is_trusted_root(&change->principal);
         size_t added_bytes = is_root ? 0 : lock_change_adds_bytes(change);
 
-        for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS; limit++) {
+        /* Check locks, sessions, waiters, periods and results. Bytes follow below, and jobs have their own function. */
+        for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit < LOCK_LIMIT_END; limit++) {
                 size_t added = lock_change_adds(change, limit);
 
                 if (added == 0 || is_exempt(change, limit))
                         continue;
                 size_t used_by_user = added + count_used(applied, limit) + count_used(in_flight, limit);
                 size_t used_by_all = added + lock_table_count(table, limit) + lock_flight_adds(flight, limit);
-                bool user_is_over = !is_root && is_over(change, limit, true, used_by_user);
-                bool cluster_is_over = is_over(change, limit, false, used_by_all);
+                size_t cluster_most = lock_limit_most(limit, /* of_user= */ false);
+                bool user_is_over = !is_root && is_over(change, used_by_user, cluster_most / LIMIT_USERS);
+                bool cluster_is_over = is_over(change, used_by_all, cluster_most);
 
                 if ((user_is_over || cluster_is_over) && !would_remove_expired(table, flight, limit, cluster_ms))
                         return user_is_over ? LOCK_LIMIT_OF_USER | limit : limit;
@@ -106,7 +113,6 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
          * always gets a record, so that other jobs cannot crowd it out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
-        /* Each user may have one share of the cluster's limit, and LIMIT_USERS is the number of shares. */
         if (!is_root && used_by_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
         return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : 0;
@@ -114,8 +120,7 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
 
 static struct lock_usage measure_cluster(const struct lock_table *table, enum lock_limit limit)
 {
-        /* The cluster as a whole has no limit of bytes. But the caller divides .most by LIMIT_USERS to get the limit of
-         * one user, so return the value for which that gives LIMIT_USER_BYTES. */
+        /* Bytes are not counted for the cluster. It is reported as empty, so that any user with bytes is higher. */
         if (limit == LOCK_LIMIT_BYTES)
                 return (struct lock_usage){ .most = (uint64_t)LIMIT_USER_BYTES * LIMIT_USERS };
         if (limit == LOCK_LIMIT_JOBS)
@@ -127,7 +132,7 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
                              struct lock_usage *ret_usage)
 {
         struct lock_usage highest = measure_cluster(table, limit);
-        const uint64_t share = highest.most / LIMIT_USERS;
+        const uint64_t user_most = limit == LOCK_LIMIT_BYTES ? LIMIT_USER_BYTES : highest.most / LIMIT_USERS;
 
         /* The counts are too high while they include expired records, so report nothing then. The count of locks is
          * reported anyway. Its only expired records are lock-delays. Those are few, so they are no reason to suppress a
@@ -135,13 +140,13 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
         /* Find the account that has used the largest fraction of its limit, if that is more than the cluster has used.
-         * The products compare count / share with used / most without a division.
+         * The products compare count / user_most with used / most without a division.
          *
          * A user who is charged to a shared account is skipped, because the limits apply only to that account. */
         for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)
                 if (!each->shared && !is_trusted_root(&each->principal) &&
-                    each->counts[limit] * highest.most > highest.used * share)
-                        highest = (struct lock_usage){ each->principal.text, each->counts[limit], share };
+                    each->counts[limit] * highest.most > highest.used * user_most)
+                        highest = (struct lock_usage){ each->principal.text, each->counts[limit], user_most };
         *ret_usage = highest;
         return true;
 }

@@ -91,18 +91,17 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
 {
         size_t whole = strlen(lock), place;
 
-        /* Built-in rules come first. They cover only names below dlock/, so the loop does not run for other names.
+        /* Built-in rules come first. They cover only the reserved names, those below dlock/.
          * From LEVEL_ALARMS on, the rule GUEST_ALARMS is skipped. Rule 0 then covers dlock/alarm/, and keeps guests
          * out. */
-        for (size_t i = rule_is_reserved(lock) ? ARRAY_SIZE(built_in) : 0; i-- > 0;)
+        for (size_t i = ARRAY_SIZE(built_in); rule_is_reserved(lock) && i-- > 0;)
                 if (rule_covers(built_in[i].name.text, lock) && !(i == GUEST_ALARMS && rules->guards_alarms)) /* G5 */
                         return &built_in[i];
         /* Try the whole name, and then each prefix that ends with "/", the longest first. */
         for (size_t size = whole; size > 0; size--) {
-                const struct lock_rule *rule = NULL;
+                const bool can_name_rule = size == whole || lock[size - 1] == '/';
+                const struct lock_rule *rule = can_name_rule ? search_rule(rules, lock, size, &place) : NULL;
 
-                if (size == whole || lock[size - 1] == '/')
-                        rule = search_rule(rules, lock, size, &place);
                 if (rule && !(except && strcmp(rule->name.text, except) == 0))
                         return rule;
         }
@@ -145,15 +144,14 @@ enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct pri
                                   const struct lock_asker *asker)
 {
         bool is_guest = principal_is_guest(principal->text);
-        const char *who, *user;
         struct rule_word word;
 
         if (!rule || (principal_is_root(principal->text) && !is_guest)) /* G2: root is refused only on a guest */
                 return LOCK_YES;
         if (is_over_tcp(principal, asker))
                 return LOCK_FORBIDDEN;
-        user = user_of(rule, principal, asker);
-        for (who = rule->who; rule_take_word(&who, &word);) {
+        const char *user = user_of(rule, principal, asker);
+        for (const char *who = rule->who; rule_take_word(&who, &word);) {
                 /* A word without a user, such as "@web*", allows all users of its hosts. */
                 bool has_user = word.user_size == 0 ||
                                 (strncmp(user, word.user, word.user_size) == 0 && user[word.user_size] == 0);
@@ -213,7 +211,7 @@ void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer
 {
         const struct lock_rule *rule = find_index(rules, answer->token);
         const size_t size = LIMIT_REASON_BYTES + 1;
-        size_t used, shown;
+        size_t used;
 
         if (answer->owner.size > 0)
                 used = (size_t)snprintf(reason, size, "%.48s on %.64s may not take it. ", answer->owner.text, host);
@@ -223,7 +221,7 @@ void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer
                 (void)snprintf(reason + used, size - used, "The rule has changed since then");
                 return;
         }
-        shown = MIN((size_t)rule->name.size, size - used - ALLOWED_BYTES - sizeof("Rule ... allows: "));
+        size_t shown = MIN((size_t)rule->name.size, size - used - ALLOWED_BYTES - sizeof("Rule ... allows: "));
         /* Do not cut the name in the middle of a UTF-8 character. */
         while (!name_is_clean_utf8(rule->name.text, shown))
                 shown--;
@@ -361,15 +359,17 @@ bool lock_rules_load(struct lock_rules *rules, const char *key, const char *labe
         uint64_t slot;
         size_t place;
 
-        /* If the key has no valid number of a slot, rule.slot stays 0. own_key then differs from the key, and the row
-         * is rejected. */
-        if (parse_u64(key + strlen(LOCK_RULE_KEY), &slot) && slot < LIMIT_RULES)
-                rule.slot = (unsigned)slot;
+        if (!parse_u64(key + strlen(LOCK_RULE_KEY), &slot) || slot >= LIMIT_RULES)
+                return false;
+        rule.slot = (unsigned)slot;
         (void)snprintf(own_key, sizeof(own_key), LOCK_RULE_KEY "%u", rule.slot);
         code_record((struct codec){ .in = &reader }, &rule);
+        /* The row must be exactly the one that this rule would be stored as. */
         if (!bytes_reader_finished(&reader) || strcmp(key, own_key) != 0 || strcmp(label, rule.name.text) != 0 ||
-            number != rule.index || !*rule.who || rules->slots[rule.slot] ||
-            search_rule(rules, rule.name.text, rule.name.size, &place))
+            number != rule.index)
+                return false;
+        /* The rule must allow somebody, and its slot and its name must be free. */
+        if (!*rule.who || rules->slots[rule.slot] || search_rule(rules, rule.name.text, rule.name.size, &place))
                 return false;
         insert_rule(rules, place, &rule);
         rules->persisted[rule.slot] = true;
