@@ -108,12 +108,11 @@ static void refuse_links(struct peer_hub *hub, uint64_t node, const char *reason
         struct peer_link *link, *next;
 
         for (link = TAILQ_FIRST(&hub->links); link; link = next) {
-                const char *why;
 
                 next = TAILQ_NEXT(link, link);
                 if (link->state != LINK_UP || link->node != node)
                         continue;
-                why = reason ? reason : hub->handler.judge(hub->handler.context, &link->hello, &link->proof);
+                const char *why = reason ?: hub->handler.judge(hub->handler.context, &link->hello, &link->proof);
                 if (why)
                         hub_refuse(link, why);
         }
