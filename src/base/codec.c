@@ -57,13 +57,11 @@ void codec_blob(struct codec codec, size_t size_max, const uint8_t **data, size_
 
 void codec_bytes(struct codec codec, uint8_t *field, size_t size)
 {
-        const uint8_t *place;
-
         if (codec.out) {
                 bytes_put(codec.out, field, size);
                 return;
         }
-        place = bytes_get(codec.in, size);
+        const uint8_t *place = bytes_get(codec.in, size);
         if (place)
                 memcpy(field, place, size);
 }

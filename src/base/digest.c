@@ -1,6 +1,9 @@
 #include "base/digest.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#include "base/codec.h"
 
 bool digest_equal(const struct digest *a, const struct digest *b)
 {
@@ -14,14 +17,8 @@ bool digest_is_null(const struct digest *digest)
 
 char *digest_format(const struct digest *digest, char buffer[DIGEST_TEXT_BYTES])
 {
-        static const char digits[] = "0123456789abcdef";
-        char *out = buffer;
-
-        for (size_t i = 0; i < sizeof(digest->bytes); i++) {
-                *out++ = digits[digest->bytes[i] >> 4];
-                *out++ = digits[digest->bytes[i] & 15];
-        }
-        *out = 0;
+        for (size_t i = 0; i < sizeof(digest->bytes); i++)
+                (void)snprintf(buffer + 2 * i, sizeof("ff"), "%02x", digest->bytes[i]);
         return buffer;
 }
 
@@ -32,9 +29,6 @@ void digest_put(struct bytes *bytes, const struct digest *digest)
 
 void digest_get(struct bytes_reader *reader, struct digest *ret_digest)
 {
-        const uint8_t *place = bytes_get(reader, sizeof(ret_digest->bytes));
-
         *ret_digest = (struct digest){ 0 };
-        if (place)
-                memcpy(ret_digest->bytes, place, sizeof(ret_digest->bytes));
+        codec_bytes((struct codec){ .in = reader }, ret_digest->bytes, sizeof(ret_digest->bytes));
 }

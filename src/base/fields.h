@@ -1,8 +1,12 @@
 /* fields.h - what clients say about a lock or a session.
  *
- * The client library, the client protocol, messages between nodes, decisions and
- * log entries embed these fields. They do so twice, in a union: without a name, so
- * that "request->name" works (-fms-extensions), and as "fields", to copy them all. */
+ * The client library, the client protocol, messages between nodes, decisions and log entries embed these fields. They
+ * do so twice, in a union: without a name, so that "request->name" works (-fms-extensions), and as "fields", to copy
+ * them all.
+ *
+ * Words in capitals are types of requests. PREEMPT acquires a lock, RELEASE releases it, and EXTEND moves the end of a
+ * fixed lease. The holder of a job's lock begins a run with DUE if the job has a schedule, and otherwise with BEGIN.
+ * Other kinds of DUE manage such a job. A run begins a "period", in which the job must not run again. */
 #pragma once
 
 #include "base/codec.h"
@@ -56,13 +60,14 @@ struct lock_fields {
         uint64_t session;  /* in which the lock is wanted, or which is to end; 0: none */
         uint32_t ttl_ms;   /* of a new session or lease; 0: none */
         uint32_t delay_ms; /* lock-delay of that session or lease; 0: none */
-        /* The lock is granted at most once in this time; 0: no limit. It
-         * may have the bit PERIOD_AT_BEGIN. BEGIN: of the hold */
+        /* The lock is granted at most once in this time; 0: no limit. It may have the bit PERIOD_AT_BEGIN. In a BEGIN,
+         * run_period_ms computes the period of the run from this field. */
         uint64_t period_ms;
+        /* Only a request for a lock has slots, and only a BEGIN or a RELEASE has "run". */
         union {
                 /* 0: exclusive; else SLOTS_SHARED, or the most holders. All holders must agree on it */
                 uint16_t slots;
-                uint16_t run; /* BEGIN, RELEASE: below */
+                uint16_t run; /* the options of a BEGIN, or the result in a RELEASE: see the RUN_ constants */
         };
         /* more locks that are wanted, all or none. They are exclusive and have no period. Borrowed */
         struct names_view further;
@@ -103,6 +108,7 @@ static inline uint16_t run_without_details(uint16_t run)
         return plain >= RUN_EXITED && plain < RUN_STOPPED ? plain : run;
 }
 
+/* True if the command has exited or was stopped. Strip the details first, with run_without_details. */
 static inline bool run_is_end(uint64_t run)
 {
         return run >= RUN_EXITED && run <= RUN_STOPPED;

@@ -10,10 +10,9 @@
 bool host_read_key(const char *directory, char ret_key[DIGEST_TEXT_BYTES])
 {
         char path[PATH_MAX], key[DIGEST_TEXT_BYTES];
-        _cleanup_fclose_ FILE *file = NULL;
 
         (void)snprintf(path, sizeof(path), "%s/" HOST_KEY_FILE, directory);
-        file = file_open_untrusted(path);
+        _cleanup_fclose_ FILE *file = file_open_untrusted(path);
         if (!file || fread(key, 1, sizeof(key), file) != sizeof(key) ||
             strspn(key, "0123456789abcdef") != sizeof(key) - 1 || key[sizeof(key) - 1] != '\n')
                 return false;

@@ -33,15 +33,13 @@ static bool parse_numbers(const char *line, struct hold_record *record)
 bool hold_record_read(FILE *file, struct hold_record *ret_record)
 {
         char line[512];
-        size_t length;
 
         if (!fgets(line, sizeof(line), file))
                 return false;
-        length = strcspn(line, "\n");
+        const size_t length = strcspn(line, "\n");
         if (length == 0 || length >= sizeof(ret_record->lock))
                 return false;
-        memcpy(ret_record->lock, line, length);
-        ret_record->lock[length] = 0;
+        (void)snprintf(ret_record->lock, sizeof(ret_record->lock), "%.*s", (int)length, line);
         return fgets(line, sizeof(line), file) && parse_numbers(line, ret_record);
 }
 

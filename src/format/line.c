@@ -15,10 +15,9 @@ void line_put(struct bytes *text, const char *piece)
 void line_printf(struct bytes *text, const char *format, ...)
 {
         va_list values;
-        int size;
 
         va_start(values, format);
-        size = vsnprintf(NULL, 0, format, values);
+        const int size = vsnprintf(NULL, 0, format, values);
         va_end(values);
         assert(size >= 0);
 

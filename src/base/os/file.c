@@ -24,12 +24,11 @@ int file_write(int fd, const void *data, size_t size)
 
 int file_sync_directory_of(const char *path)
 {
-        _cleanup_close_ int fd = -1;
         char copy[PATH_MAX];
 
         if (snprintf(copy, sizeof(copy), "%s", path) >= PATH_MAX)
                 return -(errno = ENAMETOOLONG);
-        fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         /* Some file systems have nothing to sync there. */
         return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
 }
@@ -66,7 +65,6 @@ int file_make_directory(const char *path, mode_t mode)
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode)
 {
         _cleanup_close_ int at = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        _cleanup_close_ int fd = -1;
         char unfinished[NAME_MAX + 1];
         struct stat old;
         int r;
@@ -75,7 +73,7 @@ int file_replace(const char *directory, const char *name, const void *data, size
                 return -errno;
         (void)snprintf(unfinished, sizeof(unfinished), "%s.new", name);
         (void)unlinkat(at, unfinished, 0);
-        fd = openat(at, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        _cleanup_close_ int fd = openat(at, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd < 0)
                 return -errno;
         if (fstatat(at, name, &old, 0) < 0)

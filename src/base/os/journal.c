@@ -32,14 +32,12 @@ bool journal_has_stderr(void)
 /* The journal looks up in /proc which unit a sender belongs to. So the sender must live until then. */
 static void wait_until_read(int fd)
 {
+        bool is_read = false;
         int unread = 0;
 
-        for (int waited = 0; waited < READ_MS_MAX; waited += PAUSE_MS) {
-                bool is_read = ioctl(fd, SIOCOUTQ, &unread) < 0 || unread == 0;
-
+        for (int waited = 0; !is_read && waited < READ_MS_MAX; waited += PAUSE_MS) {
+                is_read = ioctl(fd, SIOCOUTQ, &unread) < 0 || unread == 0;
                 (void)poll(NULL, 0, PAUSE_MS);
-                if (is_read)
-                        return;
         }
 }
 
@@ -47,18 +45,16 @@ bool journal_send(int priority, const char *id, const char *text, bool ends)
 {
         static const struct sockaddr_un journal = { .sun_family = AF_UNIX, .sun_path = "/run/systemd/journal/socket" };
         char message[4096];
-        _cleanup_close_ int fd = -1;
-        int begin, size;
 
         if (!journal_has_stderr())
                 return false;
-        begin = snprintf(message, sizeof(message), "MESSAGE_ID=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nMESSAGE=", id,
-                         priority, program_invocation_short_name);
+        int begin = snprintf(message, sizeof(message), "MESSAGE_ID=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nMESSAGE=", id,
+                             priority, program_invocation_short_name);
         (void)snprintf(message + begin, sizeof(message) - (size_t)begin, "%.2048s", text);
         sanitize_text(message + begin); /* a line end would begin the next field */
-        size = (int)strlen(message);
+        int size = (int)strlen(message);
         message[size++] = '\n';
-        fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
         if (fd < 0 || sendto(fd, message, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT, (const struct sockaddr *)&journal,
                              sizeof(journal)) != size)
                 return false;

@@ -11,12 +11,11 @@
 /* A system call filter may kill a process that locks memory. So under a filter, a child tries it first. */
 static bool survives_locking(void)
 {
-        pid_t child;
         int status;
 
         if (prctl(PR_GET_SECCOMP, 0, 0, 0, 0) <= 0)
                 return true;
-        child = fork();
+        const pid_t child = fork();
         if (child == 0) {
                 (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
                 (void)mlock(&child, 0);

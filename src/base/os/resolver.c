@@ -45,10 +45,9 @@ static int look_up(const struct address *address, int flags, struct resolved *re
         const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | flags };
         struct addrinfo *list = NULL;
         char service[8];
-        int r;
 
         (void)snprintf(service, sizeof(service), "%u", (unsigned)address->port);
-        r = getaddrinfo(address->host, service, &hints, &list);
+        const int r = getaddrinfo(address->host, service, &hints, &list);
         if (r != 0)
                 return r;
         *ret_found = (struct resolved){ 0 };
@@ -157,11 +156,10 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
                   const char **ret_problem)
 {
         uint64_t now = clock_monotonic_ms();
-        struct resolver_name *name;
 
         if (look_up(address, AI_NUMERICHOST, ret_found) == 0)
                 return 0;
-        name = find_or_add_name(resolver, address);
+        struct resolver_name *name = find_or_add_name(resolver, address);
         if (!name) {
                 *ret_problem = gai_strerror(EAI_MEMORY);
                 return -ENXIO;

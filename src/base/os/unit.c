@@ -30,8 +30,7 @@ bool unit_parse(const char *line, char unit[LIMIT_UNIT_BYTES + 1])
 
                 if (size > LIMIT_UNIT_BYTES || (!ends_with(name, size, ".service") && !ends_with(name, size, ".scope")))
                         continue;
-                (void)memcpy(unit, name, size);
-                unit[size] = 0;
+                (void)snprintf(unit, LIMIT_UNIT_BYTES + 1, "%.*s", (int)size, name);
                 found = true;
         }
         return found;
