@@ -18,7 +18,8 @@ static void warn_of_job(const struct tool *tool, const struct apply_step *step, 
         struct job_command command;
 
         apply_get_command(&step->setup, &command);
-        variables_read(variables_path(step->setup.name), true, &command);
+        /* This file is read only for its warnings. */
+        variables_read(variables_admin_path(step->setup.name), /* warns= */ true, &command);
         for (const struct job_host *host = job->hosts; own && host < job->hosts + job->host_count; host++)
                 if (!job_hosts_agree(own, host) && !tool->changes_nothing)
                         tool_warn_once(
@@ -39,16 +40,16 @@ static void report_change(const struct tool *tool, const struct apply_step *step
         struct json_object *hosts = json_object_new_array();
         struct job job;
 
-        tool_require(jobs_read_one(tool, name, false, &job));
+        tool_require(jobs_read_one(tool, name, /* consistent= */ false, &job));
         for (size_t i = 0; i < job.host_count; i++)
                 (void)json_object_array_add(hosts, json_object_new_string(job.hosts[i].name));
         (void)json_object_array_add(changes, JSON_OBJECT(JSON_STRING("job", name), JSON_STRING("change", step->change),
                                                          { "hosts", hosts }));
-        others = step->place ? "" : hosts_list_others(tool->dlock, &job);
+        others = step->is_removal ? hosts_list_others(tool->dlock, &job) : "";
         if (!tool->json)
                 tool_say("%s: %s%s%s%s", name, tool->changes_nothing ? "would be " : "", step->change,
                          *others ? ", but is still on " : "", others);
-        if (step->place)
+        if (!step->is_removal)
                 warn_of_job(tool, step, &job);
 }
 
@@ -56,14 +57,13 @@ static void report_change(const struct tool *tool, const struct apply_step *step
 
 static void write_units(const struct apply_plan *plan, const struct apply_step *step)
 {
-        struct declaration declaration;
+        const struct declaration declaration = apply_read_job(plan, step);
         struct job_command command;
 
-        apply_read(plan, step, &declaration);
         declare_job(plan->tool, &declaration);
         apply_get_command(&step->setup, &command);
         units_write(job_unit_path(step->setup.name, "service"), step->service, job_command_sets_variable(&command));
-        units_write(job_unit_path(step->setup.name, "timer"), step->timer, false);
+        units_write(job_unit_path(step->setup.name, "timer"), step->timer, /* is_private= */ false);
 }
 
 /* Writes the job's variables, and enables its timer. New variables take effect at once, but a new command only when
@@ -73,7 +73,7 @@ static void enable_job(const struct job_setup *setup)
 {
         const char *link = phrase(APPLY_LINKS "%s", job_unit(setup->name, "timer"));
 
-        units_write(units_variables_path(setup->name), units_compose_variables(setup), true);
+        units_write(units_env_path(setup->name), units_compose_variables(setup), /* is_private= */ true);
         (void)file_make_directory(APPLY_LINKS, 0755);
         if (symlink(job_unit_path(setup->name, "timer"), link) < 0 && errno != EEXIST)
                 tool_die(EXIT_USAGE, "cannot write %s: %s", link, strerror(errno));
@@ -86,7 +86,7 @@ static void record_host(const struct tool *tool, const struct job_setup *setup)
         uint32_t hash = hash_text(hash_text(0, setup->user), setup->line) ?: 1;
         struct job job;
 
-        tool_require(jobs_read_one(tool, setup->name, false, &job));
+        tool_require(jobs_read_one(tool, setup->name, /* consistent= */ false, &job));
         if (!hosts_record_command(tool->dlock, &job, &setup->calendar, hash))
                 tool_die(EXIT_UNKNOWN, "the cluster has not recorded %s; run this command again", setup->name);
 }
@@ -116,7 +116,6 @@ void job_apply(struct tool *tool, char **operands)
 {
         struct apply_plan plan = { .tool = tool, .options = tool->options };
         struct json_object *changes = json_object_new_array();
-        bool has_changed;
 
         apply_make_plan(&plan, operands);
         /* L22: removals come first, so that a renamed job never exists here under both names. */
@@ -130,12 +129,12 @@ void job_apply(struct tool *tool, char **operands)
         for (size_t i = 0; i < plan.wanted_count; i++)
                 if (plan.steps[i].change)
                         report_change(tool, &plan.steps[i], changes);
-        has_changed = json_object_array_length(changes) > 0;
+        const bool has_changed = json_object_array_length(changes) > 0;
         if (tool->json)
                 tool_put_json(JSON_OBJECT(JSON_BOOL("changed", has_changed), { "jobs", json_object_get(changes) }));
         (void)fflush(stdout);
         if (has_changed && plan.wanted_count > 0 && !tool->changes_nothing) {
-                variables_read(VARIABLES_OF_HOST, true, &(struct job_command){ 0 });
+                variables_read(VARIABLES_OF_HOST, /* warns= */ true, &(struct job_command){ 0 });
                 job_warn_of_host(tool->dlock);
         }
         (void)json_object_put(changes);

@@ -9,10 +9,11 @@
 
 struct apply_step {
         struct job_setup setup;
-        const char *place;           /* "FILE, line N"; NULL: the job is in no file, and so goes */
+        const char *place;           /* "FILE, line N"; NULL for a removal */
         const char *timer, *service; /* the texts of its units */
-        const char *variables_path;
-        const char *change; /* "added", "adopted", "changed" or "removed"; NULL: none */
+        const char *env_path;        /* the file into which "job apply" writes its variables */
+        bool is_removal;             /* the job is on this host, but in none of the files */
+        const char *change;          /* for the report: "added", "adopted", "changed" or "removed"; NULL: none found */
 };
 
 struct apply_plan {
@@ -20,7 +21,7 @@ struct apply_plan {
         const struct job_options *options;
         struct apply_step *steps;
         size_t count, capacity;
-        size_t wanted_count;   /* the steps of the files. Those of the jobs that go follow them */
+        size_t wanted_count;   /* so many steps come from the files; the removals follow them */
         const char *added_job; /* a job that is new on this host; NULL: none */
         bool has_errors;
 };
@@ -29,7 +30,7 @@ struct apply_plan {
  * no other "job apply" runs on this host from now on. */
 void apply_make_plan(struct apply_plan *plan, char **paths);
 /* Reads the job from the cluster, and compares its units. */
-void apply_read(const struct apply_plan *plan, const struct apply_step *step, struct declaration *ret_declaration);
+struct declaration apply_read_job(const struct apply_plan *plan, const struct apply_step *step);
 void apply_get_command(const struct job_setup *setup, struct job_command *ret_command);
 
 /* The links in this directory enable the timers. */

@@ -1,8 +1,13 @@
 /* apply_plan.c - compares the files of "job apply" with this host and the cluster, and lists what must change.
  *
- * The plan has one step for each job. Begin with apply_make_plan(). A job on this host comes either from an earlier
- * "job apply" (is_applied), or from "job add". One from "job add" is never removed. If a file has it with the same
- * name, user and command, it is adopted: it belongs to "job apply" from then on. */
+ * The plan has one step for each job. apply_make_plan() builds it in the order of this file:
+ * - It reads the files. Their jobs are the "wanted" ones, and are the first plan->wanted_count steps.
+ * - It checks each wanted job, and composes its units. That shows which jobs are added or adopted.
+ * - It appends a removal for each job of an earlier "job apply" (is_applied) that is no longer wanted.
+ * - It compares the other wanted jobs with their installed units and with the cluster, to find the changed ones.
+ *
+ * A job from "job add" is never removed. If a file has it with the same name, user and command, it is "adopted": it
+ * belongs to "job apply" from then on. */
 #include "apply.h"
 
 #include <fcntl.h>
@@ -34,14 +39,14 @@ static void add_step(struct apply_plan *plan, const struct apply_step *step)
 {
         ARRAY_RESERVE(plan->steps, plan->capacity, plan->count + 1);
         plan->steps[plan->count] = *step;
-        plan->steps[plan->count++].variables_path = units_variables_path(step->setup.name);
+        plan->steps[plan->count++].env_path = units_env_path(step->setup.name);
 }
 
 /* Two names can lead to one file of variables, such as db/dump and dbx2fdump. So jobs are compared by that file. */
-static const struct apply_step *find_step(const struct apply_plan *plan, const char *variables_path)
+static const struct apply_step *find_wanted_step(const struct apply_plan *plan, const char *env_path)
 {
         for (size_t i = 0; i < plan->wanted_count; i++)
-                if (strcmp(plan->steps[i].variables_path, variables_path) == 0)
+                if (strcmp(plan->steps[i].env_path, env_path) == 0)
                         return &plan->steps[i];
         return NULL;
 }
@@ -82,41 +87,58 @@ void apply_get_command(const struct job_setup *setup, struct job_command *ret_co
         job_command_set_line(ret_command, crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL, setup->line);
 }
 
-static void complete_and_check_job(struct apply_plan *plan, struct job_setup *setup)
+/* The options of "job apply" itself are the defaults for each job. */
+static void inherit_options(const struct apply_plan *plan, struct job_options *options)
 {
-        struct job_command command;
+        if (!options->servers)
+                options->servers = plan->tool->servers ?: getenv("DLOCK_SERVER");
+        options->exact_name |= plan->options->exact_name;
+}
 
-        apply_get_command(setup, &command);
-        setup->start = units_compose_start(&command);
-        if (!setup->options.servers)
-                setup->options.servers = plan->tool->servers ?: getenv("DLOCK_SERVER");
-        setup->options.exact_name |= plan->options->exact_name;
-        plan->has_errors |= !setup->options.exact_name && suggest_check_name(setup->name) != EXIT_YES;
-        variables_read(VARIABLES_OF_HOST, false, &command);
-        command.path = crontab_get(&setup->variables, "PATH") ?: command.path;
-        variables_read(variables_path(setup->name), false, &command);
-        if (!command.user)
+/* Refuses the job if it has a misleading name, or cannot run on this host. */
+static void check_job(struct apply_plan *plan, const struct job_setup *setup, struct job_command *command)
+{
+        if (!setup->options.exact_name && suggest_check_name(setup->name) != EXIT_YES)
+                plan->has_errors = true;
+        /* The program must be in the job's PATH. systemd takes that from three places, and the last one wins:
+         * /etc/environment, the applied file, and the administrator's file for this job in /etc/default. */
+        variables_read(VARIABLES_OF_HOST, /* warns= */ false, command);
+        command->path = crontab_get(&setup->variables, "PATH") ?: command->path;
+        variables_read(variables_admin_path(setup->name), /* warns= */ false, command);
+        if (!command->user)
                 refuse(plan, "%.80s follows the schedule, but is no user; a file without users needs --user USER",
                        setup->user);
         else if (strstr(setup->line, "dlockctl run --at"))
                 refuse(plan, "a job has its own run --at, so this one would skip the work; write only its command");
-        else if (job_command_check(&command, crontab_get(&setup->variables, "HOME") ?: command.user->pw_dir) != 0)
+        else if (job_command_check(command, crontab_get(&setup->variables, "HOME") ?: command->user->pw_dir) != 0)
                 plan->has_errors = true;
 }
 
-/* Returns true if an installed job has the same user and command as a line of a file. The line may spell the command
- * differently: quoted as by "job export", or without the directory of a program that is in PATH. */
-static bool is_same_work(const struct job_setup *old, const struct job_setup *setup)
+/* True if a line of a file spells the command of an installed job. "job export" prints one of two spellings:
+ *
+ *   old->exec_words, as in the unit      "/bin/sh" "-c" "dump | gzip"
+ *   old->line                            dump | gzip
+ *   exec_words, quoted for a shell       /bin/sh -c 'dump | gzip' */
+static bool is_same_line(const struct job_setup *old, const char *line)
 {
-        const char *path = crontab_get(&setup->variables, "PATH") ?: JOB_DEFAULT_PATH, *rest = setup->line;
-        const char *quoted = units_quote_for_shell(old->start);
+        return TEXT_IS_ONE_OF(line, old->line, units_quote_for_shell(old->exec_words));
+}
+
+/* True if an installed job has the same user and command as a wanted one. */
+static bool is_same_work(const struct job_setup *old, const struct job_setup *wanted)
+{
+        const char *path = crontab_get(&wanted->variables, "PATH") ?: JOB_DEFAULT_PATH, *rest = wanted->line;
         char found[PATH_MAX];
 
-        if (strcmp(old->user, setup->user) != 0)
+        if (strcmp(old->user, wanted->user) != 0)
                 return false;
-        return strcmp(old->start, setup->start) == 0 || TEXT_IS_ONE_OF(setup->line, old->line, quoted) ||
-               (search_program_in(path, crontab_take_word(&rest), found) == 0 &&
-                strcmp(quoted, phrase("%s%s%s", found, *rest ? " " : "", rest)) == 0);
+        if (strcmp(old->exec_words, wanted->exec_words) == 0 || is_same_line(old, wanted->line))
+                return true;
+        /* The file may say "gzip log", for which "job add" has stored "/usr/bin/gzip log". */
+        const char *program = crontab_take_word(&rest);
+        if (search_program_in(path, program, found) != 0)
+                return false;
+        return strcmp(units_quote_for_shell(old->exec_words), phrase("%s%s%s", found, *rest ? " " : "", rest)) == 0;
 }
 
 static void plan_units(struct apply_plan *plan, struct apply_step *step)
@@ -133,13 +155,14 @@ static void plan_units(struct apply_plan *plan, struct apply_step *step)
                        "Write that, or first: dlockctl job remove %s",
                        setup->name, jobs_quote(setup->name));
         } else {
-                bool is_same_line = TEXT_IS_ONE_OF(setup->line, old.line, units_quote_for_shell(old.start));
-
                 step->change = old.is_applied ? NULL : "adopted";
-                /* A job from a file gets cron's SHELL (sets_shell), but one from "job add" has the user's login shell.
-                 * An adopted job keeps that, and its ExecStart=, until its command changes or the file sets SHELL. */
-                setup->sets_shell = old.sets_shell || !is_same_line || crontab_get(&setup->variables, "SHELL");
-                setup->start = setup->sets_shell ? setup->start : old.start;
+                /* Adoption must not change how a job runs. A unit from "job add" does not set SHELL, as one from a
+                 * file does. It stays so, and keeps its ExecStart=, until the file changes the command or sets
+                 * SHELL. */
+                if (!old.sets_shell && is_same_line(&old, setup->line) && !crontab_get(&setup->variables, "SHELL")) {
+                        setup->sets_shell = false;
+                        setup->exec_words = old.exec_words;
+                }
         }
         step->timer = units_compose_timer(setup);
         step->service = units_compose_service(setup);
@@ -149,13 +172,18 @@ static void plan_units(struct apply_plan *plan, struct apply_step *step)
 
 static void plan_step(struct apply_plan *plan, struct apply_step *step)
 {
-        const struct apply_step *first = find_step(plan, step->variables_path);
+        const struct apply_step *first = find_wanted_step(plan, step->env_path);
 
         tool_set_place(step->place);
         if (first != step) {
                 refuse(plan, "the name %s is taken, by %s", step->setup.name, first->place);
         } else {
-                complete_and_check_job(plan, &step->setup);
+                struct job_command command;
+
+                inherit_options(plan, &step->setup.options);
+                apply_get_command(&step->setup, &command);
+                check_job(plan, &step->setup, &command);
+                step->setup.exec_words = units_compose_exec_words(&command);
                 plan_units(plan, step);
         }
         tool_set_place(NULL);
@@ -185,15 +213,13 @@ static void warn_of_same_work(const struct apply_plan *plan, const struct job_se
 static void plan_removals(struct apply_plan *plan)
 {
         _cleanup_(globfree) glob_t found = { 0 };
-        struct apply_step step = { .change = "removed" };
+        struct apply_step step = { .is_removal = true, .change = "removed" };
 
         (void)glob(UNITS_ALL_SERVICES, 0, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++) {
-                const struct apply_step *kept;
-
                 if (!units_read(found.gl_pathv[i], &step.setup))
                         continue;
-                kept = find_step(plan, units_variables_path(step.setup.name));
+                const struct apply_step *kept = find_wanted_step(plan, units_env_path(step.setup.name));
                 if (kept && strcmp(kept->setup.name, step.setup.name) == 0)
                         continue;
                 if (!step.setup.is_applied)
@@ -208,12 +234,14 @@ static void plan_removals(struct apply_plan *plan)
 
 /* --- the cluster --- */
 
-void apply_read(const struct apply_plan *plan, const struct apply_step *step, struct declaration *ret_declaration)
+struct declaration apply_read_job(const struct apply_plan *plan, const struct apply_step *step)
 {
-        ret_declaration->setup = &step->setup;
-        ret_declaration->has_timer = units_have_text(job_unit_path(step->setup.name, "timer"), step->timer);
-        ret_declaration->has_service = units_have_text(job_unit_path(step->setup.name, "service"), step->service);
-        declare_read(plan->tool, ret_declaration);
+        struct declaration declaration = { .setup = &step->setup };
+
+        declaration.has_same_timer = units_have_text(job_unit_path(step->setup.name, "timer"), step->timer);
+        declaration.has_same_service = units_have_text(job_unit_path(step->setup.name, "service"), step->service);
+        declare_read(plan->tool, &declaration);
+        return declaration;
 }
 
 /* stopped: the list of the timers that do not run. */
@@ -223,10 +251,10 @@ static bool is_changed(const struct apply_plan *plan, const struct declaration *
         const char *timer = job_unit(setup->name, "timer");
         bool timer_runs = access(phrase(APPLY_LINKS "%s", timer), F_OK) == 0 && !strstr(stopped, phrase("%s ", timer));
 
-        if (!declaration->has_timer || !declaration->has_service || !timer_runs)
+        if (!declaration->has_same_timer || !declaration->has_same_service || !timer_runs)
                 return true;
         return declare_is_needed(plan->tool->dlock, declaration) ||
-               !units_have_text(units_variables_path(setup->name), units_compose_variables(setup));
+               !units_have_text(units_env_path(setup->name), units_compose_variables(setup));
 }
 
 /* L22: a job that goes while another comes may be the same work under a new name, and so under another lock. */
@@ -256,12 +284,11 @@ static void compare_with_cluster(struct apply_plan *plan)
         tool_require(tool_open(plan->tool));
         for (struct apply_step *step = plan->steps; step < plan->steps + plan->count; step++) {
                 PHRASE_SCOPE;
-                struct declaration declaration;
+                const struct declaration declaration = apply_read_job(plan, step);
 
-                apply_read(plan, step, &declaration);
                 if (!step->change && is_changed(plan, &declaration, stopped))
                         step->change = "changed";
-                if (!step->place && plan->added_job)
+                if (step->is_removal && plan->added_job)
                         refuse_unsafe_rename(plan, &declaration.job);
         }
 }

@@ -13,7 +13,6 @@
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
 
 /* --- variables --- */
 
@@ -110,7 +109,7 @@ static const char *read_variable(struct crontab *file, const char *name, const c
 {
         char problem[CALENDAR_PROBLEM_BYTES];
 
-        if (!*name || isdigit((unsigned char)*name) || name[strspn(name, NAME_LETTERS)])
+        if (!*name || isdigit((unsigned char)*name) || name[strspn(name, VARIABLE_LETTERS)])
                 return "invalid variable: expected letters, digits and _ in its name";
         if (value && (*value == '"' || *value == '\'')) {
                 if (strchr(value + 1, *value) != value + strlen(value) - 1)
@@ -162,9 +161,10 @@ const char *crontab_read_options(const char **text, char *take_word(const char *
                                     "until-success"))
                         return phrase("unknown option --%.40s: expected one such as --standby or --late-after=3h",
                                       name);
+                /* Without "=", the next word is the value. Only a flag has none, and so no option->word in the help. */
                 if (!value)
                         value = option->word ? take_word(text) : "yes";
-                if (option->is_in_tool)
+                if (strcmp(name, "server") == 0)
                         options->servers = value;
                 else if (!value_parse(&option->value, value, options))
                         return phrase("invalid --%s %.40s: expected %s", name, value,
@@ -198,7 +198,7 @@ static const char *read_command(const char *text, struct job_setup *job)
 static const char *read_job(const struct crontab *file, const char *text, struct job_setup *job)
 {
         char *name = crontab_take_word(&text), schedule_problem[CALENDAR_PROBLEM_BYTES];
-        const char *schedule = take_schedule(file, &text), *problem;
+        const char *schedule = take_schedule(file, &text);
         size_t size = strlen(name);
 
         if (!schedule || strcmp(name, "@reboot") == 0)
@@ -209,8 +209,10 @@ static const char *read_job(const struct crontab *file, const char *text, struct
         name[size - 1] = 0;
         if (!lock_name_set(&(struct lock_name){ 0 }, name, strlen(name)))
                 return "invalid name: expected 1 to 255 bytes of UTF-8 without control characters";
+        /* A wrong schedule is reported first. But the user and the command are read even then, because cron.c needs
+         * them for lines whose schedule only cron accepts. */
         job->user = file->user ?: crontab_take_word(&text);
-        problem = crontab_read_options(&text, crontab_take_word, &job->options) ?: read_command(text, job);
+        const char *problem = crontab_read_options(&text, crontab_take_word, &job->options) ?: read_command(text, job);
         if (!calendar_parse(schedule, &job->calendar, schedule_problem) ||
             !calendar_check_zone(job->calendar.own_zone, schedule_problem))
                 return phrase("%s", schedule_problem);

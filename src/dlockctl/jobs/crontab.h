@@ -25,10 +25,10 @@ struct job_setup {
         struct calendar calendar;
         struct job_options options;
         struct crontab_variables variables;
-        const char *line;  /* the command, for the job's shell */
-        const char *start; /* the program and its arguments, as ExecStart= has them */
-        bool is_applied;   /* it belongs to "job apply" */
-        bool sets_shell;   /* SHELL is CRONTAB_SHELL by default, as under cron, and not the user's login shell */
+        const char *line;       /* the command, for the job's shell */
+        const char *exec_words; /* the program and its arguments, as ExecStart= has them */
+        bool is_applied;        /* it belongs to "job apply" */
+        bool sets_shell;        /* SHELL is CRONTAB_SHELL by default, as under cron, and not the user's login shell */
 };
 
 /* A file that is being read. The caller sets rest and user. */
@@ -40,14 +40,14 @@ struct crontab {
         struct crontab_variables variables;
 };
 
-/* name may go on with "=". NULL: there is no such variable. */
+/* Returns the value of a variable, or NULL. name may also be a whole "NAME=VALUE", of which only NAME counts. */
 const char *crontab_get(const struct crontab_variables *variables, const char *name);
 /* value NULL removes the variable. False: there are too many. */
 bool crontab_set(struct crontab_variables *variables, const char *name, const char *value);
 
 /* The next line, without its end. NULL: there is none. */
 const char *crontab_next_line(struct crontab *file);
-/* Returns the problem of this line, or NULL. ret_job->name is NULL unless it is a job. The job has no start yet.
+/* Returns the problem of this line, or NULL. ret_job->name is NULL unless it is a job. exec_words is not set.
  * Its user and its line are also set if only the schedule is wrong. */
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job);
 /* Takes the next word, and the blanks behind it. It removes quotes and backslashes as a shell does. */

@@ -1,6 +1,16 @@
+/* declare.c - sends the schedule of a job to the cluster.
+ *
+ * The cluster has one schedule for each job (job->schedule). It also keeps a record of each host that starts the
+ * job, with the schedule that this host uses (job->hosts). A declaration replaces the job's schedule by the wanted
+ * one (setup->calendar). If they differ, all earlier due times count as done.
+ *
+ * That is dangerous while hosts disagree. Say that web1 has a new schedule, web2 has the old one, and configuration
+ * management repeats "job add" on both. If each declared its schedule in turn, the job might never be due. So a host
+ * that only repeats its own schedule "yields": it sends no declaration. */
 #include "declare.h"
 
-#include "command.h"
+#include <pwd.h>
+
 #include "hosts.h"
 #include "schedule.h"
 
@@ -11,48 +21,53 @@ static struct schedule get_schedule(const struct job_setup *setup)
 
 void declare_read(const struct tool *tool, struct declaration *declaration)
 {
-        const char *name = declaration->setup->name, *refusal;
-        struct dlock_answer answer;
-
-        declaration->job = (struct job){ .run_count = 0 };
-        (void)job_is_yes(tool, name, jobs_ask(tool->dlock, name, true, jobs_copy, &declaration->job, &answer), &answer);
-        refusal = schedule_refuse_zone(tool->dlock, &declaration->job, &declaration->setup->calendar);
+        job_read_or_exit(tool, declaration->setup->name, &declaration->job);
+        const char *refusal = schedule_refuse_zone(tool->dlock, &declaration->job, &declaration->setup->calendar);
         if (refusal)
                 tool_die(EXIT_FORBIDDEN, "%s", refusal);
 }
 
-/* True if this host only repeats its old schedule, while another host has given the job a new one. It must not declare
- * the job then. Each declaration counts all earlier due times as done, so two hosts could put off every run in turn. */
+/* True if a due time has come, and its run has not begun. */
+static bool is_due(const struct job *job)
+{
+        return job->age_ms >= job->due.next_age_ms;
+}
+
 static bool yields_to_other_schedule(struct dlock *dlock, const struct declaration *declaration)
 {
         const struct job *job = &declaration->job;
         const struct job_host *own = job_hosts_find(job, hosts_own_name(dlock, job));
-        const char *schedule = declaration->setup->calendar.text;
-        bool is_repeat =
-                declaration->has_timer || (own && own->has_timer && calendar_same_schedule(own->schedule, schedule));
+        const char *wanted = declaration->setup->calendar.text;
+        const bool replaces_schedule =
+                *job->schedule && !job->removed && !calendar_same_schedule(job->schedule, wanted);
+        const bool is_in_own_record = own && own->has_timer && calendar_same_schedule(own->schedule, wanted);
+        const bool is_new_here = !declaration->has_same_timer && !is_in_own_record;
 
-        /* The job's schedule wins only if it differs, and this host has had its own one before. */
-        if (!is_repeat || !*job->schedule || job->removed || calendar_same_schedule(job->schedule, schedule))
+        /* A schedule that is new on this host is a deliberate change, so it wins. */
+        if (!replaces_schedule || is_new_here)
                 return false;
+        /* This host yields to any other host that uses the job's schedule. */
         for (size_t i = 0; i < job->host_count; i++)
                 if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, job->schedule))
                         return true;
-        /* No other recorded host has the job's schedule: that host is gone, or is too old to record itself. This host
-         * still yields if no hosts are recorded at all, or if a due time is waiting for its run. */
-        return job->host_count == 0 || job->age_ms >= job->due.next_age_ms;
+        /* No such host is recorded, so it is probably gone, and this host may declare. There are two exceptions. A
+         * job without any records, as in an old cluster, proves nothing. And a job that is due would lose that run. */
+        return job->host_count == 0 || is_due(job);
 }
 
-/* True if the job was removed, but should go on with its old runs and due times. That is so if this host still has its
- * unit. It is also so if the job moves here: it has only run elsewhere, and no due time has passed since. */
+/* True if the job was removed, but should go on with its old runs and due times. That is so if this host still has
+ * its service, or if the job is moving here from another host. */
 static bool revives_removed_job(struct dlock *dlock, const struct declaration *declaration)
 {
         const struct job *job = &declaration->job;
 
         if (!job->removed || !calendar_same_schedule(job->schedule, declaration->setup->calendar.text))
                 return false;
-        return declaration->has_service ||
-               (job->run_count > 0 && !job->due.is_paused && job->age_ms < job->due.next_age_ms &&
-                !job_hosts_last_run(job, hosts_own_name(dlock, job)));
+        if (declaration->has_same_service)
+                return true;
+        /* A job is moving if it was in use until now, and has run only on other hosts. */
+        const bool was_in_use = job->run_count > 0 && !job->due.is_paused && !is_due(job);
+        return was_in_use && !job_hosts_last_run(job, hosts_own_name(dlock, job));
 }
 
 bool declare_is_needed(struct dlock *dlock, const struct declaration *declaration)
@@ -67,23 +82,27 @@ bool declare_is_needed(struct dlock *dlock, const struct declaration *declaratio
                 job->grace_ms != schedule_get_grace_ms(&schedule));
 }
 
+/* Returns whether the cluster has said yes. A failure ends the command. */
+static bool send_due(const struct tool *tool, const char *name, struct dlock_due due, enum dlock_due_kind kind)
+{
+        due.kind = kind;
+        return job_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = name, .due = &due });
+}
+
 void declare_job(const struct tool *tool, const struct declaration *declaration)
 {
         const struct job_setup *setup = declaration->setup;
         const struct schedule schedule = get_schedule(setup);
-        const struct passwd *user;
         struct due_start start;
-        struct dlock_due due;
-        const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = setup->name, .due = &due };
 
         if (yields_to_other_schedule(tool->dlock, declaration))
                 return;
         if (!schedule_find_start(&schedule, &start))
                 tool_die(EXIT_USAGE, "no due time is near this host's clock");
-        user = getpwnam(setup->user);
+        const struct passwd *user = getpwnam(setup->user);
         if (!user)
                 tool_die(EXIT_USAGE, "the user %s is gone", setup->user);
-        due = schedule_describe(&schedule, DLOCK_DUE_REVIVE, &start);
+        struct dlock_due due = schedule_describe(&schedule, DLOCK_DUE_ADD, &start);
         /* The nodes compare schedules as texts, and would take "0 0 * * *" after "@daily" for a change. So the job's
          * own spelling is sent, which keeps its due times. */
         if (calendar_same_schedule(declaration->job.schedule, due.schedule))
@@ -91,9 +110,10 @@ void declare_job(const struct tool *tool, const struct declaration *declaration)
         /* The cluster counts this time as done, so the first run is at the next due time. */
         due.due_wall_ms = start.now_wall_ms;
         due.uid = user->pw_uid;
+        /* ADD alone would clear the runs of a removed job, so REVIVE brings the job back first. Its answer does not
+         * matter, because ADD declares the job in either case. */
         if (revives_removed_job(tool->dlock, declaration))
-                (void)job_ask(tool, &request);
-        due.kind = DLOCK_DUE_ADD;
-        if (!job_ask(tool, &request))
+                (void)send_due(tool, setup->name, due, DLOCK_DUE_REVIVE);
+        if (!send_due(tool, setup->name, due, DLOCK_DUE_ADD))
                 tool_exit(EXIT_NO);
 }

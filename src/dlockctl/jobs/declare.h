@@ -7,8 +7,8 @@
 
 struct declaration {
         const struct job_setup *setup;
-        bool has_timer, has_service; /* this host has these units already, with the wanted texts */
-        struct job job;              /* as the cluster has it; all zero: not at all */
+        bool has_same_timer, has_same_service; /* this host has these units already, with the wanted texts */
+        struct job job;                        /* as the cluster has it; all zero: not at all */
 };
 
 /* Reads the job with the leader's confirmation. Ends the command if the cluster cannot take this job. */

@@ -49,7 +49,6 @@ static void warn_of_other_files(void)
 static int export_host(const char *servers)
 {
         _cleanup_(globfree) glob_t found = { 0 };
-        _cleanup_free_ struct job_setup *jobs = NULL;
         const struct crontab_variables no_variables = { 0 };
         size_t count = 0;
         int code = EXIT_YES;
@@ -57,13 +56,14 @@ static int export_host(const char *servers)
         if (geteuid() != 0)
                 tool_die(EXIT_USAGE, "only root can read all jobs and their variables");
         (void)glob(UNITS_ALL_SERVICES, 0, NULL, &found);
-        jobs = alloc_zeroed(found.gl_pathc + 1, sizeof(*jobs));
+        _cleanup_free_ struct job_setup *jobs = alloc_zeroed(found.gl_pathc + 1, sizeof(*jobs));
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 struct job_setup *job = &jobs[count];
                 bool is_read = units_read(found.gl_pathv[i], job);
 
+                /* If a crontab cannot hold the plain line, the quoted form may still work: /bin/sh -c 'LINE'. */
                 if (is_read && !survives_export(job))
-                        job->line = units_quote_for_shell(job->start);
+                        job->line = units_quote_for_shell(job->exec_words);
                 /* Another host reaches the same cluster in its own way. */
                 if (job->options.servers && servers && strcmp(job->options.servers, servers) == 0)
                         job->options.servers = NULL;
@@ -123,11 +123,10 @@ static const char *make_name_unique(const char *name, char **taken)
 static const char *find_command(const char *line, bool may_name_user)
 {
         bool is_nickname = *crontab_take_word(&line) == '@'; /* such as @daily */
-        const char *after_user;
 
         for (int field = 1; field < CALENDAR_FIELDS && !is_nickname; field++)
                 (void)crontab_take_word(&line);
-        after_user = line;
+        const char *after_user = line;
         return may_name_user && getpwnam(crontab_take_word(&after_user)) ? after_user : line;
 }
 

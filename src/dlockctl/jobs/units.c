@@ -1,3 +1,9 @@
+/* units.c - writes the units of a job, and reads them back.
+ *
+ * The timer only starts the service. "dlockctl run --at" in the service then decides whether the job is due. So one
+ * line has the schedule, the options, the name and the command (exec_words):
+ *
+ *   ExecStart=-:/usr/bin/dlockctl run --at "30 2 * * *" --standby "backup" -- "/usr/bin/backup" "--full" */
 #include "units.h"
 
 #include <errno.h>
@@ -16,9 +22,9 @@
 #define SETS_SHELL "Environment=SHELL=" CRONTAB_SHELL "\n"
 #define RUN_AT " run --at "
 
-const char *units_variables_path(const char *name)
+const char *units_env_path(const char *name)
 {
-        return phrase(SERVICES_UNITS "/%s.env", basename(variables_path(name)));
+        return phrase(SERVICES_UNITS "/%s.env", basename(variables_admin_path(name)));
 }
 
 /* --- writing --- */
@@ -42,7 +48,7 @@ static const char *quote_word(const char *word)
         return phrase_add(&text, "\"");
 }
 
-const char *units_compose_start(const struct job_command *command)
+const char *units_compose_exec_words(const struct job_command *command)
 {
         char *text = phrase("%s", quote_word(command->program));
 
@@ -51,6 +57,8 @@ const char *units_compose_start(const struct job_command *command)
         return text;
 }
 
+/* The timer fires in every hour, at each minute at which the job can be due. So systemd need not know the schedule
+ * or its time zone, and a missed run is made up within an hour. */
 const char *units_compose_timer(const struct job_setup *setup)
 {
         uint64_t minutes = calendar_utc_minutes(&setup->calendar, (int64_t)(clock_wall_ms() / 1000));
@@ -71,11 +79,10 @@ const char *units_compose_service(const struct job_setup *setup)
 {
         _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
         const struct passwd *user = getpwnam(setup->user);
-        char *text;
 
         if (!self || strpbrk(self, "\t\n\"'\\%"))
                 tool_die(EXIT_USAGE, "a unit cannot name this dlockctl: expected a path without quotes, \\ and %%");
-        text = phrase(
+        char *text = phrase(
                 "%s[Unit]\nDescription=dlock job, if it is due\nDocumentation=man:dlock-jobs(7)\n"
                 "Wants=dlock-nodes.target\nAfter=network.target dlock-nodes.target\nConditionFileIsExecutable=%s\n"
                 "StartLimitIntervalSec=0\n\n"
@@ -84,9 +91,11 @@ const char *units_compose_service(const struct job_setup *setup)
                 crontab_get(&setup->variables, "HOME") ?: "~");
         for (const char *letter = self; *letter; letter++)
                 phrase_add(&text, *letter == ' ' ? "\\x%02x" : "%c", *letter);
-        phrase_add(&text, RUN_AT "%s%s%s %s -- %s\n%s", quote_word(setup->calendar.text),
-                   job_format_options(&setup->options, quote_word), *setup->name == '-' ? " --" : "",
-                   quote_word(setup->name), setup->start, setup->sets_shell ? SETS_SHELL : "");
+        phrase_add(&text, RUN_AT "%s", quote_word(setup->calendar.text));
+        phrase_add(&text, "%s%s", job_format_options(&setup->options, quote_word), *setup->name == '-' ? " --" : "");
+        phrase_add(&text, " %s -- %s\n", quote_word(setup->name), setup->exec_words);
+        if (setup->sets_shell)
+                phrase_add(&text, SETS_SHELL);
         /* systemd sets no HOME for this user, so the job could get that of root. */
         if (user && strcmp(user->pw_dir, "/nonexistent") == 0)
                 phrase_add(&text, "Environment=HOME=/nonexistent\n");
@@ -132,16 +141,20 @@ void units_write(const char *path, const char *text, bool is_private)
 /* Undoes quote_word, and moves *text to the next word. */
 static char *take_word(const char **text)
 {
-        const char *at = *text;
-        char end = *at == '"' ? *at++ : ' ';
-        char *word = phrase("%.*s", (int)strcspn(at, "\n"), at), *to = word;
+        const bool is_quoted = **text == '"';
+        const char end = is_quoted ? '"' : ' ', *at = is_quoted ? *text + 1 : *text;
+        /* The word is never longer than the text, so a copy of the text serves as its buffer. */
+        char *word = phrase("%s", at), *to = word;
 
-        for (; *at && *at != end; at++, to++) {
+        while (*at && *at != end) {
                 if (text_after(at, "\\x") && strnlen(at, 4) == 4) {
-                        *to = (char)strtoul((char[]){ at[2], at[3], 0 }, NULL, 16);
-                        at += 3;
+                        *to++ = (char)strtoul((char[]){ at[2], at[3], 0 }, NULL, 16);
+                        at += 4;
+                } else if (at[1] && (*at == '\\' || *at == '%')) {
+                        *to++ = at[1];
+                        at += 2;
                 } else {
-                        *to = at[1] && (*at == '\\' || *at == '%') ? *++at : *at;
+                        *to++ = *at++;
                 }
         }
         *to = 0;
@@ -151,12 +164,12 @@ static char *take_word(const char **text)
         return word;
 }
 
-const char *units_quote_for_shell(const char *start)
+const char *units_quote_for_shell(const char *exec_words)
 {
         char *text = "";
 
-        while (*start)
-                phrase_join(&text, " ", words_quote(take_word(&start)));
+        while (*exec_words)
+                phrase_join(&text, " ", words_quote(take_word(&exec_words)));
         return text;
 }
 
@@ -164,7 +177,7 @@ const char *units_quote_for_shell(const char *start)
 static const char *find_shell_line(const struct job_setup *setup)
 {
         const char *shell = crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL;
-        const char *rest = text_after(setup->start, phrase("%s \"-c\" ", quote_word(shell)));
+        const char *rest = text_after(setup->exec_words, phrase("%s \"-c\" ", quote_word(shell)));
         const char *line = rest ? take_word(&rest) : NULL;
 
         return line && !*rest ? line : NULL;
@@ -172,7 +185,7 @@ static const char *find_shell_line(const struct job_setup *setup)
 
 static void read_variables(struct job_setup *setup)
 {
-        _cleanup_fclose_ FILE *file = fopen(units_variables_path(setup->name), "re");
+        _cleanup_fclose_ FILE *file = fopen(units_env_path(setup->name), "re");
         _cleanup_free_ char *line = NULL;
         size_t capacity = 0;
 
@@ -207,10 +220,10 @@ bool units_read(const char *path, struct job_setup *ret_setup)
             crontab_read_options(&arguments, take_word, &ret_setup->options) != NULL)
                 return false;
         ret_setup->name = take_word(&arguments);
-        ret_setup->start = text_after(arguments, "-- ");
-        if (!ret_setup->start || strcmp(job_unit(ret_setup->name, "service") ?: "", basename(path)) != 0)
+        ret_setup->exec_words = text_after(arguments, "-- ");
+        if (!ret_setup->exec_words || strcmp(job_unit(ret_setup->name, "service") ?: "", basename(path)) != 0)
                 return false;
         read_variables(ret_setup);
-        ret_setup->line = find_shell_line(ret_setup) ?: units_quote_for_shell(ret_setup->start);
+        ret_setup->line = find_shell_line(ret_setup) ?: units_quote_for_shell(ret_setup->exec_words);
         return true;
 }

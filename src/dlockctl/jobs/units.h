@@ -9,15 +9,15 @@
 #include "crontab.h"
 
 /* The file with the variables of "job apply". etc/job.conf names it. */
-const char *units_variables_path(const char *name);
+const char *units_env_path(const char *name);
 
 /* These return the texts of the files. NULL: the service would be too long, or the job has no variables. */
 const char *units_compose_timer(const struct job_setup *setup);
 const char *units_compose_service(const struct job_setup *setup);
 const char *units_compose_variables(const struct job_setup *setup);
-/* Makes the start of a job_setup, and turns one into a line for a shell. */
-const char *units_compose_start(const struct job_command *command);
-const char *units_quote_for_shell(const char *start);
+/* Returns the program and its arguments, quoted for ExecStart=. The second function quotes those for a shell. */
+const char *units_compose_exec_words(const struct job_command *command);
+const char *units_quote_for_shell(const char *exec_words);
 
 /* text NULL: there is no such file. */
 bool units_have_text(const char *path, const char *text);
