@@ -10,5 +10,5 @@ struct last_hold {
         uint64_t since_wall_ms, until_wall_ms; /* 0: not known */
 };
 
-/* Searches the log up to index. False: it has no hold of this lock. */
+/* index is a recent index of the log, near which the search begins. False: the log has no hold of this lock. */
 bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, struct last_hold *ret_hold);
