@@ -5,13 +5,11 @@
 #include <string.h>
 
 #include "allow.h"
-#include "base/cleanup.h"
 #include "dlockctl/suggest.h"
 #include "dlockctl/user_text.h"
 #include "format/event_detail.h"
 #include "report/jobs.h"
 #include "report/services.h"
-#include "report/words.h"
 
 /* So many pages of held locks, and of the log, are read. A node keeps as many entries by default. */
 #define PAGES_MAX 100
@@ -72,11 +70,9 @@ static void compare_name(struct search *search, const char *lock)
                 return;
         search->is_covered |= rule_covers(search->rule, lock);
         for (int size = 1; lock[size - 1]; size++) {
-                int distance;
-
                 if (lock[size] && lock[size - 1] != '/')
                         continue;
-                distance = measure_distance(search, phrase("%.*s", size, lock));
+                const int distance = measure_distance(search, phrase("%.*s", size, lock));
                 if (distance >= search->distance)
                         continue;
                 search->distance = distance;
@@ -151,11 +147,10 @@ static bool search_log(struct search *search, struct dlock *dlock)
 {
         struct dlock_request request = { .operation = DLOCK_OP_HISTORY, .limit = 1 };
         struct dlock_answer answer;
-        uint64_t last;
 
         if (!ask_node(dlock, &request, &answer))
                 return false;
-        last = answer.index;
+        const uint64_t last = answer.index;
         request.limit = 0;
         request.after_index = last - MIN(last, (uint64_t)PAGES_MAX * DLOCK_PAGE_MAX);
         do {
@@ -171,6 +166,7 @@ static bool search_log(struct search *search, struct dlock *dlock)
 /* Returns true only if all sources have answered, and the rule covers none of their names. */
 static bool search_finds_no_lock(struct search *search, struct dlock *dlock)
 {
+        /* The locks that begin with the rule come first, because the list of all locks is cut after PAGES_MAX pages. */
         if (!search_held(search, dlock, search->rule, 1) || !search_jobs(search, dlock))
                 return false;
         if (!search_services(search, dlock) || !search_held(search, dlock, NULL, PAGES_MAX) || search->is_covered)

@@ -39,8 +39,6 @@ static bool is_member(const struct tool *tool, const char *name)
 
 static const char *find_hint(const struct tool *tool, const char *user)
 {
-        const char *nearest;
-
         if (*user == '!' || *user == '~' || *user == '-')
                 return ": a rule cannot exclude a user, so name those who may take the locks";
         if (strcasecmp(user, "all") == 0 || strcasecmp(user, "any") == 0 || strcasecmp(user, "everyone") == 0)
@@ -49,7 +47,7 @@ static const char *find_hint(const struct tool *tool, const char *user)
                 return ": that is a group, and rules have no groups, so name its users";
         if (is_member(tool, user))
                 return phrase(": write @%s for all users of that host", user);
-        nearest = find_near_user(user);
+        const char *nearest = find_near_user(user);
         return nearest ? phrase(": did you mean %s?", nearest) : "";
 }
 

@@ -1,3 +1,4 @@
+/* break.c - dlockctl break: takes a lock away from its holder, and says when it will be free. */
 #include "locks.h"
 
 #include <inttypes.h>
@@ -8,7 +9,6 @@
 #include "dlockctl/suggest.h"
 #include "report/requests.h"
 #include "report/services.h"
-#include "report/words.h"
 
 struct options {
         const char *reason;
@@ -126,12 +126,10 @@ static void put_answer(const struct tool *tool, uint64_t token, const char *lock
 {
         bool broken = answer->outcome == DLOCK_YES;
         struct json_object *object = JSON_OBJECT(JSON_BOOL("broken", broken));
-        struct result result = { .hold = NULL };
 
         tool_json_cause(object, answer->cause);
         JSON_ADD(object, JSON_TOKEN("token", answer->token), JSON_TEXT("owner", broken ? NULL : answer->owner));
-        if (broken)
-                result = look_again(tool, token, lock);
+        const struct result result = broken ? look_again(tool, token, lock) : (struct result){ .hold = NULL };
         JSON_ADD(object, JSON_TOKEN("free_in_ms", result.hold ? free_in_ms(result.hold) : result.answer.free_in_ms));
         tool_put_json(object);
 }
@@ -153,7 +151,6 @@ static int command_break(struct tool *tool, char **operands)
                 request_break(operands[0], options->token, options->now, options->reason, (uint32_t)getppid());
         struct dlock_answer answer = { .outcome = DLOCK_NO, .cause = DLOCK_CAUSE_NOT_HELD, .lock = operands[0] };
         struct tool_holds holds = { .first = options->token };
-        int code;
 
         if (!options->reason)
                 tool_die(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
@@ -164,7 +161,7 @@ static int command_break(struct tool *tool, char **operands)
                          request.lock, holds.count, holds.text);
         shell_check_disks(name_service(request.lock));
         request.token = holds.first;
-        code = request.token != 0 ? tool_request(tool, &request, &answer) : EXIT_NO;
+        const int code = request.token != 0 ? tool_request(tool, &request, &answer) : EXIT_NO;
         if (tool_wants_json(tool, code, &answer))
                 put_answer(tool, request.token, request.lock, &answer);
         else if (code <= EXIT_NO)

@@ -2,7 +2,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/parse.h"
 #include "locks.h"
@@ -31,16 +30,14 @@ static bool parse_moment(const char *text, time_t now, time_t *ret_time)
 
         for (size_t i = 0; i < ARRAY_SIZE(formats); i++) {
                 struct tm fields;
-                const char *end;
-                int month;
 
                 (void)localtime_r(&now, &fields);
                 fields.tm_hour = fields.tm_min = fields.tm_sec = 0;
                 fields.tm_isdst = -1;
-                end = strptime(text, formats[i], &fields);
+                const char *end = strptime(text, formats[i], &fields);
                 if (!end || *end)
                         continue;
-                month = fields.tm_mon;
+                const int month = fields.tm_mon;
                 fields.tm_mday -= is_yesterday;
                 *ret_time = mktime(&fields);
                 return is_yesterday || fields.tm_mon == month; /* there is no 30th of February */
@@ -59,6 +56,7 @@ bool history_parse_since(const char *text, void *ret_wall_ms)
                 since_ms = moment > 0 ? (uint64_t)moment * 1000 : 0;
         else
                 return false;
+        /* 0 would mean that --since was not given. */
         *(uint64_t *)ret_wall_ms = MAX(since_ms, (uint64_t)1);
         return true;
 }

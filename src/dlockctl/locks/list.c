@@ -3,7 +3,6 @@
 
 #include "dlockctl/table.h"
 #include "locks.h"
-#include "report/words.h"
 
 struct options {
         bool wide;
@@ -53,6 +52,7 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
         const struct options *options = tool->options;
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
         enum { LOCK = 1, HOLDER, SINCE, WAITING, NOTE };
+        /* A narrow terminal never cuts SINCE. It shortens NOTE, and then leaves out WAITING and NOTE. */
         struct table table = { .titles = titles, .whole = SINCE, .prose = NOTE, .spare = { WAITING, NOTE } };
 
         for (size_t i = 0; i < answer->count; i++) {
@@ -95,7 +95,7 @@ static int command_list(struct tool *tool, char **operands)
                 if (is_for_people)
                         print_page_for_people(tool, &answer);
                 else if (!tool->json)
-                        print_page(&answer, is_empty);
+                        print_page(&answer, /* with_titles= */ is_empty);
                 is_empty = is_empty && answer.count == 0;
                 if (answer.count > 0) {
                         (void)snprintf(after, sizeof(after), "%s", answer.rows[answer.count - 1].lock);
