@@ -11,11 +11,10 @@
 static bool read_line(const char *line, struct sample *ret_sample)
 {
         const char *value = strstr(line, "} ");
-        int fields = sscanf(line, "%63[a-zA-Z0-9_]{node=\"%*[^\"]\",%*[a-z]=\"%127[^\"]\"", ret_sample->name,
-                            ret_sample->kind);
 
-        if (fields < 2)
-                ret_sample->kind[0] = 0;
+        ret_sample->kind[0] = 0;
+        const int fields = sscanf(line, "%63[a-zA-Z0-9_]{node=\"%*[^\"]\",%*[a-z]=\"%127[^\"]\"", ret_sample->name,
+                                  ret_sample->kind);
         if (fields < 1 || !value || value > line + strcspn(line, "\n"))
                 return false;
         ret_sample->value = strtod(value + 2, NULL);

@@ -57,15 +57,14 @@ static void run_round(struct top *top)
                 wait_for_event(top, -1, clock_boottime_ms() + ROUND_MS);
 }
 
+/* Runs exactly TOP_ROUNDS_ONCE rounds, because top_poll.c reads the locks in that round. */
 static int show_once(struct top *top)
 {
-        uint64_t next_round_at_ms;
-
         /* The first two rounds find the nodes, and the server that reaches each of them. */
         run_round(top);
         run_round(top);
         /* A rate is the difference between two rounds, so two more follow, a second apart. */
-        next_round_at_ms = clock_boottime_ms() + ROUND_MS;
+        const uint64_t next_round_at_ms = clock_boottime_ms() + ROUND_MS;
         run_round(top);
         while (clock_boottime_ms() < next_round_at_ms)
                 wait_for_event(top, -1, next_round_at_ms);
@@ -95,7 +94,6 @@ static void run_screen(struct top *top, int screen)
 
         for (;;) {
                 uint64_t now_ms = clock_boottime_ms();
-                enum top_event event;
 
                 if (now_ms >= next_round_at_ms && main_server_has_answered(top)) {
                         next_round_at_ms = now_ms + ROUND_MS;
@@ -103,24 +101,21 @@ static void run_screen(struct top *top, int screen)
                         is_round_drawn = false;
                 }
                 wait_for_event(top, screen, next_round_at_ms > now_ms ? next_round_at_ms : now_ms + ROUND_MS);
-                event = top_screen_hear();
+                const enum top_event event = top_screen_hear();
                 if (event == TOP_END)
                         return;
-                if (event == TOP_NOTHING && (is_round_drawn || !main_server_has_answered(top)))
-                        continue;
-                is_round_drawn = is_round_drawn || main_server_has_answered(top);
-                if (!draw(top))
+                const bool has_new_round = !is_round_drawn && main_server_has_answered(top);
+                is_round_drawn |= has_new_round;
+                if ((has_new_round || event == TOP_REDRAW) && !draw(top))
                         return;
         }
 }
 
 static int show_always(struct top *top)
 {
-        int screen;
-
         /* One write for each picture. */
         (void)setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES);
-        screen = top_screen_begin();
+        const int screen = top_screen_begin();
         if (screen >= 0)
                 run_screen(top, screen);
         top_screen_end();
@@ -141,7 +136,6 @@ static int command_top(struct tool *tool, _unused_ char **operands)
         const struct options *options = tool->options;
         struct top top = { .tool = tool, .once = options->once };
         struct dlock_answer answer;
-        int code;
 
         if (!options->once && (tool->json || !has_screen()))
                 return tool_fail(EXIT_USAGE, "%s: expected --once",
@@ -149,7 +143,7 @@ static int command_top(struct tool *tool, _unused_ char **operands)
                                             : "standard output is not a terminal with a screen");
         top_open(&top);
         tool_require(tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer));
-        code = options->once ? show_once(&top) : show_always(&top);
+        const int code = options->once ? show_once(&top) : show_always(&top);
         top_close(&top);
         return code;
 }

@@ -55,9 +55,9 @@ struct top_load { /* -1: not known */
 
 extern const struct top_load top_load_unknown;
 
-/* Updates the load from the node's metrics in "text", which is "" if the node sent none. "own" is the number of
+/* Updates the load from the node's metrics in "text", which is "" if the node sent none. own_requests is the number of
  * requests that this program has sent to it. They do not count as load. */
-void top_load_take(struct top_load *load, const char *text, uint64_t own);
+void top_load_take(struct top_load *load, const char *text, uint64_t own_requests);
 
 /* --- top_poll.c: what the nodes say --- */
 

@@ -30,10 +30,10 @@ static struct top_times times_between(struct samples_histogram now, const struct
         return (struct top_times){ .median_ms = percentile_ms(&now, 50), .p99_ms = percentile_ms(&now, 99) };
 }
 
-void top_load_take(struct top_load *load, const char *text, uint64_t own)
+void top_load_take(struct top_load *load, const char *text, uint64_t own_requests)
 {
         struct top_counts now = { .uptime = samples_value(text, "dlock_uptime_seconds"),
-                                  .requests = samples_value(text, "dlock_requests_total") - (double)own };
+                                  .requests = samples_value(text, "dlock_requests_total") - (double)own_requests };
         struct top_counts before = load->counts;
         PHRASE_SCOPE;
 
@@ -47,8 +47,7 @@ void top_load_take(struct top_load *load, const char *text, uint64_t own)
                 return;
         /* All our own requests were subtracted, although some may have gone to another node. So the count can fall, and
          * the rate is then 0. */
-        load->requests =
-                now.requests > before.requests ? (now.requests - before.requests) / (now.uptime - before.uptime) : 0;
+        load->requests = MAX(now.requests - before.requests, 0.0) / (now.uptime - before.uptime);
         load->sync = times_between(now.sync, &before.sync);
         load->commit = times_between(now.commit, &before.commit);
 }

@@ -22,6 +22,7 @@ static void drop_hold(struct top_ranking *ranking, size_t at)
                 ranking->holds[i] = ranking->holds[i + 1];
 }
 
+/* A ranking by waiters has one row for each lock. The other ranking has one for each hold. */
 static void drop_earlier_copy(struct top_ranking *ranking, const struct dlock_row *row)
 {
         for (size_t i = ranking->count; i-- > 0;) {

@@ -11,7 +11,6 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "base/cleanup.h"
 #include "top.h"
 
 /* Switches to the alternate screen, hides the cursor, and turns line wrapping off. */
@@ -85,11 +84,10 @@ int top_screen_begin(void)
         for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
                 (void)sigaddset(&signals, numbers[i]);
         (void)sigprocmask(SIG_BLOCK, &signals, &screen.mask);
-        screen.has_keys = isatty(STDIN_FILENO) == 1;
         screen.epoll = epoll_create1(EPOLL_CLOEXEC);
         screen.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
         if (screen.epoll < 0 || screen.signals < 0 || listen_to(screen.signals) < 0 ||
-            (screen.has_keys && listen_to(STDIN_FILENO) < 0))
+            (isatty(STDIN_FILENO) && listen_to(STDIN_FILENO) < 0))
                 return -errno;
         take_terminal();
         return screen.epoll;

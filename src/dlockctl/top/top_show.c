@@ -57,6 +57,7 @@ static void print_summary(const struct top *top, int columns)
 /* One line says how many there are, and a table has the worst ones. Returns the number of lines after the first. */
 static int print_problems(const struct problems *problems, int columns, size_t rows_max)
 {
+        /* A narrow terminal leaves out the second column. */
         struct table table = { .titles = (const char *const[]){ "PROBLEM", "TRY", NULL }, .spare = { 2 } };
         size_t count = problems ? problems->count : 0, shown = MIN(count, rows_max);
 
@@ -153,24 +154,24 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t r
 void top_show(const struct top *top, int columns, int lines)
 {
         PHRASE_SCOPE;
-        size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited_rows;
-        size_t problems = lines == 0 ? SIZE_MAX : (size_t)MAX(lines - TWO_TABLES_LINES, 0) / 3;
+        const int height = lines > 0 ? lines : INT_MAX;
+        const size_t problem_rows = (size_t)MAX(height - TWO_TABLES_LINES, 0) / 3;
 
         print_summary(top, columns);
-        lines -= print_problems(*top->trouble ? NULL : top->problems, columns, problems);
-        if (lines > 0) {
-                size_t fitting = (size_t)MAX((lines - HEAD_LINES) / (FRAME_LINES + ROWS_MIN), 1);
+        const int problem_lines = print_problems(*top->trouble ? NULL : top->problems, columns, problem_rows);
+        const int free_lines = height - HEAD_LINES - problem_lines;
+        const int fitting_tables = MAX(free_lines / (FRAME_LINES + ROWS_MIN), 1);
+        const int tables = MIN(fitting_tables, TABLES);
+        const size_t all_rows = (size_t)MAX(free_lines - FRAME_LINES * tables, 1);
+        const size_t node_rows = MIN(top->node_count, tables > 1 ? all_rows / 2 : all_rows);
+        const size_t lock_rows = all_rows - node_rows;
+        const size_t waited_rows = tables < TABLES ? lock_rows : MIN(top->waited.count, lock_rows / 2);
 
-                tables = MIN(tables, fitting);
-                rows = (size_t)MAX(lines - HEAD_LINES - FRAME_LINES * (int)tables, 1);
-        }
-        nodes = MIN(top->node_count, tables > 1 ? rows / 2 : rows);
-        waited_rows = tables < TABLES ? rows - nodes : MIN(top->waited.count, (rows - nodes) / 2);
-        print_nodes(top, columns, nodes);
+        print_nodes(top, columns, node_rows);
         if (tables > 1)
                 print_holds(&top->waited, columns, waited_rows, "No client waits for a lock.");
         if (tables == TABLES)
-                print_holds(&top->oldest, columns, rows - nodes - waited_rows,
+                print_holds(&top->oldest, columns, lock_rows - waited_rows,
                             top->holds_read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
 }
 
