@@ -2,7 +2,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/text.h"
 #include "options.h"
 #include "suggest.h"
@@ -143,15 +142,14 @@ void command_check_verb(const struct tool *tool, const char *name, const struct 
 {
         for (const struct command_verb *other = tool->command->verbs; other->name; other++) {
                 const char *const *names = other->options;
-                bool is_given = false;
+                bool is_misplaced = false;
                 char *list = "";
 
-                for (size_t i = 0; other != verb && names[i]; i++) {
+                for (size_t i = 0; names[i]; i++) {
                         phrase_join(&list, names[i + 1] ? ", " : " and ", phrase("--%s", names[i]));
-                        is_given = is_given ||
-                                   (options_is_given(tool, names[i]) && !text_is_one_of(names[i], verb->options));
+                        is_misplaced |= options_is_given(tool, names[i]) && !text_is_one_of(names[i], verb->options);
                 }
-                if (is_given)
+                if (is_misplaced)
                         tool_die(EXIT_USAGE, "misplaced option: %s %s to %s %s", list, names[1] ? "belong" : "belongs",
                                  name, other->name);
         }

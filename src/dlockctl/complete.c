@@ -5,7 +5,6 @@
 #include <glob.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/text.h"
 #include "options.h"
 #include "report/jobs.h"
@@ -21,10 +20,10 @@ struct completion {
         int operands;                        /* after the command */
         bool takes_files;                    /* the verb does */
         bool only_operands;                  /* no option follows */
-        int command_at;                      /* where the command line of a run begins; 0: not yet */
+        int program_word;                    /* number of the word PROGRAM in "run NAME PROGRAM"; 0: none yet */
         int at;                              /* number of the word that is typed; dlockctl is number 0 */
-        const char *typed;
-        int prefix_size; /* of "--ttl=" before typed */
+        const char *whole_word;              /* the word that is typed, such as "--server=lo" */
+        const char *typed;                   /* the end of it that is completed, such as "lo" */
 };
 
 /* --- the words before the one that is typed --- */
@@ -34,9 +33,11 @@ static const struct command_option *find_option(const struct completion *line, c
 {
         const char *name = phrase("%.*s", (int)strcspn(word + 2, "="), word + 2);
 
-        return options_find(line->command, name, &(bool){ false });
+        return options_find(line->command, name);
 }
 
+/* Sets line->option if the next word is the value of this option. An option takes a value if it has a word for that
+ * in the help (option->word), such as TIME. */
 static void read_option(struct completion *line, const char *word)
 {
         const struct command_option *option;
@@ -50,7 +51,7 @@ static void read_option(struct completion *line, const char *word)
                 if (option && option->word && !option->may_lack_value && !strchr(word, '='))
                         line->option = option;
         } else {
-                /* Short options may share a dash, as in -qt. Find the first that takes a value (option->word). If it is
+                /* Short options may share a dash, as in -qt. Find the first that takes a value. If it is
                  * the last letter, the value is the next word. */
                 do
                         option = options_find_letter(line->command, *++word);
@@ -74,10 +75,11 @@ static void read_word(struct completion *line, const char *word, int at)
                 line->takes_files = true;
         } else {
                 line->operands++;
+                /* Options may follow the name even after "--", as in "run -- NAME --try PROGRAM". */
                 if (line->operands == line->command->name_at)
                         line->only_operands = false;
                 if (line->operands == line->command->program_at)
-                        line->command_at = at;
+                        line->program_word = at;
         }
 }
 
@@ -86,7 +88,7 @@ static void read_word(struct completion *line, const char *word, int at)
 void complete_offer(const struct completion *line, const char *word, const char *about)
 {
         if (text_after(word, line->typed))
-                (void)printf("%.*s%s\t%s\n", line->prefix_size, line->typed - line->prefix_size, word, about);
+                (void)printf("%.*s%s\t%s\n", (int)(line->typed - line->whole_word), line->whole_word, word, about);
 }
 
 void complete_locks(struct completion *line)
@@ -152,7 +154,6 @@ void complete_hosts(struct completion *line)
 
         if (!at)
                 return;
-        line->prefix_size = (int)(at + 1 - line->typed);
         line->typed = at + 1;
         complete_nodes(line);
 }
@@ -202,7 +203,7 @@ void complete_files(_unused_ struct completion *line)
 
 void complete_program(struct completion *line)
 {
-        (void)printf("\tcommand %d\n", line->command_at ? line->command_at : line->at);
+        (void)printf("\tcommand %d\n", line->program_word ? line->program_word : line->at);
 }
 
 static void offer_options(struct completion *line)
@@ -224,7 +225,7 @@ static complete_word *choose_completer(struct completion *line)
         const struct command *command = line->command;
         const char *equals = strchr(line->typed, '=');
 
-        if (line->command_at)
+        if (line->program_word)
                 return complete_program;
         if (line->option)
                 return line->option->complete;
@@ -232,7 +233,6 @@ static complete_word *choose_completer(struct completion *line)
                 if (!equals || line->typed[1] != '-')
                         return offer_options;
                 line->option = find_option(line, line->typed);
-                line->prefix_size = (int)(equals + 1 - line->typed);
                 line->typed = equals + 1;
                 return line->option ? line->option->complete : NULL;
         }
@@ -249,12 +249,12 @@ static complete_word *choose_completer(struct completion *line)
 
 void complete_line(char **words, int count)
 {
-        struct completion line = { .tool = { .timeout_ms = 1000 }, .at = count, .typed = words[count - 1] };
-        complete_word *offer;
+        struct completion line = { .tool = { .timeout_ms = 1000 }, .at = count, .whole_word = words[count - 1] };
 
+        line.typed = line.whole_word;
         for (int i = 0; i < count - 1; i++)
                 read_word(&line, words[i], i + 1);
-        offer = choose_completer(&line);
+        complete_word *offer = choose_completer(&line);
         if (offer)
                 offer(&line);
         (void)dlock_free(line.tool.dlock);

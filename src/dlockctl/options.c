@@ -1,15 +1,23 @@
-/* options.c - reads the command line word by word: options, the command and its operands.
- * A function that reads or takes a word returns OPTIONS_GO_ON, or the status with which dlockctl ends.
+/* options.c - reads the command line word by word. Begin with options_read(), at the end. A line has one of two
+ * forms:
  *
- * People often forget the name of the lock, as in "run -- sync -j". The program is then taken as the name, and its
- * options as those of dlockctl. If that seems so, read_operand sets line->program. From then on, most errors are
- * reported as a missing name. */
+ *   dlockctl [OPTIONS] [COMMAND] [OPTIONS and OPERANDS] [-- OPERANDS]
+ *   dlockctl [OPTIONS] run [OPTIONS] [--] NAME [OPTIONS] [--] PROGRAM [ARGUMENTS]
+ *
+ * The second form is that of all commands that start a program. Options may follow NAME, even if "--" stood before
+ * it. All words after PROGRAM belong to that program.
+ *
+ * A line without a command means "status". So --problems and --verbose of status (may_precede) are accepted before
+ * any command is known. They are called "early options". If a command follows after all, it must have the option
+ * too.
+ *
+ * People often forget NAME, as in "run -- sync -j". Then "sync" becomes the name, and -j an option of dlockctl. The
+ * section "a forgotten name" explains how that is reported. */
 #include "options.h"
 
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/cleanup.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "duration.h"
@@ -69,13 +77,15 @@ static const struct command_option common_options[] = {
 
 const struct command_option *options_at(const struct command *command, size_t index)
 {
+        /* index counts down with each option that is passed. A row without a name is no option: it only describes an
+         * operand in the help. */
         for (size_t i = 0; command && i < command->option_count; i++)
                 if (command->options[i].value.name && index-- == 0)
                         return &command->options[i];
         return index < ARRAY_SIZE(common_options) ? &common_options[index] : NULL;
 }
 
-/* As options_at, but some options of status may stand before the command. */
+/* As options_at, but while there is no command yet, the list begins with the early options. */
 static const struct command_option *accepted_at(const struct command *command, size_t index)
 {
         for (size_t i = 0; !command && i < status_command.option_count; i++)
@@ -85,11 +95,11 @@ static const struct command_option *accepted_at(const struct command *command, s
 }
 
 /* If an abbreviation fits several options, the one from the oldest version wins. So a new option breaks no script. */
-const struct command_option *options_find(const struct command *command, const char *name, bool *ret_ambiguous)
+const struct command_option *options_find(const struct command *command, const char *name)
 {
         const struct command_option *option, *oldest = NULL;
+        bool is_ambiguous = false;
 
-        *ret_ambiguous = false;
         for (size_t i = 0; (option = accepted_at(command, i)); i++) {
                 if (strcmp(option->value.name, name) == 0)
                         return option;
@@ -97,22 +107,24 @@ const struct command_option *options_find(const struct command *command, const c
                         continue;
                 if (!oldest || option->since < oldest->since) {
                         oldest = option;
-                        *ret_ambiguous = false;
+                        is_ambiguous = false;
                 } else if (option->since == oldest->since && strcmp(option->value.name, oldest->value.name) != 0) {
-                        *ret_ambiguous = true;
+                        is_ambiguous = true;
                 }
         }
-        return *ret_ambiguous ? NULL : oldest;
+        return is_ambiguous ? NULL : oldest;
 }
 
 /* As options_find, but takes no abbreviation. */
 static const struct command_option *find_exact(const struct command *command, const char *name)
 {
-        const struct command_option *option = options_find(command, name, &(bool){ false });
+        const struct command_option *option = options_find(command, name);
 
         return option && strcmp(option->value.name, name) == 0 ? option : NULL;
 }
 
+/* Many options are also good names for a lock, such as "shared" or "server=web1". So a word counts only if its
+ * option takes a duration, or if it has a value and its option is specific to the command (not is_in_tool). */
 bool options_lacks_dashes(const struct command *command, const char *word)
 {
         const struct command_option *option = find_exact(command, phrase("%.*s", (int)strcspn(word, "="), word));
@@ -130,7 +142,7 @@ const struct command_option *options_find_letter(const struct command *command, 
         return option;
 }
 
-/* 0: the row is not in the table of this command. */
+/* Returns the bit of tool->given that stands for this option, or 0 if the option is not in the command's own table. */
 static uint64_t given_bit_of(const struct command *command, const struct command_option *option)
 {
         for (size_t i = 0; command && i < command->option_count; i++)
@@ -141,7 +153,7 @@ static uint64_t given_bit_of(const struct command *command, const struct command
 
 bool options_is_given(const struct tool *tool, const char *name)
 {
-        return tool->given & given_bit_of(tool->command, options_find(tool->command, name, &(bool){ false }));
+        return tool->given & given_bit_of(tool->command, options_find(tool->command, name));
 }
 
 /* typed: "-q" or "--quiet". */
@@ -150,8 +162,15 @@ static bool has_option(const struct command *command, const char *typed)
         return typed[1] == '-' ? find_exact(command, typed + 2) : options_find_letter(command, typed[1]);
 }
 
-/* --- a forgotten name: in "run -- sync -j", the program would become the name of the lock --- */
+/* --- a forgotten name --- */
 
+/* If the name stands after "--" and looks like a program, it is also stored in line->program. That is only a
+ * suspicion, and the rest of the line decides:
+ * - An unknown or incomplete option, or a wrong number of operands, is reported as a missing name (REFUSE).
+ * - So is a wrong value, or a letter such as -c, unless a second "--" shows that it was meant for dlockctl.
+ * - A line without an error is accepted. Its command can ask for the suspicion with options_doubt_name(). */
+
+/* Returns "dlockctl run NAME -- sync -j" for the line "run -- sync -j". */
 static const char *format_line_with_name(const struct command_line *line)
 {
         const char *synopsis = line->tool.command->operands; /* its first word goes before the first "--" */
@@ -218,27 +237,40 @@ static int refuse_option(const struct command_line *line, const char *typed)
         return REFUSE(line, "misplaced option %s: expected after %s%s%s", typed, others, *others ? " or " : "", last);
 }
 
-static int refuse_long_option(const struct command_line *line, const char *name)
+/* Returns the full name of an option of any command that begins with this name, or NULL. An exact match wins. */
+static const char *find_in_any_command(const char *name)
 {
-        const struct command *command = line->tool.command;
         const struct command_option *option;
-        struct suggest_guess guess = { .typed = name };
-        const char *misplaced = NULL;
+        const char *found = NULL;
 
         for (size_t at = 0; commands[at]; at++)
                 for (size_t i = 0; (option = options_at(commands[at], i)); i++)
-                        if (text_after(option->value.name, name) &&
-                            (!misplaced || strcmp(option->value.name, name) == 0))
-                                misplaced = option->value.name;
+                        if (text_after(option->value.name, name) && (!found || strcmp(option->value.name, name) == 0))
+                                found = option->value.name;
+        return found;
+}
+
+/* Explains why options_find() has failed: the name is ambiguous, mistyped, or belongs to another command. */
+static int refuse_long_option(const struct command_line *line, const char *name)
+{
+        const struct command *command = line->tool.command;
+        const char *misplaced = find_in_any_command(name);
+        const struct command_option *option;
+        struct suggest_guess guess = { .typed = name };
+
+        for (size_t i = 0; (option = accepted_at(command, i)); i++) {
+                if (text_after(option->value.name, name))
+                        return REFUSE(line, "ambiguous option --%s: dlockctl %s lists the options", name,
+                                      help_words(line));
+                suggest_compare(&guess, option->value.name);
+        }
+        /* flock(1) has these names for --try. */
+        if (TEXT_IS_ONE_OF(name, "nb", "nonblock", "nonblocking") && has_option(command, "--try"))
+                return REFUSE(line, "unknown option --%s: did you mean --try?", name);
+        if (!misplaced && guess.word)
+                return REFUSE(line, "unknown option --%s: did you mean --%s?", name, guess.word);
         if (misplaced && strcmp(misplaced, "force") == 0 && command && command->force_refusal)
                 return REFUSE(line, "%s", command->force_refusal);
-        for (size_t i = 0; !misplaced && (option = accepted_at(command, i)); i++)
-                suggest_compare(&guess, option->value.name);
-        /* The words of flock(1). */
-        if (TEXT_IS_ONE_OF(name, "nb", "nonblock", "nonblocking") && has_option(command, "--try"))
-                guess.word = "try";
-        if (guess.word)
-                return REFUSE(line, "unknown option --%s: did you mean --%s?", name, guess.word);
         return refuse_option(line, phrase("--%s", misplaced ?: name));
 }
 
@@ -299,17 +331,15 @@ static int take_next_word(struct command_line *line, const struct command_option
 static int read_long_option(struct command_line *line, const char *word)
 {
         const char *equals = strchr(word, '='), *name = phrase("%.*s", (int)strcspn(word, "="), word);
-        bool is_ambiguous;
-        const struct command_option *option = options_find(line->tool.command, name, &is_ambiguous);
+        const struct command_option *option = options_find(line->tool.command, name);
 
-        if (!option && is_ambiguous)
-                return REFUSE(line, "ambiguous option --%s: dlockctl %s lists the options", name, help_words(line));
         if (!option)
                 return refuse_long_option(line, name);
         if (equals && !option->word)
                 return REFUSE(line, "option --%s takes no value", option->value.name);
-        /* read_command() will check that the command has this option too. */
-        if (option->may_precede && (!line->early_option || !option->is_in_tool))
+        /* read_command() checks only one early option. If both are given, it checks --problems, because several
+         * commands have --verbose. */
+        if (option->may_precede && (!line->early_option || strcmp(option->value.name, "problems") == 0))
                 line->early_option = phrase("--%s", option->value.name);
         /* An option takes a value if it has a word for it in the help, such as TIME. */
         if (!equals && option->word && !option->may_lack_value)
@@ -364,21 +394,42 @@ static int read_command(struct command_line *line, const char *name)
         line->only_operands = false;
         line->tool.command = command_find(name);
         if (!line->tool.command) {
+                /* Without a command, guess_command() would take a later word for it, and that could change the exit
+                 * status. */
                 line->tool.command = &help_command;
                 return command_refuse_unknown(name);
         }
         if (line->early_option && !has_option(line->tool.command, line->early_option))
                 return refuse_option(line, line->early_option);
+        /* The defaults of status are set already, and an early option may have changed them. */
         if (line->tool.command != &status_command)
                 set_defaults(line, line->tool.command);
         return OPTIONS_GO_ON;
 }
 
-static int read_operand(struct command_line *line, char *word)
+/* For the second form of a line, name_at and program_at say which operands are NAME and PROGRAM. They count from 1,
+ * and are 0 for other commands. */
+static void note_name_or_program(struct command_line *line, char *word)
 {
         const struct command *command = line->tool.command;
-        bool is_file = command_takes_files(command, *line->operands);
-        bool may_have_dash = (command && command->takes_dash) || (is_file && strcmp(word, "-") == 0);
+        const bool follows_dashes = line->only_operands;
+
+        if (line->count == command->name_at) {
+                if (follows_dashes && command->is_misplaced_program && command->is_misplaced_program(&line->tool, word))
+                        line->program = word;
+                line->only_operands = false; /* options may follow NAME */
+        }
+        if (line->count == command->program_at)
+                line->only_operands = true; /* the rest belongs to PROGRAM */
+}
+
+/* The first word that is no option is the command. The others are its operands. */
+static int read_command_or_operand(struct command_line *line, char *word)
+{
+        const struct command *command = line->tool.command;
+        /* The first operand may be a verb. In "job apply FILE...", files follow it instead of NAME and PROGRAM. */
+        const bool is_file = command_takes_files(command, line->operands[0]);
+        const bool may_have_dash = (command && command->takes_dash) || (is_file && strcmp(word, "-") == 0);
 
         if (!line->only_operands && !may_have_dash && begins_with_dash(word))
                 return tool_fail(EXIT_USAGE,
@@ -388,18 +439,8 @@ static int read_operand(struct command_line *line, char *word)
         if (!command)
                 return read_command(line, word);
         line->operands[line->count++] = word;
-        if (is_file)
-                return OPTIONS_GO_ON;
-        /* In "run NAME PROGRAM ARGUMENT...", name_at is 1 and program_at is 2. Options may follow the name, even if it
-         * stood after "--". All words after the program belong to that program. */
-        if (line->count == command->name_at) {
-                if (line->only_operands && command->is_misplaced_program &&
-                    command->is_misplaced_program(&line->tool, word))
-                        line->program = word;
-                line->only_operands = false;
-        }
-        if (line->count == command->program_at)
-                line->only_operands = true;
+        if (!is_file)
+                note_name_or_program(line, word);
         return OPTIONS_GO_ON;
 }
 
@@ -408,12 +449,12 @@ static int read_word(struct command_line *line)
         char *word = *line->next++;
 
         if (line->only_operands || word[0] != '-' || !word[1])
-                return read_operand(line, word);
+                return read_command_or_operand(line, word);
         if (word[1] != '-')
                 return read_short_options(line, word + 1);
         if (word[2])
                 return read_long_option(line, word + 2);
-        line->only_operands = true;
+        line->only_operands = true; /* the word is "--" */
         return OPTIONS_GO_ON;
 }
 
@@ -431,7 +472,6 @@ static int check_line(struct command_line *line)
 
 int options_read(struct command_line *line, int argc, char **argv)
 {
-        const struct command *command;
         int code = OPTIONS_GO_ON;
 
         *line = (struct command_line){ .operands = alloc_zeroed((size_t)argc + 1, sizeof(*argv)) };
@@ -446,7 +486,8 @@ int options_read(struct command_line *line, int argc, char **argv)
         }
         if (code == OPTIONS_GO_ON && line->warning)
                 tool_warn("%s", line->warning);
-        command = guess_command(line);
+        /* Some commands have their own exit status for a usage error. */
+        const struct command *command = guess_command(line);
         return code == EXIT_USAGE && command && command->usage_status ? command->usage_status : code;
 }
 

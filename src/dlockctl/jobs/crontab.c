@@ -153,7 +153,7 @@ const char *crontab_read_options(const char **text, char *take_word(const char *
         while (text_after(*text, "--")) {
                 char *value = take_word(text) + strlen("--");
                 const char *name = strsep(&value, "=");
-                const struct command_option *option = options_find(&job_command, name, &(bool){ false });
+                const struct command_option *option = options_find(&job_command, name);
 
                 if (!*name && !value)
                         break; /* "--" ends the options */

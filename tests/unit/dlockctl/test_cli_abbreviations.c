@@ -16,7 +16,7 @@ TEST(each_released_abbreviation_still_means_its_option)
                         const struct command_option *option;
 
                         (void)snprintf(typed, sizeof(typed), "%.*s", (int)size, name);
-                        option = options_find(command_find(command), typed, &(bool){ false });
+                        option = options_find(command_find(command), typed);
                         if (!option || strcmp(option->value.name, name) != 0)
                                 faults += fprintf(stderr, "%s --%s no longer means --%s\n", command, typed, name) > 0;
                 }
