@@ -1,10 +1,11 @@
+/* duration.c - guesses what a person meant by a duration. A bare number counts as seconds, so "--every 24" is valid
+ * but suspect, and "--every daily" is refused. A guess is shown only if the option would accept it. */
 #include "duration.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/parse.h"
 #include "format/calendar.h"
 
@@ -61,16 +62,18 @@ static struct guess guess_duration(const struct value *value, const char *text)
         /* "hourly" has no number, and means one hour. */
         unsigned long count = digits == 0 ? 1 : strtoul(text, NULL, 10);
         char *plain = phrase("%s", text);
-        const struct span *span;
 
+        /* A bare number that was refused as seconds is probably too large, because it was meant as milliseconds. */
         if (!text[digits])
                 return (struct guess){ .duration = phrase("%sms", text) };
         for (char *letter = plain; *letter; letter++)
                 *letter = (char)(*letter == ',' ? '.' : tolower((unsigned char)*letter));
+        /* A huge count could overflow below. It becomes 0, which no option with a minimum accepts. */
         if (digits > COUNT_DIGITS_MAX)
                 count = 0;
         /* For systemd, "M" is a month. */
-        span = find_span(strcmp(text + digits, "M") == 0 && value->max >= WEEK_MS ? "month" : plain + digits);
+        const struct span *span =
+                find_span(strcmp(text + digits, "M") == 0 && value->max >= WEEK_MS ? "month" : plain + digits);
         if (!span)
                 return (struct guess){ .duration = plain };
         return (struct guess){ phrase("%lu%s", count * span->count, span->unit), count == 1 ? span->schedule : NULL };
@@ -94,19 +97,23 @@ const char *duration_hint(const struct command_option *option, const char *text)
 const char *duration_doubt(const struct value *value, const char *text, const char *next)
 {
         const char *meant = "";
+        /* An option that accepts 0 is a wait or a delay, for which seconds are usual. */
+        const bool takes_long_times = value->min > 0 && value->max >= WEEK_MS;
+        const bool has_unit = text[strspn(text, DIGITS ". ")] != 0;
         uint64_t ms;
 
-        if (value->min == 0 || value->max < WEEK_MS || text[strspn(text, DIGITS ". ")] || !parse_duration_ms(text, &ms))
+        if (!takes_long_times || has_unit || !parse_duration_ms(text, &ms))
                 return NULL;
         /* The unit may have been typed as the next word. In "--every 1 month backup", it would become the lock's
          * name. */
         if (ms < MINUTE_MS && next && isalpha((unsigned char)*next))
                 meant = guess_duration(value, phrase("%s%s", text, next)).duration;
+        const double typed_number = (double)ms / 1000;
         if (!is_in_range(value, meant))
-                meant = phrase("%s%s", text, ms <= HOURS_MAX * 1000 ? "h" : "min");
+                meant = phrase("%s%s", text, typed_number <= HOURS_MAX ? "h" : "min");
+        /* A number from 3600 on was probably computed as seconds. */
+        const bool has_guess = is_in_range(value, meant) && typed_number < 3600;
         return phrase("warning: --%s %s means %s second%s; write --%s %ss for that%s", value->name, text, text,
                       ms == 1000 ? "" : "s", value->name, text,
-                      is_in_range(value, meant) && ms < 60 * MINUTE_MS
-                              ? phrase(". Did you mean --%s %s?", value->name, meant)
-                              : "");
+                      has_guess ? phrase(". Did you mean --%s %s?", value->name, meant) : "");
 }

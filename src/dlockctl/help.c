@@ -95,11 +95,9 @@ static void print_all_commands(void)
                 "Distributed locks for commands, services and scripts on several hosts.\n"
                 "Without a command, dlockctl shows the status.\n");
         for (size_t at = 0; commands[at]; at++) {
-                int width;
-
                 if (commands[at]->title)
                         (void)printf("\n%s:\n", commands[at]->title);
-                width = printf("  %s", commands[at]->name);
+                int width = printf("  %s", commands[at]->name);
                 if (commands[at]->other_name)
                         width += printf(", %s", commands[at]->other_name);
                 pad_to(SUMMARY_COLUMN, width + printf(" %s", commands[at]->operands));

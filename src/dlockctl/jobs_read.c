@@ -4,11 +4,10 @@ int jobs_read(const struct tool *tool, const char *name, bool consistent,
               void (*each)(const struct job *job, void *data), void *data)
 {
         struct dlock_answer answer;
-        int code;
 
         if (jobs_ask(tool->dlock, name, consistent, each, data, &answer) < 0)
                 return tool_call_failed(tool);
-        code = tool_outcome(&answer);
+        const int code = tool_outcome(&answer);
         return code == EXIT_NO ? EXIT_YES : code;
 }
 

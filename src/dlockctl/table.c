@@ -22,11 +22,9 @@
 /* No column becomes narrower. */
 #define NARROWEST 8
 /* A note is cut to this width before a column is left out. */
-#define NARROWEST_PROSE 12
+#define NARROWEST_NOTE 12
 #define TEXT_COLUMNS 80
 #define ELLIPSIS "..."
-/* Wider than any text. */
-#define ANY_WIDTH (1 << 20)
 
 int table_terminal_columns(void)
 {
@@ -69,7 +67,7 @@ static int width_of(const char *text)
 {
         int columns;
 
-        (void)fit_text(text, ANY_WIDTH, &columns);
+        (void)fit_text(text, INT_MAX, &columns);
         return columns;
 }
 
@@ -94,12 +92,9 @@ static int print_cell(const struct table_cell *cell, int width)
         PHRASE_SCOPE;
         const char *text = cell->text;
         int columns;
-        size_t bytes = fit_text(text, width, &columns);
 
-        if (text[bytes]) {
-                bytes = fit_text(text, width - (int)strlen(ELLIPSIS), &columns);
-                text = phrase("%.*s%s", (int)bytes, text, ELLIPSIS);
-        }
+        if (width_of(text) > width)
+                text = phrase("%.*s" ELLIPSIS, (int)fit_text(text, width - (int)strlen(ELLIPSIS), &columns), text);
         if (cell->is_bad)
                 color_print_bad(text);
         else
@@ -194,19 +189,19 @@ static void cut_columns(const struct table *table, struct layout *layout)
         }
 }
 
-/* If the table has no column of notes, "prose" points to a dummy width of 0. */
+/* If the table has no column of notes, note_width points to a dummy width of 0. */
 static void narrow_columns(const struct table *table, struct layout *layout)
 {
-        int *prose = table->prose > 0 ? &layout->widths[table->prose - 1] : &(int){ 0 }, wanted = *prose;
+        int *note_width = table->prose > 0 ? &layout->widths[table->prose - 1] : &(int){ 0 }, wanted = *note_width;
 
-        *prose = MIN(wanted, NARROWEST_PROSE);
+        *note_width = MIN(wanted, NARROWEST_NOTE);
         leave_out_columns(table, layout);
         /* A vital note must not be cut. If it does not fit, give up the least important column for it. */
-        if (table->vital_width > *prose && table->vital_width - *prose > free_width(layout))
+        if (table->vital_width > *note_width && table->vital_width - *note_width > free_width(layout))
                 layout->widths[table->spare[0] - 1] = 0;
         cut_columns(table, layout);
-        while (*prose > 0 && *prose < wanted && free_width(layout) > 0)
-                (*prose)++;
+        while (*note_width > 0 && *note_width < wanted && free_width(layout) > 0)
+                (*note_width)++;
 }
 
 /* Spaces are printed only before a text, so that no line ends with them. */
@@ -214,7 +209,7 @@ static void print_row(const struct table_cell cells[], const struct layout *layo
 {
         const int *widths = layout->widths;
         const char *note_below = NULL;
-        int owed_spaces = 0;
+        int cell_start = 0, cursor = 0; /* positions in the line */
 
         for (size_t i = 0; i < layout->count; i++) {
                 if (cells[i].is_vital && width_of(cells[i].text) > widths[i])
@@ -222,10 +217,10 @@ static void print_row(const struct table_cell cells[], const struct layout *layo
                 if (widths[i] == 0 || note_below == cells[i].text)
                         continue;
                 if (*cells[i].text) {
-                        (void)printf("%*s", owed_spaces, "");
-                        owed_spaces = -print_cell(&cells[i], widths[i]);
+                        (void)printf("%*s", cell_start - cursor, "");
+                        cursor = cell_start + print_cell(&cells[i], widths[i]);
                 }
-                owed_spaces += widths[i] + layout->gap;
+                cell_start += widths[i] + layout->gap;
         }
         (void)printf("\n");
         if (note_below)

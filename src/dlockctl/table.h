@@ -12,7 +12,8 @@ struct table_cell {
         bool is_bad, is_vital;
 };
 
-/* Columns are numbered from 1, and 0 is none. */
+/* whole, state, prose and spare are numbers of columns, and say what happens to them on a narrow terminal. Columns
+ * are numbered from 1, so that 0 means none. */
 struct table {
         const char *const *titles;  /* the last one is NULL */
         struct table_cell *cells;   /* row by row */
@@ -36,7 +37,7 @@ void table_add(struct table *table, const char *const texts[]);
 /* Shows this column of the last row in the colour of bad states. */
 void table_mark_bad(struct table *table, int column);
 /* The note of the last row is never cut or left out. If it does not fit, the first spare column gives way.
- * If that is not enough, the note follows below its row. */
+ * If that is not enough, the note follows below its row. The table must have a prose and a spare column. */
 void table_mark_vital(struct table *table);
 /* Prints all rows and frees them. A line must fit into that many columns; 0: it may have any width. */
 void table_print(struct table *table, int columns);
