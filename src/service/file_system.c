@@ -1,5 +1,16 @@
-/* file_system.c - searches /proc for the processes that use a file system. For each process, it checks the links to its
- * directories, program and open files, and its mapped files. See file_system.h. */
+/* file_system.c - searches /proc for the processes that use a file system. file_system.h says which files count.
+ *
+ * file_system_find first learns how to recognize such a file: by a device number, by the ids of mounts, or by the inode
+ * of a socket. file_system_is_used_by then compares the files of one process with these. The first two come from
+ * /proc/PID/mountinfo, which has one line for each mount that the process sees:
+ *
+ *   id  parent  number  root  path       options    type  source
+ *   58  31      0:45    /     /srv/data  rw       - btrfs /dev/sdb rw
+ *
+ * A process in a sandbox sees copies of the host's mounts. A copy has the same device number, but another id.
+ *
+ * The lists in this file are texts in which each item has a space on both sides, as in " 31  58 ". So "" is the empty
+ * list, and two lists are joined by writing one after the other. */
 #include "file_system.h"
 
 #include <dirent.h>
@@ -17,6 +28,8 @@
 #include "base/phrase.h"
 #include "disk.h"
 
+/* --- mounts --- */
+
 /* Returns the field of mountinfo that begins at "text". The kernel writes a space, a backslash and some other bytes as
  * three octal digits, such as "\040". */
 static const char *decode_field(const char *text)
@@ -30,7 +43,6 @@ static const char *decode_field(const char *text)
         return field;
 }
 
-/* In the lists of this file, each item has a space on both sides, as in " 31  58 ". */
 static bool list_has(const char *list, const char *item)
 {
         return strstr(list, phrase(" %s ", item));
@@ -51,8 +63,8 @@ static char *list_mounts(pid_t pid, dev_t wanted)
 /* Sets system->number and system->mounts from the mounts that this process sees.
  *
  * Most file systems have the device number of their disk. But the kernel gives a btrfs a number of the form 0:N, which
- * only its mounts show. The list *examined has the number of each btrfs that was compared with the disk already. */
-static void learn_mounts(struct file_system *system, pid_t pid, char **examined)
+ * only its mounts show. The list *seen_btrfs has the number of each btrfs that was compared with the disk already. */
+static void learn_number_and_mounts(struct file_system *system, pid_t pid, char **seen_btrfs)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
         _cleanup_free_ char *line = NULL;
@@ -63,10 +75,10 @@ static void learn_mounts(struct file_system *system, pid_t pid, char **examined)
 
                 if (sscanf(line, "%15s %*s %31s", id, number) != 2)
                         continue;
-                if (btrfs && !list_has(*examined, number)) {
+                if (btrfs && !list_has(*seen_btrfs, number)) {
                         if (disk_is_same(system->device, decode_field(btrfs + strlen(" - btrfs "))))
                                 system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
-                        phrase_add(examined, " %s ", number);
+                        phrase_add(seen_btrfs, " %s ", number);
                 }
                 if (strcmp(number, phrase("%u:%u", major(system->number), minor(system->number))) == 0)
                         phrase_add(&ids, " %s ", id);
@@ -88,8 +100,11 @@ static char *list_mounts_below(pid_t pid, const char *ids)
                         if (list_has(all, parent) && !list_has(all, id))
                                 phrase_add(&all, " %s ", id);
         }
+        /* The list began as a copy of "ids". Return only the part that was added. */
         return all + strlen(ids);
 }
+
+/* --- sockets --- */
 
 /* Lists the Unix sockets that are bound to a path on the file system with this device number. Such a socket keeps the
  * file system busy, but its descriptor does not show the path. So this function asks sock_diag(7), which covers only
@@ -140,6 +155,8 @@ static bool is_listed_socket(const struct file_system *system, const struct stat
                list_has(system->sockets, phrase("%u:%u", status->stx_dev_minor, (unsigned)status->stx_ino));
 }
 
+/* --- the files of one process --- */
+
 /* Returns true if one of the links in /proc that match the pattern leads to a file on the file system, or to a socket
  * that is bound there. A file in one of the mounts whose ids are in "mounts" counts too.
  *
@@ -174,6 +191,22 @@ static bool has_mapping(const struct file_system *system, const char *thread)
         return false;
 }
 
+/* Returns the ids of the mounts in which any file of this process keeps the disk busy, whatever its device number. That
+ * is needed for the subvolumes of a btrfs, and for mounts below the disk. Otherwise the list is empty. */
+static const char *list_mounts_that_count(const struct file_system *system, pid_t pid)
+{
+        const bool is_btrfs = major(system->number) == 0;
+
+        if (!is_btrfs && !system->below)
+                return "";
+
+        /* The process may have its own copies of the mounts, in a sandbox. But the known ids are needed too: after
+         * chroot(2), a process does not see the mount of its root. */
+        const char *of_disk = phrase("%s%s", system->mounts, list_mounts(pid, system->number));
+
+        return system->below ? phrase("%s%s%s", of_disk, system->below, list_mounts_below(pid, of_disk)) : of_disk;
+}
+
 /* Each thread can have its own working directory and root, so these are checked for all threads. Open and mapped files
  * are shared, so one thread is enough for them. That thread must be alive, because a thread that has ended shows no
  * files. A thread is alive if its link "exe" can be read. */
@@ -181,18 +214,9 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
 {
         PHRASE_SCOPE;
         _cleanup_(globfree) glob_t threads = { 0 };
-        bool is_btrfs = major(system->number) == 0;
-        const char *mounts = "";
+        const char *mounts = list_mounts_that_count(system, pid);
         char unused_target;
 
-        /* The subvolumes of a btrfs have other device numbers, so their files are recognized by the ids of the mounts.
-         * Take the ids from both system->mounter and pid: after chroot(2), a process does not see the mount of its
-         * root. */
-        if (is_btrfs || system->below)
-                mounts = phrase("%s%s", system->mounts, list_mounts(pid, system->number));
-        /* A sandbox has copies of the mounts below, with other ids. */
-        if (system->below)
-                mounts = phrase("%s%s%s", mounts, system->below, list_mounts_below(pid, mounts));
         if (has_link_into(system, mounts, phrase("/proc/%d/task/*/{cwd,root}", pid)))
                 return true;
         (void)glob(phrase("/proc/%d/task/*", pid), GLOB_NOSORT, NULL, &threads);
@@ -202,6 +226,8 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
                                has_mapping(system, threads.gl_pathv[i]);
         return false;
 }
+
+/* --- the search --- */
 
 /* Returns the next pid from an open /proc, which lists them in ascending order. Returns 0 at the end. It also returns 0
  * as soon as the disk is free, because the rest of the search would only delay the move of the service. */
@@ -233,16 +259,14 @@ bool file_system_find(const char *device, struct file_system *ret_system)
 {
         _cleanup_(close_directory) DIR *processes = opendir("/proc");
         struct stat status;
-        char *examined = "";
+        char *seen_btrfs = "";
 
         if (stat(device, &status) < 0)
                 return false;
-        *ret_system = (struct file_system){ .device = device, .number = status.st_rdev };
+        *ret_system = (struct file_system){ .device = device, .number = status.st_rdev, .mounts = "" };
         /* Find the first process that sees a mount of the file system. */
-        do {
-                ret_system->mounter = next_pid_while_busy(processes, device);
-                learn_mounts(ret_system, ret_system->mounter, &examined);
-        } while (ret_system->mounter != 0 && !*ret_system->mounts);
+        while (!*ret_system->mounts && (ret_system->mounter = next_pid_while_busy(processes, device)) != 0)
+                learn_number_and_mounts(ret_system, ret_system->mounter, &seen_btrfs);
         learn_submounts_and_sockets(ret_system);
         /* Return false if process 1 runs from this file system, because the caller would then end the processes of the
          * whole host. Normally the root disk never gets here, because disk_of_mount excludes it. But disk_of_mount does
@@ -250,22 +274,25 @@ bool file_system_find(const char *device, struct file_system *ret_system)
         return !has_link_into(ret_system, ret_system->mounts, "/proc/1/{root,exe}");
 }
 
+/* "fresh" describes the same file system as "system", with numbers that are read now. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid)
 {
         bool is_btrfs = major(system->number) == 0;
         struct file_system fresh = { .device = system->device, .number = is_btrfs ? 0 : system->number };
-        char *examined = "";
+        char *seen_btrfs = "";
 
         /* The number of a block device stays valid. */
         if (!is_btrfs && !system->below)
                 return file_system_is_used_by(system, pid);
-        learn_mounts(&fresh, system->mounter, &examined);
+        learn_number_and_mounts(&fresh, system->mounter, &seen_btrfs);
         /* The mounter may have ended. If pid does not see the file system either, nothing confirms that it uses it. */
         if (!*fresh.mounts) {
-                learn_mounts(&fresh, pid, &examined);
+                learn_number_and_mounts(&fresh, pid, &seen_btrfs);
                 if (!*fresh.mounts)
                         return false;
-                fresh.mounts = ""; /* this field is for the mounts of the mounter */
+                /* Keep only the device number. file_system_is_used_by reads the mounts of pid itself. Mounts below the
+                 * disk are derived only from those of the mounter, so none counts in this case. */
+                fresh.mounts = "";
         }
         learn_submounts_and_sockets(&fresh);
         return file_system_is_used_by(&fresh, pid);

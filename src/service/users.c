@@ -59,8 +59,9 @@ static struct user *find_or_add_user(struct users *users, pid_t pid)
         return &users->all[users->count++];
 }
 
-/* Each process gets SIGTERM at most once, but SIGKILL at each call. Only the first signal of each kind is logged. */
-static void send_signal(struct users *users, pid_t pid, int pidfd, const char *relation)
+/* Each process gets SIGTERM at most once, but SIGKILL at each call. Only the first signal of each kind is logged.
+ * "cause" is only for that message, and says what the process did. */
+static void send_signal(struct users *users, pid_t pid, int pidfd, const char *cause)
 {
         struct user *user = find_or_add_user(users, pid);
         const char *who = user_describe(pid);
@@ -70,15 +71,16 @@ static void send_signal(struct users *users, pid_t pid, int pidfd, const char *r
                 return;
         user->last_signal = users->signal;
         if (pidfd_send_signal(pidfd, users->signal, NULL, 0) == 0 && !is_repeated)
-                diag_warning("sent SIG%s to %s, %s kept the disk %s of the service %s busy",
-                             sigabbrev_np(users->signal), who, relation, users->system->device, users->service);
+                diag_warning("sent SIG%s to %s, which %s %s of the service %s busy", sigabbrev_np(users->signal), who,
+                             cause, users->system->device, users->service);
 }
 
 static void signal_descendant(pid_t pid, int pidfd, void *users)
 {
-        send_signal(users, pid, pidfd, "which ran under a dlockctl that");
+        send_signal(users, pid, pidfd, "ran under a dlockctl that kept the disk");
 }
 
+/* What one pass over the processes of a command has found. */
 struct kill_attempt {
         struct users *users;
         bool has_found_process;
@@ -108,12 +110,13 @@ static uint64_t kill_command(struct users *users, pid_t dlockctl)
 
         /* A process that has survived SIGKILL is waited for without a limit. New processes, or a failed search, count
          * against ATTEMPTS_MAX. */
-        if (attempt.has_survivor || user->command_seen_ms == 0)
-                user->command_seen_ms = now_ms;
-        if (!attempt.has_survivor && (attempt.has_found_process || !is_complete) && user->attempts < ATTEMPTS_MAX) {
+        const bool uses_attempt =
+                !attempt.has_survivor && (attempt.has_found_process || !is_complete) && user->attempts < ATTEMPTS_MAX;
+
+        if (uses_attempt)
                 user->attempts++;
+        if (uses_attempt || attempt.has_survivor || user->command_seen_ms == 0)
                 user->command_seen_ms = now_ms;
-        }
         return now_ms - user->command_seen_ms;
 }
 
@@ -125,20 +128,24 @@ void users_signal_one(pid_t pid, void *data)
         PHRASE_SCOPE;
         _cleanup_close_ int pidfd = pidfd_open(pid, 0);
         struct users *users = data;
-        bool command_goes_first;
 
         if (pid == 1 || !file_system_confirm_user(users->system, pid) || group_has(users->group, user_find_unit(pid)))
                 return;
-        command_goes_first = process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal;
+
+        const bool command_goes_first =
+                process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal;
+
         if (command_goes_first && users->signal == SIGKILL) {
                 uint64_t gone_for_ms = kill_command(users, pid);
 
                 if (gone_for_ms < (users->must_hurry ? CONFIRM_MS : RELEASE_MS))
                         return;
         }
+        /* With SIGTERM, this signals the command. With SIGKILL, it reaches the processes that kill_command spares:
+         * those of dlockctl itself, such as the guardian. */
         if (command_goes_first)
                 (void)tree_visit_below(pid, signal_descendant, users);
-        send_signal(users, pid, pidfd, "which");
+        send_signal(users, pid, pidfd, "kept the disk");
 }
 
 bool users_signal_known(struct users *users)
