@@ -88,7 +88,6 @@ static int keep_reply(sd_bus_message *reply, void *data, _unused_ sd_bus_error *
 static int work_or_wait(struct systemd *systemd)
 {
         uint64_t now_us = bus_now_us();
-        int r;
 
         if (now_us >= systemd->meanwhile_us) {
                 if (systemd->meanwhile_us != 0 && !systemd->meanwhile(systemd->data))
@@ -96,7 +95,9 @@ static int work_or_wait(struct systemd *systemd)
                 now_us = bus_now_us();
                 systemd->meanwhile_us = now_us + MEANWHILE_US;
         }
-        r = libsystemd.sd_bus_process(systemd->bus, NULL);
+
+        const int r = libsystemd.sd_bus_process(systemd->bus, NULL);
+
         return r == 0 ? libsystemd.sd_bus_wait(systemd->bus, systemd->meanwhile_us - now_us) : r;
 }
 
@@ -202,14 +203,15 @@ static int subscribe(struct systemd *systemd, const char *name)
 {
         _cleanup_message_ sd_bus_message *call = NULL;
         _cleanup_free_ char *path = NULL;
-        struct followed_unit *unit;
         int r = new_call(systemd, NULL, "Subscribe", &call);
 
         if (r >= 0)
                 r = libsystemd.sd_bus_path_encode(ROOT "/unit", name, &path);
         if (r < 0)
                 return r;
-        unit = alloc_zeroed(1, sizeof(*unit));
+
+        struct followed_unit *unit = alloc_zeroed(1, sizeof(*unit));
+
         (void)snprintf(unit->name, sizeof(unit->name), "%s", name);
         /* If the unit runs already, its first signal is that of its end. */
         unit->signals.phase = UNIT_ACTIVE;
@@ -222,13 +224,13 @@ static int subscribe(struct systemd *systemd, const char *name)
 
 struct unit_end systemd_follow(struct systemd *systemd, const char *unit)
 {
-        int r;
-
         (void)systemd_take_signals(systemd);
         for (const struct followed_unit *followed = systemd->followed; followed; followed = followed->next)
                 if (strcmp(followed->name, unit) == 0)
                         return followed->signals.last;
-        r = subscribe(systemd, unit);
+
+        const int r = subscribe(systemd, unit);
+
         if (r < 0)
                 systemd->error = r;
         return (struct unit_end){ 0 };

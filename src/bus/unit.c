@@ -1,4 +1,5 @@
-/* unit.c - common questions about one unit, built on systemd_get. systemd.h declares them. */
+/* unit.c - common questions about one unit, built on systemd_get, and the record of how its runs end. systemd.h
+ * declares them. */
 #include <signal.h>
 #include <string.h>
 
@@ -58,6 +59,7 @@ bool unit_stops_by_command(struct systemd *systemd, const char *unit)
                (is_set(systemd, unit, "Service.ExecStop") || is_set(systemd, unit, "Service.ExecStopPost"));
 }
 
+/* For a list of commands such as Service.ExecStop, systemd_get returns the status with which each has ended. */
 static bool has_failed_command(struct systemd *systemd, const char *unit, const char *property)
 {
         _cleanup_free_ char *statuses = systemd_get(systemd, unit, property);
@@ -79,20 +81,23 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
         /* The unit has no daemon, or its daemon has ended well. So only a stop command can have failed. */
         if (unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0)
                 return true;
-        /* A daemon's status does not tell a crash from the SIGTERM of a stop. So this asks how the commands have ended.
-         * systemd forgets that at a reload. But if the unit has failed by an exit status, and a signal has ended the
-         * daemon, then that status was a command's. */
-        return has_failed_command(systemd, unit, "Service.ExecStop") ||
-               has_failed_command(systemd, unit, "Service.ExecStopPost") ||
-               (unit_has(systemd, unit, "Service.Result", "exit-code") &&
-                unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED);
+        /* A daemon's status does not tell a crash from the SIGTERM of a stop. So ask how the commands have ended. */
+        if (has_failed_command(systemd, unit, "Service.ExecStop") ||
+            has_failed_command(systemd, unit, "Service.ExecStopPost"))
+                return true;
+        /* systemd forgets those statuses at a reload. But if the unit has failed by an exit status, although a signal
+         * has ended the daemon, then that status was a command's. */
+        return unit_has(systemd, unit, "Service.Result", "exit-code") &&
+               unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED;
 }
 
-/* O18: records how a run of the unit has ended, and whether that end was expected. This must be judged when the unit
- * ceases to be active, because a later job or timeout is only an effect of the end. Two cases are expected then:
- * - The unit has a job, and its result is "success". So a command stops or restarts it.
- * - It has no job, and its result is "timeout". So RuntimeMaxSec= is over.
- * The end is complete when the unit has failed or waits for its restart. */
+/* O18: records how a run of the unit has ended. That takes several D-Bus signals, so the facts are collected in
+ * signals->coming:
+ * 1. A start clears them.
+ * 2. When the unit ceases to be active, this judges whether somebody has asked for the end. It cannot wait, because a
+ *    later job or timeout is only an effect of the end.
+ * 3. When the unit has failed, or waits for its restart (UNIT_CRASHED, also after a clean exit), the end is complete.
+ *    It is copied to signals->last, which systemd_follow returns. */
 void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
 {
         struct unit_end *end = &signals->coming;
@@ -104,7 +109,10 @@ void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
         if (phase == UNIT_STARTING || phase == UNIT_ACTIVE) {
                 *end = (struct unit_end){ 0 };
         } else if (signals->phase == UNIT_ACTIVE) {
-                end->is_expected = strcmp(signals->result, signals->job != 0 ? "success" : "timeout") == 0;
+                const bool was_stopped_by_command = signals->job != 0 && strcmp(signals->result, "success") == 0;
+                const bool has_reached_runtime_max = signals->job == 0 && strcmp(signals->result, "timeout") == 0;
+
+                end->is_expected = was_stopped_by_command || has_reached_runtime_max;
                 end->run_ms = (signals->changed_us - signals->active_us) / 1000;
         }
         signals->phase = phase;
