@@ -45,16 +45,18 @@ static bool find_group(const char *name, gid_t *ret_gid)
 static int change_user(const struct check_user *user)
 {
         _cleanup_free_ char *names = alloc_text(user->groups, strlen(user->groups));
-        const struct passwd *entry;
         gid_t gid, groups[GROUPS_MAX];
         int count = GROUPS_MAX;
         uint64_t number;
-        uid_t uid;
 
-        entry = parse_u64(user->user, &number) && number < UINT32_MAX ? getpwuid((uid_t)number) : getpwnam(user->user);
+        const struct passwd *entry =
+                parse_u64(user->user, &number) && number < UINT32_MAX ? getpwuid((uid_t)number) : getpwnam(user->user);
+
         if (!entry)
                 return -ENOENT;
-        uid = entry->pw_uid;
+
+        const uid_t uid = entry->pw_uid;
+
         gid = entry->pw_gid;
         if ((*user->group && !find_group(user->group, &gid)) || getgrouplist(entry->pw_name, gid, groups, &count) < 0)
                 return -ENOENT;

@@ -50,14 +50,15 @@ void ended_report(struct systemd *systemd, const char *service)
 
         (void)snprintf(unit.name, sizeof(unit.name), "%s", service);
         for (;; (void)poll(NULL, 0, POLL_MS)) {
-                bool runs, has_run;
 
                 systemd_retry(systemd);
                 systemd_get_units(systemd, &unit, 1);
-                runs = unit.phase == UNIT_ACTIVE || unit.phase == UNIT_STARTING;
+
+                bool runs = unit.phase == UNIT_ACTIVE || unit.phase == UNIT_STARTING;
                 /* A short task may have started and finished since the last poll. That counts as running again. */
-                has_run = unit.phase == UNIT_INACTIVE &&
-                          unit_get_number(systemd, service, "InactiveExitTimestampMonotonic") / 1000 > begin_ms;
+                bool has_run = unit.phase == UNIT_INACTIVE &&
+                               unit_get_number(systemd, service, "InactiveExitTimestampMonotonic") / 1000 > begin_ms;
+
                 if (!systemd->error && (has_run || (runs && clock_monotonic_ms() >= well_at_ms)))
                         return;
                 if (systemd->error || runs)

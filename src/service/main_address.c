@@ -155,7 +155,7 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
  * the program only deletes the addresses. */
 int main(int argc, char **argv)
 {
-        bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0, succeeded = true;
+        bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0;
         struct addresses addresses = { 0 };
 
         if (argc < 3 || argc > 2 + FLOATING_MAX) {
@@ -164,10 +164,8 @@ int main(int argc, char **argv)
         }
         for (int i = 2; i < argc; i++) {
                 struct floating *floating = addresses.all + addresses.count;
-                const char *problem = floating_parse(argv[i], floating);
+                const char *problem = floating_parse(argv[i], floating) ?: floating_find(floating);
 
-                if (!problem)
-                        problem = floating_find(floating);
                 if (!problem) {
                         addresses.count++;
                 } else if (!only_deletes) {
@@ -175,8 +173,9 @@ int main(int argc, char **argv)
                         return EXIT_FAILURE;
                 }
         }
-        if (!only_deletes)
-                succeeded = keep_addresses(&addresses, argv[1]);
+
+        const bool succeeded = only_deletes || keep_addresses(&addresses, argv[1]);
+
         /* The deadline 0 deletes the addresses. That is done even if keep_addresses has failed. */
         return follow_all(&addresses, 0) && succeeded ? EXIT_SUCCESS : EXIT_FAILURE;
 }

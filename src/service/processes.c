@@ -79,7 +79,6 @@ static struct pids read_list(struct pass *pass, int fd)
 static size_t signal_batch(struct pass *pass, int directory, const pid_t *pids, size_t count)
 {
         int fds[BATCH_MAX], list = open_list(directory);
-        struct pids again;
         size_t opened;
 
         for (opened = 0; opened < count && opened < BATCH_MAX; opened++) {
@@ -87,7 +86,9 @@ static size_t signal_batch(struct pass *pass, int directory, const pid_t *pids, 
                 if (fds[opened] < 0 && (errno == EMFILE || errno == ENFILE) && opened > 0)
                         break;
         }
-        again = read_list(pass, list);
+
+        const struct pids again = read_list(pass, list);
+
         for (size_t i = 0; i < opened; i++) {
                 if (fds[i] >= 0 && bsearch(&pids[i], again.all, again.count, sizeof(pid_t), compare_pids))
                         (void)pidfd_send_signal(fds[i], pass->signal, NULL, 0);

@@ -74,12 +74,11 @@ bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])
 {
         struct hold_record_unit unit;
 
-        while (hold_record_read_unit(record, &unit)) {
-                if (unit.no_daemon || text_after(unit.name, "dlock-address@") || unit.cgroup[0] != '/' ||
-                    !unit.cgroup[1])
-                        continue;
-                (void)strcpy(ret_cgroup, unit.cgroup);
-                return true;
-        }
+        while (hold_record_read_unit(record, &unit))
+                if (!unit.no_daemon && !text_after(unit.name, "dlock-address@") && unit.cgroup[0] == '/' &&
+                    unit.cgroup[1]) {
+                        (void)strcpy(ret_cgroup, unit.cgroup);
+                        return true;
+                }
         return false;
 }

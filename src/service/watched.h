@@ -5,7 +5,6 @@
  * unit depends on it. */
 #pragma once
 
-#include "group.h"
 #include "supervisor.h"
 
 struct units {
