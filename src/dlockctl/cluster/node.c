@@ -14,8 +14,6 @@
 #include "dlockctl/host/systemctl.h"
 #include "join.h"
 
-#define ANSWER_MS 1000
-#define POLL_MS 200
 #define PATIENCE_MS 60000
 
 /* The value on this line if it is that of name; NULL: it is not. */
@@ -87,14 +85,13 @@ int node_run_dlockd(const char *const options[], unsigned number, const char **r
 {
         const char *argv[10] = { host_dlockd(), phrase("--config-dir=%s", host_config_directory()) };
         size_t count = 2;
-        int r;
 
         while (*options)
                 argv[count++] = *options++;
         argv[count++] = number ? "follower" : "leader";
         argv[count] = number ? phrase("%u", number) : NULL;
         (void)setenv("STATE_DIRECTORY", units_directory(number), 1);
-        r = program_run(argv, NULL, ret_output);
+        const int r = program_run(argv, NULL, ret_output);
         (void)unsetenv("STATE_DIRECTORY");
         return r;
 }
@@ -174,11 +171,10 @@ void node_write_generation(const char *cluster)
 {
         const char *line = phrase("%s\n", cluster);
         struct id128 id;
-        int r;
 
         if (!id128_parse(cluster, &id))
                 return;
-        r = file_replace(host_config_directory(), "generation", line, strlen(line), 0644);
+        const int r = file_replace(host_config_directory(), "generation", line, strlen(line), 0644);
         if (r < 0)
                 tool_warn(
                         "cannot write %s/generation: %s; users who knew another cluster on this host must run "
@@ -205,7 +201,7 @@ static void refuse_former_member(const struct dlock_status *status, const char *
 
 void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
+        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = NODE_ANSWER_MS };
         uint64_t give_up_at_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
         const char *unit = units_of(number).service;
         struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
@@ -228,7 +224,7 @@ void node_wait_for_cluster(const struct tool *tool, unsigned number, const char 
                         tool_die(EXIT_UNKNOWN,
                                  "%s is started, but has no working cluster: \"journalctl -u %s\" says why", unit,
                                  unit);
-                (void)poll(NULL, 0, POLL_MS);
+                (void)poll(NULL, 0, NODE_POLL_MS);
         }
         node_write_generation(answer.status->cluster);
 }

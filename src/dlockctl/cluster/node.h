@@ -7,6 +7,9 @@
 
 /* Where nodes listen for others if nothing else is set. */
 #define NODE_PORT 7402
+/* How long a command waits for one answer of a local node, and how long it pauses before it asks again. */
+#define NODE_ANSWER_MS 1000
+#define NODE_POLL_MS 200
 
 /* The settings of a node, with all defaults, as phrases. */
 struct node_settings {
