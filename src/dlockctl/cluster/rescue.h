@@ -5,7 +5,8 @@
 
 #include "node.h"
 
-/* In the directory of the settings. It says which backup the last restore has used: see rescue.c. */
+/* A restore leaves this file in the directory of the settings. Its lines name the "backup", the "number" of the
+ * node, and the token above which the new cluster began ("tokens_above"). */
 #define RESCUE_NOTE "restored"
 
 struct rescue_options {
@@ -22,7 +23,10 @@ struct rescue_facts {
         /* dlockd also asks the other members. Each of these names one, such as "follower-1 on web2", or is "". */
         const char *running_member, *member_with_majority, *member_in_new_cluster, *newer_member;
         const char *silent; /* the members that gave no answer */
+        /* term, entry and wall_ms describe the last entry of the log. */
         uint64_t term, entry, wall_ms, locks, tokens_above, grants_after_ms, members, guests_and_witnesses;
+        /* needs_rescue is false only if the node can go on by itself: it is the only voter, its data is not damaged,
+         * and it cannot repeat tokens. enough_voters: this node and the voters that have answered are a majority. */
         bool node_runs, needs_rescue, damaged, unchecked, grants_wait, was_rescued, enough_voters, has_trusted_key;
 };
 
@@ -32,14 +36,16 @@ struct rescue {
         const char *address; /* as it was typed; NULL: the node keeps its own */
 
         const struct rescue_options *options;
-        struct node_settings node;  /* that begins the new cluster */
+        struct node_settings node;  /* the node that begins the new cluster */
+        bool has_old_node;          /* that node was on this host before the command */
+        bool is_new_host;           /* a restore has found neither such a node nor RESCUE_NOTE */
         bool ends[UNITS_NODES];     /* the other nodes that have a database or can start */
-        struct address peers;       /* where it will listen */
+        struct address peers;       /* where the chosen node will listen */
         struct rescue_facts source; /* about the data that the new cluster begins with */
         struct rescue_facts local;  /* about the present database of the node */
-        uint64_t tokens_above;
-        bool is_repeated;  /* an earlier attempt has made the new cluster */
-        bool changes_wait; /* that cluster still grants nothing, and gets the time of --grants-after */
+        uint64_t tokens_above;      /* for a restore: all new tokens must be higher */
+        bool is_repeated;           /* an earlier attempt has made the new cluster */
+        bool sets_new_wait;         /* that cluster still grants nothing, and gets the time of --grants-after */
 };
 
 /* Names the backup by its cluster and its last entry. */

@@ -1,6 +1,9 @@
 /* rescue_plan.c - plans "dlockctl recover" and "dlockctl restore", and shows the plan. Begin with rescue_make_plan().
  *
- * It chooses the node that begins the new cluster, and refuses if the old cluster still works. "dlockd --facts"
+ * Both commands are a "rescue": they make a new cluster from old data. That cluster grants no lock until the old
+ * leases have expired, which is called the "wait".
+ *
+ * The plan chooses the node that begins the new cluster, and refuses if the old cluster still works. "dlockd --facts"
  * describes that node's database (rescue->local) and the source of the new cluster (rescue->source). The source is the
  * backup, or in a recovery the same database.
  *
@@ -66,45 +69,52 @@ static bool is_newer(const struct rescue_facts *facts, const struct rescue_facts
         return facts->term == other->term ? facts->entry > other->entry : facts->term > other->term;
 }
 
-/* If the nodes are in different clusters, one that is in use wins. If their databases are equal, a running one wins. */
-static bool is_better_than_chosen(const struct rescue_facts *facts, const struct rescue *rescue)
+/* Returns true if the candidate's database is a better start than that of the node that was chosen so far. */
+static bool is_better_than_chosen(const struct rescue_facts *candidate, const struct rescue *rescue)
 {
-        const struct rescue_facts *local = &rescue->local;
+        const struct rescue_facts *chosen = &rescue->local;
 
-        if (strcmp(facts->cluster, local->cluster) != 0)
-                return !*local->cluster || !units_is_in_use(rescue->node.number);
-        return is_newer(facts, local) || (!is_newer(local, facts) && facts->node_runs && !local->node_runs);
+        /* Logs of different clusters cannot be compared. The chosen node stays if it has a database and is in use. */
+        if (strcmp(candidate->cluster, chosen->cluster) != 0)
+                return !*chosen->cluster || !units_is_in_use(rescue->node.number);
+        if (candidate->term == chosen->term && candidate->entry == chosen->entry)
+                return candidate->node_runs && !chosen->node_runs;
+        return is_newer(candidate, chosen);
 }
 
-/* The node with the best database wins. If none can be read, the first node stays chosen, because rules refer to its
- * name. */
+/* The node with the best database wins. If no database can be read, the first node that serves clients is chosen,
+ * because rules may refer to its name. */
 static void choose_node_if_better(struct rescue *rescue, const struct node_settings *node)
 {
         const char *output;
         bool is_read = node->database && rescue_run_dlockd(rescue, node->number, NULL, "--facts", &output) == 0;
         const struct rescue_facts facts = read_facts(is_read ? output : "");
-        bool has_chosen = rescue->node.peers != NULL;
+        const bool serves_clients = *node->socket != '\0';
 
         if (is_read && is_better_than_chosen(&facts, rescue)) {
                 rescue->node = *node;
                 rescue->local = facts;
-        } else if (!has_chosen && *node->socket) {
+                rescue->has_old_node = true;
+        } else if (!rescue->has_old_node && serves_clients) {
                 rescue->node = *node;
+                rescue->has_old_node = true;
         }
 }
 
-/* Ends the command if the settings have an IP address at which other hosts cannot reach this one. */
-static void take_address_from_settings(struct rescue *rescue, bool had_node)
+/* Sets rescue->peers to the address in the node's settings. Ends the command if other hosts cannot reach this one
+ * there. A host name is not checked, and neither is a node that advertises another address. */
+static void take_address_from_settings(struct rescue *rescue)
 {
-        struct address *peers = &rescue->peers;
-        bool is_ip_address = address_parse(rescue->node.peers, NODE_PORT, peers) && node_make_canonical(peers);
         const char *command = rescue->backup ? phrase("restore %s", words_quote(rescue->backup)) : "recover";
         char *choices = "";
 
-        if (!is_ip_address || node_is_advertised(&rescue->node))
+        /* node_make_canonical fails for a host name. */
+        if (!address_parse(rescue->node.peers, NODE_PORT, &rescue->peers) || !node_make_canonical(&rescue->peers) ||
+            node_is_advertised(&rescue->node))
                 return;
         /* Loopback is accepted only if the host had a node. On a new host it is merely the default. */
-        if ((had_node && address_is_local(peers)) || node_is_reachable_at(peers->host, &choices))
+        if ((!rescue->is_new_host && address_is_local(&rescue->peers)) ||
+            node_is_reachable_at(rescue->peers.host, &choices))
                 return;
         tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s",
                  command, *choices ? ", with an ADDRESS such as " : "", choices);
@@ -128,24 +138,32 @@ static void plan_recovery(struct rescue *rescue)
         rescue->is_repeated = rescue->local.was_rescued && works_alone(&rescue->local);
 }
 
-/* B3: the new tokens must be above all that this host knows of: the last entry of its database, and the token that an
- * earlier restore has written to RESCUE_NOTE. Returns false if the host never had a node. */
-static bool plan_restore(struct rescue *rescue)
+/* Returns true if the local database is the result of an earlier attempt at this same restore. Then it also has reached
+ * the tokens that the note and the command line ask for. A token is the index of an entry, so the two compare. */
+static bool is_restored_already(const struct rescue *rescue, const char *note)
+{
+        const uint64_t entry = rescue->local.entry, noted = read_number(note, "tokens_above");
+        const bool is_same_backup = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0;
+        const bool has_high_tokens = entry >= noted && entry >= rescue->options->tokens_above;
+
+        return is_same_backup && has_high_tokens && works_alone(&rescue->local);
+}
+
+static void plan_restore(struct rescue *rescue)
 {
         const char *note = node_read_file(RESCUE_NOTE), *output;
-        uint64_t noted = read_number(note, "tokens_above"), entry = rescue->local.entry;
-        bool had_node = rescue->node.peers || *note, is_same_backup;
-        bool are_tokens_raised = entry >= noted && entry >= rescue->options->tokens_above;
+        /* B3: new tokens must be above those of an earlier restore, and those of the local database. No token of a
+         * database is higher than the index of its last entry. */
+        const uint64_t highest_known_token = MAX(read_number(note, "tokens_above"), rescue->local.entry);
 
-        if (!rescue->node.peers)
+        rescue->tokens_above = MAX(highest_known_token, rescue->options->tokens_above);
+        rescue->is_new_host = !rescue->has_old_node && !*note;
+        /* An interrupted restore may have ended its node already. Without a note, the number is 0, for dlock-leader. */
+        if (!rescue->has_old_node)
                 rescue->node = node_read_settings((unsigned)read_number(note, "number"));
-        rescue->tokens_above = MAX(noted, entry);
-        rescue->tokens_above = MAX(rescue->tokens_above, rescue->options->tokens_above);
         node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &output));
         rescue->source = read_facts(output);
-        is_same_backup = strcmp(fields_get(note, "backup"), rescue_name_backup(rescue)) == 0;
-        rescue->is_repeated = is_same_backup && are_tokens_raised && works_alone(&rescue->local);
-        return had_node;
+        rescue->is_repeated = is_restored_already(rescue, note);
 }
 
 /* --- refusals --- */
@@ -175,10 +193,11 @@ static void refuse_living_cluster(const struct rescue_facts *facts)
 static void refuse_needless_rescue(const struct rescue *rescue)
 {
         const struct rescue_facts *local = &rescue->local;
-        /* The only voter always has a majority, also if it is damaged or has repeated tokens. */
-        bool is_alone_and_unsound = local->members == 1 && local->needs_rescue;
-        bool completes_majority = *local->running_member && local->enough_voters && !local->damaged;
-        bool is_start_enough = !local->node_runs && (!local->needs_rescue || completes_majority);
+        /* A cluster of one node always has a majority. It may still need a rescue, for damage or repeated tokens. */
+        const bool is_alone_and_unsound = local->members == 1 && local->needs_rescue;
+        /* A stopped node only has to be started if it can go on by itself, or gives the running voters a majority. */
+        const bool completes_majority = *local->running_member && local->enough_voters && !local->damaged;
+        const bool is_start_enough = !local->node_runs && (!local->needs_rescue || completes_majority);
 
         refuse_living_cluster(&rescue->source);
         refuse_living_cluster(local);
@@ -194,18 +213,19 @@ static void refuse_needless_rescue(const struct rescue *rescue)
 
 void rescue_make_plan(struct rescue *rescue)
 {
-        bool had_node = true;
-
-        *rescue = (struct rescue){ rescue->tool, rescue->backup, rescue->address, .local = read_facts("") };
+        /* A plan may be made twice, so forget all but the command line. */
+        *rescue = (struct rescue){ .tool = rescue->tool, .backup = rescue->backup, .address = rescue->address };
         rescue->options = rescue->tool->options;
-        /* One node of this host begins the new cluster, and all others end. */
-        for (struct node_settings node = { 0 }; node_next(&node);) {
-                rescue->ends[node.number] = node.database || units_is_in_use(node.number);
-                if (rescue->ends[node.number])
+        rescue->local = read_facts("");
+
+        /* Each existing node of this host is marked to end. The chosen one is unmarked below. */
+        for (struct node_settings node = { 0 }; node_next(&node);)
+                if (node.database || units_is_in_use(node.number)) {
+                        rescue->ends[node.number] = true;
                         choose_node_if_better(rescue, &node);
-        }
+                }
         if (rescue->backup)
-                had_node = plan_restore(rescue);
+                plan_restore(rescue);
         else
                 plan_recovery(rescue);
         rescue->ends[rescue->node.number] = false;
@@ -214,12 +234,12 @@ void rescue_make_plan(struct rescue *rescue)
                          units_settings_file(rescue->node.number));
         if (!rescue->is_repeated)
                 refuse_needless_rescue(rescue);
-        rescue->changes_wait =
+        rescue->sets_new_wait =
                 rescue->is_repeated && rescue->options->grants_after_ms >= 0 && rescue->local.grants_wait;
         if (rescue->address)
                 rescue->peers = node_read_address(rescue->address);
         else
-                take_address_from_settings(rescue, had_node);
+                take_address_from_settings(rescue);
 }
 
 /* --- what is shown --- */
@@ -298,7 +318,7 @@ static void show_new_cluster(const struct rescue *rescue)
                 tool_say("Rules that name the node of %s then admit the users of this host.", unit);
 }
 
-/* The lock-delay adds some seconds to a lease of whole hours. */
+/* The lock-delay adds some seconds to a lease of whole hours. They are left out: 2 h and 15 s is shown as "2 h". */
 static const char *format_wait(uint64_t ms)
 {
         return ms >= HOUR_MS && ms % HOUR_MS < 60000 ? phrase("%" PRIu64 " h", ms / HOUR_MS) : words_duration(ms);
@@ -307,15 +327,14 @@ static const char *format_wait(uint64_t ms)
 static void show_wait(const struct rescue *rescue)
 {
         uint64_t wait_ms = rescue->source.grants_after_ms;
-        const char *time = format_wait(wait_ms);
 
         if (wait_ms == 0)
                 tool_say("Grants do not wait.");
         else if (rescue->options->grants_after_ms >= 0)
-                tool_say("Grants wait for %s, as --grants-after says.", time);
+                tool_say("Grants wait for %s, as --grants-after says.", format_wait(wait_ms));
         else
                 tool_say("Grants wait for %s, until all earlier leases have expired. --grants-after changes that.",
-                         time);
+                         format_wait(wait_ms));
 }
 
 void rescue_show_plan(const struct rescue *rescue)
@@ -335,7 +354,7 @@ void rescue_show_plan(const struct rescue *rescue)
                 tool_say("This host has its new cluster already. This starts it if necessary, and makes a new code.");
         else
                 show_new_cluster(rescue);
-        if (!rescue->is_repeated || rescue->changes_wait)
+        if (!rescue->is_repeated || rescue->sets_new_wait)
                 show_wait(rescue);
         for (unsigned number = 0; number < UNITS_NODES; number++)
                 if (rescue->ends[number])
