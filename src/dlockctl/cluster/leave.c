@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cluster.h"
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/jobs/hosts.h"
@@ -211,7 +210,7 @@ static int print_result(const struct tool *tool, const struct leave *leave, bool
 static int command_leave(struct tool *tool, _unused_ char **operands)
 {
         const struct options *options = tool->options;
-        struct leave leave = { .node = "", .others = "" };
+        struct leave leave = { .standing = LEAVE_GONE, .node = "", .others = "" };
 
         node_require_root("take a host out");
         leave.units = units_list_others();

@@ -60,13 +60,12 @@ static int command_relay(struct tool *tool, _unused_ char **operands)
 {
         struct sockaddr_un own = { .sun_family = AF_UNIX }, address = own;
         pthread_t thread;
-        int node;
 
         (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", find_node(tool));
         /* The node recognizes a relay by this abstract name of its socket. */
         (void)snprintf(own.sun_path + 1, sizeof(own.sun_path) - 1, RELAY_SOCKET_PREFIX "%" PRIx64, random_u64());
         tool->dlock = dlock_free(tool->dlock);
-        node = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        int node = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
         if (node < 0 || bind(node, (struct sockaddr *)&own, sizeof(own)) < 0 ||
             connect(node, (struct sockaddr *)&address, sizeof(address)) < 0 ||
             (errno = pthread_create(&thread, NULL, copy_requests, &node)) != 0)
