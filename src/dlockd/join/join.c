@@ -34,7 +34,6 @@
 #include "dlockd/join/state_dir.h"
 #include "dlockd/join/with_code.h"
 
-#define UNFINISHED "joining"
 /* An internal status that is no error: a node of this host is a member already, and its identity has been printed. */
 #define EXIT_ALREADY_MEMBER 2
 
@@ -107,15 +106,14 @@ static int load_or_create_key(const struct work *work, struct tls_key **ret_key)
 
 /* Prints the identity of a node of this host that is a member already, as lines of KEY=VALUE for "dlockctl join". The
  * line "here=yes" says that no new node was made. */
-static int print_neighbour(const struct with_code_answer *entered, struct node_message *reply)
+static int print_neighbour(const struct config *config, struct with_code_answer *answer)
 {
-        const struct config *config = &entered->neighbour;
         char address[LIMIT_ADDRESS_BYTES + 16];
 
-        reply->witness = reply->witness || config->witness;
+        answer->reply.witness |= config->witness;
         (void)printf("here=yes\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\n", config->name,
-                     config->instance, joined_role(reply), address_format(&config->peers, address), entered->member,
-                     entered->join);
+                     config->instance, joined_role(&answer->reply), address_format(&config->peers, address),
+                     answer->member, answer->join);
         return fflush(stdout) == 0 ? EXIT_ALREADY_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
 }
 
@@ -127,7 +125,6 @@ static int print_neighbour_if_member(const struct with_code *options, const stru
         char command[DAEMON_REOPEN_BYTES];
         struct with_code_answer answer = { .address = "" };
         struct with_code question = *options;
-        enum with_code_outcome outcome;
         struct tls_key *key;
 
         if (!entered->neighbour.name[0] || tls_key_load(PATH_IN(entered->neighbour.directory, "node.key"), &key) < 0)
@@ -138,20 +135,19 @@ static int print_neighbour_if_member(const struct with_code *options, const stru
         question.former = NULL;
         question.accepts = NULL;
         memset(question.code.secret, 0, sizeof(question.code.secret));
-        outcome = with_code_join(&question, &answer);
+        const enum with_code_outcome outcome = with_code_join(&question, &answer);
         (void)tls_key_free(key);
         bytes_done(&answer.members);
         if (outcome != WITH_CODE_DONE)
                 return EXIT_FAILURE;
-        answer.neighbour = entered->neighbour;
         /* JOIN_COPY means that the key belongs to a member, but the database id in our question was not that member's.
          * Here it counts as a yes, because we have only guessed the id: with_code_join derives it from the key. The
          * guess is right only if the neighbour joined with a code. */
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
-                return print_neighbour(&answer, &answer.reply);
+                return print_neighbour(&entered->neighbour, &answer);
         if (answer.reply.join == JOIN_REVOKED)
                 return fail("%s of this host was removed from the cluster: run \"%s\", and this command again",
-                            answer.neighbour.name, neighbour_end_command(&answer.neighbour, command));
+                            entered->neighbour.name, neighbour_end_command(&entered->neighbour, command));
         return fail("%s", entered->problem);
 }
 
@@ -167,10 +163,9 @@ static unsigned number_of(const struct join *join, const struct node_message *re
                 return 0;
         if (digits && *digits != '0' && parse_u64(digits, &number) && number >= 1 && number <= CONFIG_INSTANCE_MAX)
                 return (unsigned)number;
-        number = neighbour_number_for(join, reply->cluster, reply->name);
         /* neighbour_number_for returns 0 if all numbers are in use. Return the highest number then. state_dir_check
          * later finds that its directory is in use, and prints the error. */
-        return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;
+        return neighbour_number_for(join, reply->cluster, reply->name) ?: CONFIG_INSTANCE_MAX;
 }
 
 /* Checks that the host's settings and the state directory fit the role and the address in the cluster's answer. The
@@ -223,6 +218,17 @@ static bool has_vote(const struct with_code_answer *entered)
         return members && raft_configuration_votes(members, entered->reply.node);
 }
 
+/* Makes one attempt with options->key. A node with an empty disk must join as a new member (P7), so the key of an
+ * earlier node gives WITH_CODE_NEW_KEY. An earlier join may have left such a key in the directory "joining". */
+static enum with_code_outcome try_key(const struct with_code *options, struct with_code_answer *entered)
+{
+        if (options->former && digest_equal(tls_key_digest(options->key), tls_key_digest(options->former)))
+                return WITH_CODE_NEW_KEY;
+
+        const enum with_code_outcome outcome = with_code_join(options, entered);
+        return outcome == WITH_CODE_DONE && has_vote(entered) ? WITH_CODE_NEW_KEY : outcome;
+}
+
 /* Asks the cluster to admit the new node, and stores the answer in *entered. If the node's key cannot be used, it makes
  * a new key and asks once more. "former" is the key of the node that the new one replaces, or NULL. Returns an exit
  * status, or EXIT_ALREADY_MEMBER. */
@@ -231,31 +237,24 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
         struct with_code options = {
                 .code = work->code, .join = work->join, .former = former, .accepts = accept_offer
         };
-        enum with_code_outcome outcome = WITH_CODE_NEW_KEY;
         struct tls_key *key;
 
         if (!address_parse(work->join->address, INI_PORT_PEERS, &options.address))
                 return fail("invalid address %s", work->join->address);
-        for (int i = 0; i < 2 && outcome == WITH_CODE_NEW_KEY; i++) {
+        for (int attempt = 0; attempt < 2; attempt++) {
                 if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 options.key = key;
-                /* An earlier join may have left the key of the replaced node in the directory "joining". That key must
-                 * not be used again, because a node with an empty disk must join as a new member (P7). The cluster is
-                 * then not asked. "outcome" stays WITH_CODE_NEW_KEY, so the key is deleted below. */
-                if (!former || !digest_equal(tls_key_digest(key), tls_key_digest(former)))
-                        outcome = with_code_join(&options, entered);
-                if (outcome == WITH_CODE_DONE && has_vote(entered))
-                        outcome = WITH_CODE_NEW_KEY;
+                const enum with_code_outcome outcome = try_key(&options, entered);
                 (void)tls_key_free(key);
-                if (outcome == WITH_CODE_NEW_KEY)
-                        (void)unlink(PATH_IN(work->directory, "node.key"));
+
+                if (outcome == WITH_CODE_NO_ADDRESS)
+                        return print_neighbour_if_member(&options, entered);
+                if (outcome != WITH_CODE_NEW_KEY)
+                        return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
+                (void)unlink(PATH_IN(work->directory, "node.key"));
         }
-        if (outcome == WITH_CODE_NO_ADDRESS)
-                return print_neighbour_if_member(&options, entered);
-        if (outcome == WITH_CODE_NEW_KEY)
-                return fail("the cluster refuses the key of this node; run this command again");
-        return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
+        return fail("the cluster refuses the key of this node; run this command again");
 }
 
 /* Creates the new node's database in the directory "joining". It has only the node's identity. The node gets the log
@@ -267,13 +266,12 @@ static int write_database(const struct work *work, const struct with_code_answer
                                            .incarnation = entered->incarnation };
         struct store *store;
         char error[ERROR_BYTES];
-        int r;
 
         memcpy(identity.name, entered->reply.name, sizeof(identity.name));
         (void)unlink(PATH_IN(work->directory, "dlock.db"));
         (void)unlink(PATH_IN(work->directory, "dlock.db-wal"));
         (void)unlink(PATH_IN(work->directory, "dlock.db-shm"));
-        r = store_open(work->directory, identity.name, daemon_describe, &store, error);
+        int r = store_open(work->directory, identity.name, daemon_describe, &store, error);
         if (r < 0)
                 return fail("%s", error);
         (void)store_write(store, &(struct store_batch){ .identity = &identity });
@@ -362,11 +360,10 @@ int join_become_owner(const char *directory, const struct stat *status)
 static int run_as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
-        pid_t child;
 
         if (!work->user)
                 return step(work);
-        child = fork();
+        const pid_t child = fork();
         if (child < 0)
                 return fail("cannot start a process: %s", strerror(errno));
         if (child == 0) {
@@ -462,17 +459,17 @@ static int finish_join(struct work *work)
         (void)run_as_owner(work, warn_if_damaged);
         if (state_dir_can_be_renamed(&work->place))
                 return state_dir_rename(&work->place, work->directory);
+        /* The state directory is a mount point or a symbolic link, or may be on another file system. So copy
+         * the files. */
         return state_dir_make(&work->place, work->user) == EXIT_SUCCESS ? run_as_owner(work, fill_place) : EXIT_FAILURE;
 }
 
 /* Joins, unless this host has already joined with this code. In that case it only writes the node's settings again. */
 static int join_once(struct work *work)
 {
-        int r;
-
         if (find_joined(work))
                 return write_joined_settings(work, work->place.config.directory);
-        r = run_as_owner(work, join_cluster);
+        const int r = run_as_owner(work, join_cluster);
         return r == EXIT_SUCCESS ? finish_join(work) : r;
 }
 
@@ -482,7 +479,7 @@ int join_run(const struct join *join)
         _cleanup_close_ int state_fd = -1;
         int r = join_read_code(&work.code, &work.secret);
 
-        (void)snprintf(work.directory, sizeof(work.directory), "%s/" UNFINISHED, join->state_directory);
+        (void)snprintf(work.directory, sizeof(work.directory), "%s/joining", join->state_directory);
         if (r == EXIT_SUCCESS)
                 r = prepare_directories(&work, &state_fd);
         if (r == EXIT_SUCCESS)

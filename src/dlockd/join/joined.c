@@ -48,16 +48,15 @@ int joined_write(const char *directory, const struct digest *code, unsigned numb
         char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES],
                 local[LIMIT_ADDRESS_BYTES + 16];
         struct node_message reply = answer->reply;
-        int r, size;
 
         reply.configuration = answer->members.data;
         reply.configuration_size = answer->members.size;
-        r = joined_write_members(directory, &reply);
-        size = snprintf(lines, sizeof(lines),
-                        "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n",
-                        digest_format(code, hex), answer->reply.name, number, joined_role(&answer->reply),
-                        joined_address(answer, number, local), answer->member, answer->join,
-                        id128_format(answer->reply.cluster, cluster));
+        const int r = joined_write_members(directory, &reply);
+        const int size = snprintf(lines, sizeof(lines),
+                                  "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n",
+                                  digest_format(code, hex), answer->reply.name, number, joined_role(&answer->reply),
+                                  joined_address(answer, number, local), answer->member, answer->join,
+                                  id128_format(answer->reply.cluster, cluster));
         return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
 }
 
@@ -128,13 +127,12 @@ bool joined_members(const char *directory, struct voucher *ret_voucher, uint64_t
 {
         _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, "members"), "re");
         uint8_t index[8];
-        size_t size;
 
         if (!file || fread(ret_voucher, sizeof(*ret_voucher), 1, file) != 1 ||
             fread(index, sizeof(index), 1, file) != 1)
                 return false;
         *ret_index = bytes_load_u64(index);
-        size = fread(bytes_reserve(ret_body, LIMIT_ENTRY_BYTES), 1, LIMIT_ENTRY_BYTES, file);
+        size_t size = fread(bytes_reserve(ret_body, LIMIT_ENTRY_BYTES), 1, LIMIT_ENTRY_BYTES, file);
         ret_body->size += size;
         return size > 0;
 }

@@ -33,12 +33,11 @@ int daemon_take_key(struct daemon *daemon)
         bool given = credentials && access(PATH_IN(credentials, "dlock.key"), F_OK) == 0;
         const char *path = given ? PATH_IN(credentials, "dlock.key") : PATH_IN(daemon->config.directory, "node.key");
         char line[ERROR_BYTES];
-        int r;
 
         /* The key may be loaded already, because several steps of the start call this function. */
         if (daemon->key)
                 return 0;
-        r = tls_key_load(path, &daemon->key);
+        int r = tls_key_load(path, &daemon->key);
         if (r == -ENOENT && !given)
                 r = tls_key_create(path, &daemon->key);
         if (r >= 0) {

@@ -18,8 +18,6 @@
 #include "base/cleanup.h"
 #include "base/path.h"
 #include "config/reader.h"
-#include "config/settings.h"
-#include "dlockd/daemon.h"
 #include "dlockd/join/joined.h"
 #include "dlockd/join/neighbour.h"
 #include "dlockd/join/with_code.h"
@@ -39,8 +37,7 @@ struct node {
         struct invite_code code;
         struct digest secret; /* the SHA-256 of the code's secret */
         struct with_code question;
-        struct with_code_answer answer;
-        struct address peers; /* the address at which it must listen for other nodes */
+        struct with_code_answer answer; /* answer.reply.join is the cluster's verdict on the key */
 };
 
 /* --- its files --- */
@@ -52,11 +49,11 @@ static bool has_file(const char *directory, const char *name)
 
 /* Reads the node's settings. Invalid settings are an error only if the node has a database, because they do not matter
  * for a node that has never run. */
-static int read_settings(const struct join *join, unsigned number, struct config *config)
+static int read_settings(const struct join *options, unsigned number, struct config *config)
 {
         char error[ERROR_BYTES];
 
-        if (neighbour_settings(join, number, config, error) >= 0)
+        if (neighbour_settings(options, number, config, error) >= 0)
                 return EXIT_SUCCESS;
         return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
 }
@@ -68,7 +65,6 @@ static int drop_root_and_read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
         struct neighbour found;
-        enum neighbour_kind kind;
         struct stat status;
         unsigned number;
 
@@ -76,9 +72,8 @@ static int drop_root_and_read_files(struct node *node)
                 return EXIT_SUCCESS;
         if (join_become_owner(node->config.directory, &status) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
-        if (tls_key_load(PATH_IN(node->config.directory, "node.key"), &node->key) < 0)
-                node->key = NULL;
-        kind = neighbour_look(&node->config, &found);
+        (void)tls_key_load(PATH_IN(node->config.directory, "node.key"), &node->key); /* a failure leaves it NULL */
+        const enum neighbour_kind kind = neighbour_look(&node->config, &found);
         if (kind == NEIGHBOUR_MEMBER)
                 node->identity = found.identity;
         node->runs = kind == NEIGHBOUR_RUNS;
@@ -93,17 +88,17 @@ static int drop_root_and_read_files(struct node *node)
 /* Asks the cluster about the node's key, and stores the reply in node->answer. An invite code has two parts: code.key
  * identifies the member that is asked, and code.secret admits a node. The question leaves out the secret, so the code
  * is not used up. */
-static int query_cluster(const struct join *join, struct node *node)
+static int query_cluster(const struct join *options, struct node *node)
 {
         node->question = (struct with_code){
                 .key = node->key,
                 .only_asks = true,
                 .incarnation = node->identity.node != 0 ? &node->identity.incarnation : NULL,
-                .join = join,
+                .join = options,
         };
         memcpy(node->question.code.key, node->code.key, sizeof(node->code.key));
-        if (!address_parse(join->address, INI_PORT_PEERS, &node->question.address))
-                return fail("invalid address %s", join->address);
+        if (!address_parse(options->address, INI_PORT_PEERS, &node->question.address))
+                return fail("invalid address %s", options->address);
         return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -133,12 +128,11 @@ static bool ask_for_original(const struct node *node, const struct address *addr
         _cleanup_close_ int saved_stderr = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
         struct with_code_answer answer = { .address = "" };
         struct with_code question = node->question;
-        bool has_answered;
 
         question.address = *address;
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
-        has_answered = with_code_join(&question, &answer) == WITH_CODE_DONE;
+        const bool has_answered = with_code_join(&question, &answer) == WITH_CODE_DONE;
         (void)dup2(saved_stderr, STDERR_FILENO);
         bytes_done(&answer.members);
         return has_answered;
@@ -158,6 +152,7 @@ static bool is_copy(const struct node *node)
 
         if ((node->runs && node->config.has_advertise) || !address_parse(node->answer.reply.address, 0, &address))
                 address = node->config.peers;
+        /* Ask only at an IP address that this host does not have. At any other, this very node might answer. */
         return listen_lacks_address(&address) && ask_for_original(node, &address);
 }
 
@@ -171,7 +166,7 @@ static bool lacks_settings(const struct node *node)
         struct address here = { .kind = ADDRESS_TCP };
 
         (void)snprintf(here.host, sizeof(here.host), "%s", node->answer.local_host);
-        return node->has_joined && address_is_local(&node->peers) && !address_is_local(&here) &&
+        return node->has_joined && address_is_local(&node->config.peers) && !address_is_local(&here) &&
                strcmp(here.host, node->question.address.host) != 0;
 }
 
@@ -180,9 +175,8 @@ static bool lacks_settings(const struct node *node)
  *   joined     the node has joined with this code, is stopped, and still has the member's database
  *   replaced   the code was made to replace the node, or the node is stopped and has lost the member's database
  *   member     the node can keep running as it is
- *   moved      the node is a member, but must listen on another address
- * For "moved", this function also sets node->peers to the new address. */
-static const char *judge_member(struct node *node)
+ *   moved      the node is a member, but must listen on another address */
+static const char *judge_member(const struct node *node)
 {
         /* is_intact: the node is stopped, and has both the key and the database that the cluster knows for this member.
          * The database of a running node cannot be read. */
@@ -194,10 +188,9 @@ static const char *judge_member(struct node *node)
                 return "joined";
         if (is_named_by_code(node) || (!is_intact && !node->runs))
                 return "replaced";
-        if (node->runs || (!listen_lacks_address(&node->peers) && !lacks_settings(node)))
-                return "member";
-        (void)snprintf(node->peers.host, sizeof(node->peers.host), "%s", node->answer.local_host);
-        return "moved";
+        if (!node->runs && (listen_lacks_address(&node->config.peers) || lacks_settings(node)))
+                return "moved";
+        return "member";
 }
 
 /* Returns the node's standing. judge_member handles a member's key. The other results are:
@@ -205,7 +198,7 @@ static const char *judge_member(struct node *node)
  *   keyless   there is a database, but no key
  *   removed   the key belongs to a member that was removed
  *   unknown   the cluster does not know the key */
-static const char *judge_standing(struct node *node)
+static const char *judge_standing(const struct node *node)
 {
         if (!node->key)
                 return node->has_database ? "keyless" : "none";
@@ -219,15 +212,17 @@ static const char *judge_standing(struct node *node)
         return "unknown";
 }
 
-static void print_node(struct node *node)
+/* Prints the result for "dlockctl join". The lines "member" and "join" have the name and the address of the member
+ * that has answered. */
+static void print_node(struct node *node, const char *standing)
 {
         const struct config *config = &node->config;
         struct node_message *reply = &node->answer.reply;
         char address[LIMIT_ADDRESS_BYTES + 16], cluster[ID128_TEXT_BYTES];
+        struct address peers = config->peers;
         struct id128 own;
 
-        node->peers = config->peers;
-        (void)printf("standing=%s\n", judge_standing(node));
+        (void)printf("standing=%s\n", standing);
         (void)printf("name=%s\ndirectory=%s\nruns=%s\n", reply->name[0] ? reply->name : config->name, config->directory,
                      node->runs ? "yes" : "no");
         if (config->clients.count > 0 && config->clients.items[0].kind == ADDRESS_UNIX)
@@ -236,25 +231,28 @@ static void print_node(struct node *node)
                 (void)printf("own_cluster=%s\n", id128_format(own, cluster));
         if (!node->key)
                 return;
+        /* A moved node must listen on the address from which this host has reached the cluster. */
+        if (strcmp(standing, "moved") == 0)
+                (void)snprintf(peers.host, sizeof(peers.host), "%s", node->answer.local_host);
         reply->witness = reply->witness || config->witness;
         (void)printf("role=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", joined_role(reply),
-                     address_format(&node->peers, address), node->answer.member, node->answer.join,
+                     address_format(&peers, address), node->answer.member, node->answer.join,
                      id128_format(reply->cluster, cluster));
 }
 
-int member_query_run(const struct join *join, unsigned number)
+int member_query_run(const struct join *options, unsigned number)
 {
         struct node node = { .key = NULL };
         int r = join_read_code(&node.code, &node.secret);
 
         if (r == EXIT_SUCCESS)
-                r = read_settings(join, number, &node.config);
+                r = read_settings(options, number, &node.config);
         if (r == EXIT_SUCCESS)
                 r = drop_root_and_read_files(&node);
         if (r == EXIT_SUCCESS && node.key)
-                r = query_cluster(join, &node);
+                r = query_cluster(options, &node);
         if (r == EXIT_SUCCESS)
-                print_node(&node);
+                print_node(&node, judge_standing(&node));
         bytes_done(&node.answer.members);
         (void)tls_key_free(node.key);
         if (r == EXIT_SUCCESS && fflush(stdout) != 0)

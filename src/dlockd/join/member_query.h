@@ -11,4 +11,4 @@
 /* Reads the invite code from standard input, and prints the result of "dlockd --known" as lines of KEY=VALUE. The
  * parameter "number" selects the node: N for the unit of follower N, or 0 for the unit dlock-leader. Returns the exit
  * status. */
-int member_query_run(const struct join *join, unsigned number);
+int member_query_run(const struct join *options, unsigned number);

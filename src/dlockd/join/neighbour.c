@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/path.h"
-#include "dlockd/daemon.h"
 #include "format/lineage.h"
 #include "net/listen.h"
 
@@ -24,12 +23,10 @@ char *neighbour_usual_directory(const struct join *join, unsigned number, char p
 
 int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[ERROR_BYTES])
 {
-        int r;
-
         *ret_config = (struct config){ .role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, .instance = number };
         /* config_load takes the default state directory from this variable, which systemd sets for a real node. */
         (void)setenv("STATE_DIRECTORY", neighbour_usual_directory(join, number, ret_config->directory), 1);
-        r = config_load(join->config_directory, ret_config->role, number, ret_config, error);
+        const int r = config_load(join->config_directory, ret_config->role, number, ret_config, error);
         (void)unsetenv("STATE_DIRECTORY");
         return r;
 }
@@ -50,11 +47,10 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
         const struct store_loader loader = { .context = &identity, .begin = keep_identity };
         struct store_content content;
         struct store *store;
-        int r;
 
         if (access(PATH_IN(config->directory, "dlock.db"), F_OK) < 0 && errno == ENOENT)
                 return NEIGHBOUR_NONE;
-        r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
+        int r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
         if (r == -EBUSY)
                 return NEIGHBOUR_RUNS;
         if (r < 0)

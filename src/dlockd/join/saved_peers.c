@@ -14,6 +14,7 @@
 #include "base/diag.h"
 #include "base/os/file.h"
 #include "base/path.h"
+#include "base/text.h"
 
 #define CHECK_INTERVAL_MS 100
 #define RETRY_WRITE_MS 5000
@@ -32,11 +33,10 @@ static bool parse_peer(const char *text, struct address *ret_address)
 void saved_peers_load(struct saved_peers *saved, const char *config_directory)
 {
         char text[SAVED_PEERS_TEXT_BYTES], *rest = text;
-        _cleanup_fclose_ FILE *file = NULL;
         struct address address;
 
         (void)snprintf(saved->directory, sizeof(saved->directory), "%s/" SAVED_PEERS_DIRECTORY, config_directory);
-        file = fopen(PATH_IN(saved->directory, SAVED_PEERS_FILE), "re");
+        _cleanup_fclose_ FILE *file = fopen(PATH_IN(saved->directory, SAVED_PEERS_FILE), "re");
         if (!file)
                 return;
         saved->text[fread(saved->text, 1, sizeof(saved->text) - 1, file)] = 0;
@@ -71,15 +71,13 @@ static void add_members(struct replica *replica, bool are_local, struct config_a
 /* Builds the content of the file. An empty list gives an empty text, for which write_file deletes the file. */
 static void format_file(const struct config_addresses *list, bool bootstrap_now, char text[SAVED_PEERS_TEXT_BYTES])
 {
-        char *end = text;
+        char address[LIMIT_ADDRESS_BYTES + 16];
 
-        *end = 0;
+        *text = 0;
         if (list->count > 0)
-                end = stpcpy(end, bootstrap_now ? HEAD BOOTSTRAP_NOW "\n" : HEAD);
-        for (size_t i = 0; i < list->count; i++) {
-                end += strlen(address_format(&list->items[i], end));
-                end = stpcpy(end, "\n");
-        }
+                text_add(text, SAVED_PEERS_TEXT_BYTES, "%s", bootstrap_now ? HEAD BOOTSTRAP_NOW "\n" : HEAD);
+        for (size_t i = 0; i < list->count; i++)
+                text_add(text, SAVED_PEERS_TEXT_BYTES, "%s\n", address_format(&list->items[i], address));
 }
 
 static void *write_file(void *context)

@@ -74,7 +74,6 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
 
         if (!place->is_usual && check_directory(path) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
-        (void)neighbour_end_command(&place->config, command);
         /* A database stores the name of its node, and refuses to open if the settings have another name. The settings
          * may not have the new node's name yet, so try that name too. */
         if (neighbour_look(&config, &found) == NEIGHBOUR_UNREADABLE)
@@ -91,9 +90,10 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
                 return fail(
                         "%s belongs to another cluster: if you do not need it, run \"%s\", "
                         "move the directory away, and run this command again",
-                        path, command);
+                        path, neighbour_end_command(&place->config, command));
         case NEIGHBOUR_RUNS:
-                return fail("%s is in use: run \"%s\", and this command again", path, command);
+                return fail("%s is in use: run \"%s\", and this command again", path,
+                            neighbour_end_command(&place->config, command));
         }
         abort();
 }
@@ -115,10 +115,9 @@ int state_dir_rename(const struct place *place, const char *unfinished)
 {
         const char *path = place->config.directory;
         char kept[RETIRE_STATE_PATH_BYTES];
-        int r;
 
         retire_state_name(path, ".", KEPT, kept);
-        r = rename(unfinished, path);
+        int r = rename(unfinished, path);
         /* ENOTEMPTY and EEXIST both mean that the state directory has files. Move it aside, and try again. */
         if (r < 0 && (errno == ENOTEMPTY || errno == EEXIST) && rename(path, kept) == 0) {
                 warnx("kept the earlier state directory as %s", kept);
@@ -131,7 +130,6 @@ int state_dir_make(const struct place *place, const struct passwd *user)
 {
         const char *directory = place->config.directory;
         char path[CONFIG_PATH_BYTES];
-        bool is_new;
 
         /* Create the missing parents. The chmod undoes the umask, so that the node's user can enter them. */
         for (const char *end = strchr(directory + 1, '/'); end && end[1]; end = strchr(end + 1, '/')) {
@@ -139,7 +137,7 @@ int state_dir_make(const struct place *place, const struct passwd *user)
                 if (mkdir(path, 0755) == 0)
                         (void)chmod(path, 0755);
         }
-        is_new = mkdir(directory, 0700) == 0;
+        const bool is_new = mkdir(directory, 0700) == 0;
         if (!is_new && errno != EEXIST)
                 return fail("cannot create %s: %s", directory, strerror(errno));
         if (user && (is_new || place->is_usual) && lchown(directory, user->pw_uid, user->pw_gid) < 0)
@@ -164,14 +162,13 @@ static int copy_file(const char *from, const char *to, const char *name)
         const char *path = PATH_IN(from, name);
         _cleanup_fclose_ FILE *file = fopen(path, "re");
         _cleanup_(bytes_done) struct bytes content = { 0 };
-        int r;
 
         while (file && !feof(file) && !ferror(file)) {
                 size_t size = fread(bytes_reserve(&content, BUFSIZ), 1, BUFSIZ, file);
 
                 content.size += size;
         }
-        r = !file || ferror(file) ? -errno : file_replace(to, name, content.data, content.size, 0600);
+        const int r = !file || ferror(file) ? -errno : file_replace(to, name, content.data, content.size, 0600);
         return r < 0 ? fail("cannot copy %s to %s: %s", path, to, strerror(-r)) : EXIT_SUCCESS;
 }
 

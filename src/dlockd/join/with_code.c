@@ -7,6 +7,10 @@
  * 2. on_join_up sends the request, when the dialled node has answered.
  * 3. on_join_message gets the reply: a redirect to the leader, an offer, the admission or a refusal.
  *
+ * A join normally sends its request twice. The first one has wants_offer, so the leader only says which name and role
+ * the node would get. If this host accepts that offer, the second request uses the code. Either request may ask for a
+ * name: the first for the one that this host had before a rescue, and the second for the one that it has accepted.
+ *
  * If a step fails, on_failed decides whether to give up. end_exchange ends the loop. */
 #include "dlockd/join/with_code.h"
 
@@ -135,7 +139,7 @@ static void on_timer(void *context, _unused_ uint32_t events)
  * member is on this host, the address stays empty, and the node later gets the default loopback address of its unit.
  * With only_asks, the address stays empty too, because no node joins. Returns false, and ends the exchange, if the
  * address is in use. */
-static bool choose_address(struct exchange *exchange, const char *local_host, const struct link_proof *proof)
+static bool choose_own_address(struct exchange *exchange, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
         struct with_code_answer *answer = exchange->answer;
@@ -186,7 +190,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                      dialled_address(exchange).host);
                 return;
         }
-        if (!joining_accept_welcome(&exchange->joining, welcome) || !choose_address(exchange, local_host, proof))
+        if (!joining_accept_welcome(&exchange->joining, welcome) || !choose_own_address(exchange, local_host, proof))
                 return;
         memcpy(exchange->answer->member, welcome->name, sizeof(welcome->name));
         *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(options->key) };
@@ -213,22 +217,20 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         joining_ask(exchange->hub, request);
 }
 
-/* The member has redirected this node to the leader. joining_read has already chosen the leader's address for the next
- * connection. This function checks two things before that address is dialled.
- *
- * First, the member must have sent the hash of the leader's public key, because only a node with that key may learn the
- * code's secret. If the hash is missing, the redirect is dropped, and the first member is asked again.
- *
- * Second, the leader must be reachable. If it listens only on the loopback address of another host, the join fails. A
- * non-empty answer->address shows that the member is on another host (choose_address). */
-static void check_leader(struct exchange *exchange, const struct address *member)
+/* The member has redirected this node to the leader, and joining_read has stored the leader's address and pin for the
+ * next attempt. This function checks them before they are used. */
+static void check_redirect(struct exchange *exchange, const struct address *member)
 {
-        struct address leader = dialled_address(exchange);
+        const struct address leader = dialled_address(exchange);
+        const bool knows_leader_key = exchange->joining.pin.size > 0;
+        const bool joins_other_host = exchange->answer->address[0] != 0; /* see choose_own_address */
 
-        if (exchange->joining.pin.size == 0) {
+        if (!knows_leader_key) {
+                /* Only a node that proves its key may learn the secret. So drop the redirect, and ask the
+                 * member again. */
                 exchange->joining.is_chosen = false;
-                joining_fail(&exchange->joining, "the key of the leader is not known yet", false);
-        } else if (address_is_local(&leader) && exchange->answer->address[0]) {
+                joining_fail(&exchange->joining, "the key of the leader is not known yet", /* is_permanent= */ false);
+        } else if (joins_other_host && address_is_local(&leader)) {
                 fail(exchange,
                      "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets",
                      leader.host, member->host);
@@ -263,7 +265,7 @@ static void take_offer(struct exchange *exchange)
                 end_exchange(exchange, WITH_CODE_FAILED);
         } else {
                 request->wants_offer = false;
-                request->wants_name = request->name[0];
+                request->wants_name = request->name[0] != 0; /* accepts() may have written a name */
                 joining_ask(exchange->hub, request);
         }
 }
@@ -277,7 +279,7 @@ static void on_join_message(void *context, const void *data, size_t size)
         if (!joining_read(&exchange->joining, data, size, &reply)) {
                 /* joining_read sets is_chosen if the reply is a redirect to the leader. */
                 if (exchange->joining.is_chosen)
-                        check_leader(exchange, &member);
+                        check_redirect(exchange, &member);
         } else if (reply.join == JOIN_WELCOME || exchange->options->only_asks) {
                 copy_answer(exchange, &reply);
                 end_exchange(exchange, WITH_CODE_DONE);
@@ -285,18 +287,18 @@ static void on_join_message(void *context, const void *data, size_t size)
                 copy_answer(exchange, &reply);
                 take_offer(exchange);
         } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0] && exchange->request.wants_offer) {
-                /* This host has asked for its old name, but another host has it by now. Ask again for any name. */
+                /* The first request has asked for this host's old name, which is taken by now. Ask for any name. */
                 exchange->request.wants_name = false;
                 exchange->request.name[0] = 0;
                 joining_ask(exchange->hub, &exchange->request);
         } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0]) {
-                /* Another node has taken the name after this host accepted the offer. The callback accepts() has
+                /* Another node has taken the name between the offer and the second request. The callback accepts() has
                  * checked this host only for that name, so do not ask for another one. */
                 fail(exchange, "a member is called %s already; set another [node] name", exchange->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
                 end_exchange(exchange, WITH_CODE_NEW_KEY);
         } else {
-                joining_refused(&exchange->joining, &reply, true);
+                joining_refused(&exchange->joining, &reply, /* has_code= */ true);
         }
 }
 
