@@ -20,7 +20,7 @@
 static const char *judge_answer(void *context, _unused_ const struct peer_hello *hello,
                                 _unused_ const struct link_proof *proof)
 {
-        return ((struct call *)context)->is_of_member ? "this was only a call" : NULL;
+        return ((struct call *)context)->only_tells ? "this was only a call" : NULL;
 }
 
 static void on_down(void *context, _unused_ const char *reason)
@@ -57,7 +57,7 @@ void call_start(struct call *call, const struct caller *caller, const char *addr
                                    .level = RAFT_FEATURE_LEVEL };
 
         (void)snprintf(self.name, sizeof(self.name), "%s", caller->name);
-        *call = (struct call){ .hub = call->hub, .is_of_member = caller->node != 0, .started_at = now };
+        *call = (struct call){ .hub = call->hub, .only_tells = caller->node != 0, .started_at = now };
         if (!call->hub &&
             peer_hub_new(caller->loop, &handler, &self, caller->key, &(struct listen_sockets){ 0 }, &call->hub) < 0)
                 return;

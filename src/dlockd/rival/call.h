@@ -16,9 +16,9 @@
 /* Zero it before its first use. */
 struct call {
         struct peer_hub *hub;
-        /* is_open: the connection is in progress. is_of_member: the hello named the caller's cluster and node id.
+        /* is_open: the connection is in progress. only_tells: the hello named the caller's cluster and node id.
          * has_result: the other end has answered, or the connection has failed. */
-        bool is_open, is_of_member, has_result;
+        bool is_open, only_tells, has_result;
         uint64_t started_at;
         struct id128 cluster; /* the cluster of the node that has answered; null: no answer */
         struct digest key;    /* the hash of that node's public key, as proved by the TLS handshake */

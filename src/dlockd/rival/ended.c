@@ -115,17 +115,15 @@ int ended_wait_for_undo(struct daemon *daemon)
         char text[TEXT_BYTES];
         struct successor successor;
         struct id128 cluster;
-        bool is_read;
-        int r;
 
         if (!may_exist(path))
                 return 0;
-        is_read = read_successor(path, &successor);
+        const bool is_read = read_successor(path, &successor);
         /* The file is outdated if the database now belongs to another cluster, for example after "dlockctl recover" on
          * this host. */
         if (is_read && store_read_cluster(directory, &cluster) == 0 && !id128_equal(cluster, successor.old_cluster))
                 return 0;
-        r = daemon_take_key(daemon);
+        const int r = daemon_take_key(daemon);
         /* Wait until the file is gone or the recovery is undone. If the file is damaged, there is nobody to ask, and
          * only its removal helps. failure_try_again reports the reason, and makes the pause between two attempts. */
         while (r >= 0 && may_exist(path) && !(is_read && ask_if_undone(daemon, &successor))) {

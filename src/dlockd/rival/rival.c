@@ -3,6 +3,9 @@
  * rival.h describes the mechanism. This file has both sides: a rescued node connects to the old voters, and an old node
  * connects to a member to check whether it has been replaced. Such a short connection is a "call" (call.h).
  *
+ * There are two kinds of call. One "asks" for the cluster and the key of the other node. The other only "tells" that
+ * node of this cluster. A rival refuses it, so it brings no answer.
+ *
  * If two voters are recovered at the same time, each new cluster replaces the other. They are called "twins". */
 #include "dlockd/rival/rival.h"
 
@@ -29,9 +32,17 @@
 /* If both twins still run this long before this one's first grant, this one ends. See end_if_twin_wins. */
 #define LAST_MOMENT_MS 500
 
-static struct caller caller_of(const struct daemon *daemon)
+enum call_kind { CALL_ASKS, CALL_TELLS };
+
+static void start_call(const struct daemon *daemon, struct call *call, enum call_kind kind, const char *address)
 {
-        return (struct caller){ .loop = daemon->loop, .key = daemon->key, .name = daemon->config.name };
+        struct caller caller = { .loop = daemon->loop, .key = daemon->key, .name = daemon->config.name };
+
+        if (kind == CALL_TELLS) {
+                caller.cluster = daemon->identity.cluster;
+                caller.node = daemon->identity.node;
+        }
+        call_start(call, &caller, address, daemon->now);
 }
 
 /* --- while two rivals reach each other, both list a problem (B6) --- */
@@ -74,12 +85,13 @@ static void report_rival(struct daemon *daemon, struct id128 cluster, const char
 static void load_voters(const char *directory, struct id128 cluster, struct former_voters *ret_former)
 {
         const char *path = PATH_IN(directory, FILE_NAME);
+        const bool has_keys = file_read(path, ret_former, sizeof(*ret_former));
+        /* A file of version 1.5.0 ends before the keys, so only a shorter read succeeds. */
+        const bool has_addresses = has_keys || file_read(path, ret_former, offsetof(struct former_voters, keys));
 
-        /* A file of version 1.5.0 ends before the keys. */
-        if (!file_read(path, ret_former, sizeof(*ret_former)))
+        if (!has_keys)
                 memset(ret_former->keys, 0, sizeof(ret_former->keys));
-        if (!file_read(path, ret_former, offsetof(struct former_voters, keys)) ||
-            !id128_equal(ret_former->new_cluster, cluster))
+        if (!has_addresses || !id128_equal(ret_former->new_cluster, cluster))
                 *ret_former = (struct former_voters){};
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
                 ret_former->addresses[i][LIMIT_ADDRESS_BYTES] = 0;
@@ -147,9 +159,10 @@ static void record_whether_twin(struct daemon *daemon, size_t voter)
         rival->twins[voter] = is_twin && waits_to_grant(daemon, 0) ? call->cluster : (struct id128){};
 }
 
-/* Only one of two twins may grant locks (B7). Normally the one with the lower cluster id ends at once, so the higher
- * one just waits. But the lower one stays if it has begun to grant before the two met. So if it still answers just
- * before the higher one's first grant, the higher one ends instead. */
+/* This former voter is a twin, and only one of two twins may grant locks (B7). Both apply the same rule:
+ * - The twin with the lower cluster id ends at once.
+ * - The twin with the higher id waits for that. If the other one still answers just before the wait for grants is
+ *   over, it may have begun to grant before the two met, and will not end. Then the higher one ends instead. */
 static void end_if_twin_wins(struct daemon *daemon, size_t voter)
 {
         const struct rival *rival = &daemon->rival;
@@ -165,8 +178,8 @@ static void end_if_twin_wins(struct daemon *daemon, size_t voter)
         ended_end_node(daemon, &twin);
 }
 
-/* Makes two kinds of calls to a voter of the old cluster. About once a second, a call asks which cluster runs there. If
- * a rival answers, the next call tells the rival about this cluster. Only that call has is_of_member.
+/* Asks a voter of the old cluster, about once a second, which cluster it is in. If it answers as a rival, one more
+ * call tells it of this cluster, so that both sides list the problem.
  *
  * An address is skipped if it now belongs to a member of this cluster. That member may have been stopped on purpose,
  * and a connection to its socket would make systemd start it. */
@@ -174,25 +187,19 @@ static void call_former_voter(struct daemon *daemon, size_t voter)
 {
         struct call *call = &daemon->rival.former_calls[voter];
         const char *address = daemon->rival.former.addresses[voter];
-        struct caller caller = caller_of(daemon);
         bool has_ended = call_tick(call, daemon->now);
         bool is_due = !call->is_open && daemon->now >= call->started_at + CALL_AGAIN_MS;
 
         /* Once other nodes have joined this cluster, it no longer ends in favour of a twin. */
         if (replica_members(daemon->replica)->count > 1)
                 daemon->rival.twins[voter] = (struct id128){};
-        else if (has_ended && !call->is_of_member) /* a call that tells gets no answer to check */
+        else if (has_ended && !call->only_tells)
                 record_whether_twin(daemon, voter);
         if (has_ended && is_rival(daemon, call->cluster)) {
                 report_rival(daemon, call->cluster, address);
-                /* Call the rival again, now with our ids in the hello, so that it learns of this cluster. The rival
-                 * refuses such a call, which leaves call->cluster null. So this branch is not taken after that call,
-                 * and the two kinds of call alternate. */
-                caller.cluster = daemon->identity.cluster;
-                caller.node = daemon->identity.node;
-                call_start(call, &caller, address, daemon->now);
+                start_call(daemon, call, CALL_TELLS, address);
         } else if (is_due && !is_address_of_member(daemon, address)) {
-                call_start(call, &caller, address, daemon->now);
+                start_call(daemon, call, CALL_ASKS, address);
         }
 }
 
@@ -215,7 +222,6 @@ void rival_on_refused(void *context, uint64_t node)
         struct rival *rival = &daemon->rival;
         const struct raft_member *member = find_trusted(daemon, node);
         const char *address = replica_address(daemon->replica, node), *host = replica_host_name(daemon->replica, node);
-        const struct caller caller = caller_of(daemon);
 
         if (!member || !address || rival->member_call.is_open || rival->proved_at != 0)
                 return;
@@ -223,7 +229,7 @@ void rival_on_refused(void *context, uint64_t node)
         rival->successor = (struct successor){ .old_cluster = daemon->identity.cluster, .key = member->key };
         (void)snprintf(rival->successor.address, sizeof(rival->successor.address), "%s", address);
         (void)snprintf(rival->successor.host, sizeof(rival->successor.host), "%s", *host ? host : member->name);
-        call_start(&rival->member_call, &caller, address, daemon->now);
+        start_call(daemon, &rival->member_call, CALL_ASKS, address);
 }
 
 /* A node of another cluster has dialled this node. If that cluster is a rival, this function lists the problem, with
@@ -263,7 +269,8 @@ static void take_proof(struct daemon *daemon)
                 rival->proved_at = daemon->now;
 }
 
-/* Stops this node if a member has proved that its new cluster replaces this one. The proof is discarded in two cases:
+/* Stops a rescued node if it loses against a twin. Stops an old node if a member has proved that its new cluster
+ * replaces this one. That proof is discarded in two cases:
  * - The member has linked to this node again, so it is still in this cluster.
  * - The member was removed from this cluster. A removed member still has its key, so it could give a proof, but it must
  *   not be able to stop this cluster.
@@ -278,6 +285,7 @@ void rival_end_if_replaced(struct daemon *daemon)
         for (size_t i = 0; i < FORMER_VOTERS_MAX; i++)
                 if (*rival->former.addresses[i] && !id128_is_null(rival->twins[i]))
                         end_if_twin_wins(daemon, i);
+
         if (rival->proved_at == 0)
                 return;
         if (!find_trusted(daemon, rival->member) || peer_hub_is_linked(daemon->hub, rival->member))
