@@ -46,6 +46,7 @@ struct changes {
         struct change *items;
         size_t count, capacity;
         size_t counts[CHANGE_KINDS];
+        bool needs_message; /* look.c sets it: there is a change, or a reminder is due */
 };
 
 struct message {
