@@ -34,10 +34,9 @@ struct json_object *tool_json_age(int64_t age_ms)
 
 void tool_json_cause(struct json_object *object, int cause)
 {
-        if (cause == DLOCK_CAUSE_NONE)
-                return;
-        JSON_ADD(object, JSON_TEXT("cause", dlock_cause_name(cause)),
-                 JSON_BOOL("temporary", dlock_cause_is_temporary(cause)));
+        if (cause != DLOCK_CAUSE_NONE)
+                JSON_ADD(object, JSON_TEXT("cause", dlock_cause_name(cause)),
+                         JSON_BOOL("temporary", dlock_cause_is_temporary(cause)));
 }
 
 void tool_json_host(struct json_object *object, const char *host, int is_verified)

@@ -41,6 +41,8 @@ const char *no_leader_describe_outsider(const struct dlock_status *status, const
         return phrase("The node %s is idle: it has not joined a cluster, and its journal says why", status->node);
 }
 
+/* For the unit dlock-follower@1, the command names dlock-follower@1.socket, dlock-follower-peer@1.socket and
+ * dlock-follower@1.service. */
 const char *no_leader_find_end_command(const struct dlock_status *status)
 {
         const char *unit = status->unit;
@@ -87,7 +89,6 @@ const char *no_leader_explain(const struct dlock_status *status, const struct me
         const struct member *copy = find_abstainer(members, "copy"), *set_back = find_abstainer(members, "set-back");
         const char *stall = no_leader_find_stall(status, members);
         int voters = 0, linked = 0;
-        char *text;
 
         if (*status->leader)
                 return NULL;
@@ -99,7 +100,7 @@ const char *no_leader_explain(const struct dlock_status *status, const struct me
         }
         if (linked <= voters / 2)
                 return NULL;
-        text = phrase("%d of %d voters are connected, but ", linked, voters);
+        char *text = phrase("%d of %d voters are connected, but ", linked, voters);
         if (stall && !copy && !set_back)
                 phrase_add(&text, "%s. The journal of each node tells more.", stall);
         else if (copy)
