@@ -1,0 +1,157 @@
+/* problems_list.c - stores what a reading of the cluster finds (problems.c), and says whether a problem is over.
+ *
+ * A problem is identified by its "topic", such as TOPIC_JOB, and its "subject", such as the job "backup". The alarm
+ * asks problems_judge about each problem that it has announced. A problem may be missing from the list only because
+ * nobody could check it, so a reading leaves three kinds of records:
+ *
+ * - problems->all has the problems. Their verdict is VERDICT_LASTS.
+ * - problems->others has subjects without a problem, each with a verdict such as VERDICT_WELL.
+ * - problems->seen[TOPIC] is true if all subjects of that topic were checked. */
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/sanitize.h"
+#include "base/text.h"
+#include "report/problems_internal.h"
+
+static const struct {
+        const char *name;
+        enum problem_topic topic;
+} kinds[PROBLEM_KINDS] = {
+        [PROBLEM_NO_MAJORITY] = { "no-majority", TOPIC_MAJORITY },
+        [PROBLEM_UNKNOWN] = { "unknown", TOPIC_READING },
+        [PROBLEM_NO_MEMBER] = { "not-a-member", TOPIC_READING },
+        [PROBLEM_NO_GRANTS] = { "no-grants", TOPIC_GRANTS },
+        [PROBLEM_MAPS_DIFFER] = { "maps-differ", TOPIC_AGREEMENT },
+        [PROBLEM_MAP_DAMAGED] = { "map-damaged", TOPIC_MAP },
+        [PROBLEM_SERVICE_NOT_STOPPED] = { "service-not-stopped", TOPIC_SERVICE },
+        [PROBLEM_SERVICE_NOWHERE] = { "service-nowhere", TOPIC_SERVICE },
+        [PROBLEM_LOCK_ABANDONED] = { "lock-abandoned", TOPIC_LOCK },
+        [PROBLEM_SERVICE_CRASHING] = { "service-crashing", TOPIC_SERVICE },
+        [PROBLEM_SERVICE_UNRELIABLE] = { "service-unreliable", TOPIC_SERVICE },
+        [PROBLEM_SERVICE_UNHEALTHY] = { "service-unhealthy", TOPIC_SERVICE },
+        [PROBLEM_VOTER_AWAY] = { "voter-away", TOPIC_VOTER },
+        [PROBLEM_MEMBER_AWAY] = { "member-away", TOPIC_VOTER },
+        [PROBLEM_VOTERS_APART] = { "voters-apart", TOPIC_LINKS },
+        [PROBLEM_DISK_HUNG] = { "disk-hung", TOPIC_WRITES },
+        [PROBLEM_DISK_FULL] = { "disk-full", TOPIC_DISK },
+        [PROBLEM_HOST_TROUBLE] = { "host-trouble", TOPIC_HOST },
+        [PROBLEM_LIMIT_NEAR] = { "limit-near", TOPIC_LIMIT },
+        [PROBLEM_SERVICE_SETUP] = { "service-setup", TOPIC_SERVICE },
+        [PROBLEM_JOB_FAILED] = { "job-failed", TOPIC_JOB },
+        [PROBLEM_JOB_LOST] = { "job-lost", TOPIC_JOB },
+        [PROBLEM_JOB_MISSED] = { "job-missed", TOPIC_JOB },
+        [PROBLEM_JOB_LATE] = { "job-late", TOPIC_JOB },
+        [PROBLEM_JOB_UNRELIABLE] = { "job-unreliable", TOPIC_JOB },
+        [PROBLEM_JOB_HOSTS_DIFFER] = { "job-hosts-differ", TOPIC_JOB_SCHEDULES },
+        [PROBLEM_JOB_HOST_FAILING] = { "job-host-failing", TOPIC_JOB_HOST },
+        [PROBLEM_JOB_PROCESSES_KILLED] = { "job-processes-killed", TOPIC_JOB_PROCESSES },
+        [PROBLEM_ALARM_FAILED] = { "alarm-failed", TOPIC_ALARM },
+        [PROBLEM_REBOOTS_STOPPED] = { "reboots-stopped", TOPIC_REBOOTS },
+        [PROBLEM_MAP_REPAIRED] = { "map-repaired", TOPIC_MAP },
+};
+
+const char *problem_kind_name(enum problem_kind kind)
+{
+        return kinds[kind].name;
+}
+
+enum problem_kind problem_kind_parse(const char *name)
+{
+        for (enum problem_kind kind = 0; kind < PROBLEM_KINDS; kind++)
+                if (strcmp(kinds[kind].name, name) == 0)
+                        return kind;
+        return PROBLEM_HOST_TROUBLE;
+}
+
+char *problems_copy_sanitized(const char *text)
+{
+        char *copy = alloc_text(text, strlen(text));
+
+        sanitize_text(copy);
+        return copy;
+}
+
+void problems_add(struct problems *problems, struct problem problem, const char *format, ...)
+{
+        va_list arguments;
+
+        va_start(arguments, format);
+        problem.sentence = problems_copy_sanitized(phrase_v(format, arguments));
+        va_end(arguments);
+        /* The kind implies the topic, except that a host can report a trouble of any kind. */
+        if (problem.topic != TOPIC_HOST)
+                problem.topic = kinds[problem.kind].topic;
+        problem.subject = alloc_text(problem.subject, strlen(problem.subject));
+        problem.command = problems_copy_sanitized(problem.command);
+        problem.report = problem.report ? problems_copy_sanitized(problem.report) : NULL;
+        if (problem.since_wall_ms == 0)
+                problem.since_wall_ms = clock_wall_ms();
+        ARRAY_RESERVE(problems->all, problems->capacity, problems->count + 1);
+        problems->all[problems->count++] = problem;
+}
+
+void problems_add_verdict(struct problems *problems, enum problem_topic topic, const char *name,
+                          enum problem_verdict verdict)
+{
+        ARRAY_RESERVE(problems->others, problems->other_capacity, problems->other_count + 1);
+        problems->others[problems->other_count++] =
+                (struct problem_subject){ .topic = topic, .verdict = verdict, .name = alloc_text(name, strlen(name)) };
+}
+
+/* False: the reading has not met this subject. */
+static bool find_verdict(const struct problems *problems, enum problem_topic topic, const char *subject,
+                         enum problem_verdict *ret_verdict)
+{
+        *ret_verdict = VERDICT_LASTS;
+        for (size_t i = 0; i < problems->count; i++)
+                if (problems->all[i].topic == topic && strcmp(problems->all[i].subject, subject) == 0)
+                        return true;
+        for (size_t i = 0; i < problems->other_count; i++)
+                if (problems->others[i].topic == topic && strcmp(problems->others[i].name, subject) == 0) {
+                        *ret_verdict = problems->others[i].verdict;
+                        return true;
+                }
+        return false;
+}
+
+enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject)
+{
+        enum problem_verdict verdict;
+
+        if (find_verdict(problems, topic, subject, &verdict))
+                return verdict;
+        if (topic == TOPIC_HOST)
+                return problems_judge_host(problems, subject);
+        /* These topics are checked with each job, but leave no record if all is well. So look for the job itself. */
+        if (topic == TOPIC_JOB_SCHEDULES || topic == TOPIC_JOB_HOST || topic == TOPIC_JOB_PROCESSES) {
+                if (find_verdict(problems, TOPIC_JOB, subject, &verdict))
+                        return verdict == VERDICT_PAUSED ? verdict : VERDICT_WELL;
+                topic = TOPIC_JOB;
+        }
+        if (!problems->seen[topic])
+                return VERDICT_UNKNOWN;
+        /* In version 1.3.0, a host in a reboot loop holds a lock to say so. That lock also ends if the host dies, so
+         * its absence does not prove that all is well. */
+        if (topic == TOPIC_REBOOTS && problems_host_in_loop(subject))
+                return VERDICT_GONE;
+        /* In these topics, each existing subject leaves a record. So a subject without one no longer exists. */
+        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_ALARM ||
+            topic == TOPIC_MAP || topic == TOPIC_DISK || topic == TOPIC_WRITES)
+                return VERDICT_GONE;
+        return VERDICT_WELL;
+}
+
+bool problems_have_member_below(const struct problems *problems, uint32_t level)
+{
+        for (size_t i = 0; problems->members && i < problems->members->count; i++)
+                if (problems->members->all[i].level != 0 && problems->members->all[i].level < level)
+                        return true;
+        return false;
+}
+
+const char *problems_host_in_loop(const char *lock)
+{
+        return text_after(lock, RULE_REBOOT_LOOP);
+}
