@@ -1,6 +1,16 @@
 /* job_state.c - judges a job from its record: whether it is late, failing or unreliable, and which runs it has missed.
  *
- * job->trouble says why a job is late. job->problem is the same, but also counts a failed run before the job is late.
+ * A job is late from job->late_age_ms on. This file finds out why (late_reason), and what people are told (condition):
+ *
+ *   situation                                    late_reason      condition
+ *   not late, and the last run has succeeded     JOB_WELL         JOB_WELL
+ *   not late, but the last run has failed        JOB_WELL         JOB_FAILING
+ *   late, and a due time has no run              JOB_MISSED       JOB_MISSED
+ *   late, and a run does not end                 JOB_HANGS        JOB_HANGS
+ *   late after a failure, with a schedule        JOB_FAILING      JOB_FAILING
+ *   late after a failure, without a schedule     JOB_NO_SUCCESS   JOB_FAILING
+ *   late for any other reason                    JOB_NO_SUCCESS   JOB_NO_SUCCESS
+ *
  * job->age_ms is the present time, as the age of the cluster. job->unwatched_age_ms is not 0 if a person has ended the
  * job's trouble, as by a reset or a pause, and no run has succeeded since.
  *
@@ -18,6 +28,7 @@
 #include "format/note.h"
 #include "format/principal.h"
 #include "format/rule.h"
+#include "report/job_hosts.h"
 
 /* A job may leave processes behind in only some of its runs, and the alarm checks only every 5 minutes. So such a run
  * is still reported for this time, although newer runs have followed. */
@@ -42,7 +53,7 @@ bool job_run_has_failed(const struct job_run *run)
 
 /* A run counts as hung if it has lasted longer than the grace, and the next due time is late too. If that due time is
  * still far away, the run gets a day (LIMIT_DUE_RUN_MS) on top of the grace. */
-static enum job_trouble find_trouble(const struct job *job)
+static enum job_trouble find_late_reason(const struct job *job)
 {
         bool is_next_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
 
@@ -58,15 +69,16 @@ static enum job_trouble find_trouble(const struct job *job)
         return job_run_has_failed(job_last_ended(job)) ? JOB_FAILING : JOB_NO_SUCCESS;
 }
 
-static enum job_trouble find_problem(const struct job *job)
+static enum job_trouble find_condition(const struct job *job)
 {
         bool was_reset_since_last_run = job->unwatched_age_ms != 0 && job->due.may_repeat;
 
         if (job->removed || job->due.is_paused)
                 return JOB_WELL;
-        if (job->late && job->trouble != JOB_NO_SUCCESS)
-                return job->trouble;
-        return job_run_has_failed(job_last_ended(job)) && !was_reset_since_last_run ? JOB_FAILING : job->trouble;
+        /* JOB_NO_SUCCESS names no cause, so a failed run says more. Each other reason stands. */
+        if (job->late && job->late_reason != JOB_NO_SUCCESS)
+                return job->late_reason;
+        return job_run_has_failed(job_last_ended(job)) && !was_reset_since_last_run ? JOB_FAILING : job->late_reason;
 }
 
 static int compare_times(const void *a, const void *b)
@@ -90,12 +102,15 @@ void job_judge(struct job *job)
 {
         job->due.is_running = job->runs->result == JOB_RUNS;
         job->late = job->late_age_ms != 0 && job->age_ms >= job->late_age_ms;
-        job->trouble = find_trouble(job);
-        job->problem = find_problem(job);
-        job->is_hidden = job->removed || (job->run_count == 1 && text_after(job->name, RULE_ALARM) &&
-                                          text_after(job->note, NOTE_ALARM_TEST));
+        job->late_reason = find_late_reason(job);
+        job->condition = find_condition(job);
+        /* The messages of the alarm are recorded as runs. Its first test alone should not make a job appear in lists.
+         */
+        const bool is_alarm_test = text_after(job->name, RULE_ALARM) && text_after(job->note, NOTE_ALARM_TEST);
+        job->is_hidden = job->removed || (is_alarm_test && job->run_count == 1);
         job->usual_ms = find_median_ms(job);
-        /* The node counts a run as a failure until it has succeeded. */
+        /* The node counts a run as a failure until it has succeeded. For a run that still goes on, take back that
+         * failure, and the backoff that would follow it. */
         if (job->due.is_running && job->failures > 0) {
                 job->failures--;
                 job->pause_left_ms = 0;
@@ -132,46 +147,65 @@ static bool was_repaired_by_retry(const struct job *job, const struct job_run *r
 }
 
 /* True if all failures were on one host, and that host had no success between them. That is reported as a problem of
- * the host, so it does not make the job unreliable. */
-static bool is_outage_of_one_host(const struct job_record *record)
+ * the host, so it does not make the job unreliable. There must be a failure. */
+static bool is_outage_of_one_host(const struct job_failures *failures)
 {
-        for (const struct job_run *run = record->newest; run && run <= record->oldest; run++)
-                if (job_run_has_failed(run) != (strcmp(run->host, record->newest->host) == 0))
+        for (const struct job_run *run = failures->newest; run <= failures->oldest; run++) {
+                const bool has_failed = job_run_has_failed(run),
+                           is_there = strcmp(run->host, failures->newest->host) == 0;
+
+                if ((has_failed && !is_there) || (!has_failed && is_there))
                         return false;
+        }
         return true;
 }
 
+/* Counts the series: "fail fail ok fail" has two. A "broken" host keeps failing while the others succeed. That is a
+ * problem of its own, so its failures since it broke begin no series. */
+static size_t count_series(const struct job *job)
+{
+        const struct job_run *broke_at = job_hosts_find_broken(job).first_failure;
+        bool is_in_series = false;
+        size_t count = 0;
+
+        for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
+                const bool is_of_broken_host = broke_at && run <= broke_at && strcmp(run->host, broke_at->host) == 0;
+
+                if (!job_run_has_failed(run)) {
+                        is_in_series = false;
+                } else if (!is_in_series && !is_of_broken_host) {
+                        is_in_series = true;
+                        count++;
+                }
+        }
+        return count;
+}
+
 /* O13: one series of failures ends with a success. Only failures that keep coming back make a job unreliable. */
-struct job_record job_read_record(const struct job *job, const struct job_run *broken)
+struct job_failures job_count_failures(const struct job *job)
 {
         const struct job_run *last = job_last_ended(job);
-        struct job_record record = { .reliability = JOB_RELIABLE };
-        size_t series = 0, unrepaired = 0;
-        bool is_in_series = false;
+        struct job_failures failures = { .reliability = JOB_RELIABLE };
+        size_t unrepaired = 0;
 
         for (const struct job_run *run = last; run && run < job->runs + job->run_count; run++) {
-                record.ended++;
-                is_in_series = is_in_series && job_run_has_failed(run);
+                failures.ended++;
                 if (!job_run_has_failed(run))
                         continue;
-                record.failed++;
+                failures.failed++;
                 unrepaired += !was_repaired_by_retry(job, run);
-                /* The failures of a broken host are a problem of their own, so they begin no series. */
-                if (!broken || run > broken || strcmp(run->host, broken->host) != 0) {
-                        series += !is_in_series;
-                        is_in_series = true;
-                }
-                record.newest = record.newest ?: run;
-                record.oldest = run;
+                failures.newest = failures.newest ?: run;
+                failures.oldest = run;
         }
-        if (!record.newest || series < UNRELIABLE_SERIES || unrepaired < UNRELIABLE_FAILURES)
-                return record;
+        if (!failures.newest || unrepaired < UNRELIABLE_FAILURES || count_series(job) < UNRELIABLE_SERIES)
+                return failures;
         /* The failures no longer count after a reset or enough successes, or if one host is to blame. */
-        if (job->unwatched_age_ms != 0 || record.newest - last >= RELIABLE_SUCCESSES || is_outage_of_one_host(&record))
-                return record;
+        const ptrdiff_t successes_since = failures.newest - last;
+        if (job->unwatched_age_ms != 0 || successes_since >= RELIABLE_SUCCESSES || is_outage_of_one_host(&failures))
+                return failures;
         /* To be unreliable, the job must also have failed in at least a quarter of its runs. */
-        record.reliability = 4 * unrepaired >= record.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
-        return record;
+        failures.reliability = 4 * unrepaired >= failures.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
+        return failures;
 }
 
 const struct job_run *job_find_killing_run(const struct job *job)
@@ -180,9 +214,10 @@ const struct job_run *job_find_killing_run(const struct job *job)
 
         for (const struct job_run *run = last; run && run < end; run++) {
                 /* If the next newer run has the same due time, somebody has repeated this run to try a repair. Then
-                 * only the repeat counts. */
-                if (run > last && (run->due_wall_ms == run[-1].due_wall_ms ||
-                                   run->since_wall_ms + KILLS_KEPT_MS < last->since_wall_ms))
+                 * only the repeat counts. Without a schedule, all due times are 0, so only the last run counts. */
+                const bool was_repeated = run > last && run->due_wall_ms == run[-1].due_wall_ms;
+
+                if (was_repeated || run->since_wall_ms + KILLS_KEPT_MS < last->since_wall_ms)
                         break;
                 if (run->has_killed_processes)
                         return run;
@@ -248,25 +283,26 @@ static size_t list_due_times(const struct job *job, uint64_t first_wall_ms, uint
 
 size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
 {
-        uint64_t now_ms = job->due.next_wall_ms + job->age_ms - job->due.next_age_ms;
-        size_t found;
-
         if (!*job->schedule || job->age_ms < job->due.next_age_ms)
                 return 0;
-        found = list_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
-        /* The latest due time can still get its run. So it is left out, unless its grace is over or the list was
-         * cut. */
-        if (job->trouble == JOB_MISSED && (found == 1 || ret_wall_ms[found - 1] + job->grace_ms <= now_ms))
-                return found;
-        return found == JOBS_MISSED_MAX ? found : found - 1;
+
+        /* The first due time without a run is known both as a wall time and as an age. That gives the present wall time
+         * without this host's clock: if 04:00 was due 90 minutes of age ago, it is 05:30. */
+        const uint64_t now_wall_ms = job->due.next_wall_ms + (job->age_ms - job->due.next_age_ms);
+        const size_t count = list_due_times(job, job->due.next_wall_ms, now_wall_ms, ret_wall_ms);
+
+        /* The latest due time can still get its run, so it is left out until its grace is over. If it is the only one,
+         * JOB_MISSED already says that it is. A full list was cut, so nothing more is left out. */
+        const bool is_grace_over = count == 1 || ret_wall_ms[count - 1] + job->grace_ms <= now_wall_ms;
+        const bool is_latest_missed = job->late_reason == JOB_MISSED && is_grace_over;
+        return is_latest_missed || count == JOBS_MISSED_MAX ? count : count - 1;
 }
 
 size_t jobs_missed_before(const struct job *job, const struct job_run *run, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
 {
-        size_t count;
-
         if (run->missed == 0)
                 return 0;
-        count = list_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, ret_wall_ms);
+        const size_t count = list_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, ret_wall_ms);
+        /* If today's schedule gives another number than the run has recorded, the schedule has changed since. */
         return count == MIN(run->missed, (uint64_t)JOBS_MISSED_MAX) ? count : 1;
 }

@@ -16,13 +16,14 @@ enum job_reliability {
         JOB_UNRELIABLE /* it fails again and again, with successes in between */
 };
 
-struct job_record {
+/* Sums up the stored runs of a job. */
+struct job_failures {
         enum job_reliability reliability;
         size_t ended, failed;
         const struct job_run *newest, *oldest; /* of the failed runs; NULL: none */
 };
 
-/* Sets the fields that a node does not send, such as late, trouble and problem. jobs_next calls it. */
+/* Sets the fields that a node does not send, such as late, late_reason and condition. jobs_next calls it. */
 void job_judge(struct job *job);
 /* The newest run that has ended; NULL: none. */
 const struct job_run *job_last_ended(const struct job *job);
@@ -32,9 +33,8 @@ bool job_run_has_failed(const struct job_run *run);
 bool job_has_recovered(const struct job *job);
 /* For JOB_FAILING: when the first failure of the series ended. For a lost run, its start counts. */
 uint64_t job_failing_since(const struct job *job);
-/* Counts the failures in all stored runs, and judges them. broken: of job_hosts_find_broken, or NULL. The failures of
- * that host since then have a known cause, so they alone make no job unreliable. */
-struct job_record job_read_record(const struct job *job, const struct job_run *broken);
+/* Counts the failures in all stored runs, and judges them. */
+struct job_failures job_count_failures(const struct job *job);
 /* The last run, or another recent one, whose background processes were killed; NULL: none. */
 const struct job_run *job_find_killing_run(const struct job *job);
 bool job_is_of_root(const struct job *job);

@@ -16,12 +16,6 @@
 /* When a service moves, the next holder reports its state within this time. */
 #define MOVE_MS 60000
 
-/* The times come from different clocks, so the result is 0 if they are in the wrong order. */
-static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
-{
-        return to_ms - MIN(from_ms, to_ms);
-}
-
 /* Adds the time from the last entry to until_wall_ms to each window that it overlaps. The first window ends now. */
 static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
 {

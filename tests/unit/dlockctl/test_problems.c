@@ -300,12 +300,11 @@ TEST(a_host_that_stays_back_is_always_listed)
 {
         PHRASE_SCOPE;
         const char *runs = "";
-        size_t failures;
 
         for (int i = 0; i < 100; i++) {
                 struct job job = job_of(runs);
 
-                ck_assert(i < 5 || job_hosts_find_broken(&job, &failures));
+                ck_assert(i < 5 || job_hosts_find_broken(&job).first_failure);
                 runs = phrase("%c%.*s", job_hosts_must_yield(&job, "a") ? 'b' : 'A', LIMIT_JOB_RUNS - 1, runs);
                 if (i == 27)
                         ck_assert_str_eq(runs, "bbbbbbbbbbbbbbbbbbbbbbbAbAbA");
