@@ -1,11 +1,18 @@
 /* outage.c - replays the history of a service's lock, and adds up the time in which the service was down.
  *
- * The holder of the lock records each phase of the service, such as "starting" or "running", in an entry of the kind
- * "state". The service "serves" in a phase in which clients can use it, and is down in the others. Each entry goes
- * through advance_to_entry, which accounts for the time since the entry before it.
+ * The holder of the lock records each phase of the service in an entry of the kind "state". A "run" lasts while the
+ * service is up. An "outage" lasts from one run to the next, even if the service moves meanwhile (O16). For example:
  *
- * The time down is summed in overlapping "windows" of ten minutes. The window of sums_ms[0] ends now, and each further
- * one ends OUTAGE_STEP_MS earlier. */
+ *   time       entry           from then on
+ *   12:00:00   web1 running    up             a run begins
+ *   12:03:00   web1 failing    down           an outage begins, after a run of 180 s
+ *   12:03:40   web1 releases   unknown        40 s down so far
+ *   12:03:45   web2 starting   down           still 40 s, and still the same outage
+ *   12:04:05   web2 running    up             the outage has ended with 60 s down, and a run begins
+ *
+ * Each entry goes through advance_to_entry, which accounts for the time since the entry before it. Time down is added
+ * to each window that it overlaps. If it is 12:13:30 now, window 0 begins at 12:03:30, and gets 30 of these 60 s.
+ * Window 1 begins and ends one step of 10 s earlier, and gets 40 s. */
 #include "report/outage.h"
 
 #include <string.h>
@@ -16,75 +23,90 @@
 /* When a service moves, the next holder reports its state within this time. */
 #define MOVE_MS 60000
 
-/* Adds the time from the last entry to until_wall_ms to each window that it overlaps. The first window ends now. */
+/* Adds a stretch of time down to the windows, and returns the part that lies in the newest one. */
+static uint64_t add_to_windows(struct service_outage *outage, uint64_t from_ms, uint64_t until_ms)
+{
+        const uint64_t now_ms = clock_wall_ms(), old_down_ms = outage->down_ms[0];
+
+        for (size_t i = 0; i < OUTAGE_WINDOWS; i++) {
+                const uint64_t end_ms = now_ms - i * OUTAGE_STEP_MS, begin_ms = end_ms - OUTAGE_WINDOW_MS;
+                /* The stretch is extended by a step, because hardly any window ends exactly with it. */
+                const bool ends_in_stretch = from_ms < end_ms && end_ms < until_ms + OUTAGE_STEP_MS;
+
+                /* Add the overlap. time_between gives 0 if its second time is the earlier one. */
+                outage->down_ms[i] += time_between(MAX(from_ms, begin_ms), MIN(until_ms, end_ms));
+                /* Later windows do not count, or an outage would be reported for longer after its end. */
+                if (ends_in_stretch)
+                        outage->worst_window_ms = MAX(outage->worst_window_ms, outage->down_ms[i]);
+        }
+        return outage->down_ms[0] - old_down_ms;
+}
+
+/* The service was down from the last entry to until_wall_ms. That time belongs to the present outage. */
 static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
 {
-        uint64_t from_ms = outage->last_wall_ms, end_ms = clock_wall_ms(), old_sum_ms = outage->sums_ms[0];
+        const uint64_t added_ms = add_to_windows(outage, outage->last.wall_ms, until_wall_ms);
+        const bool is_new_in_window = outage->present_ms == 0 && added_ms > 0;
 
-        for (size_t i = 0; i < ARRAY_SIZE(outage->sums_ms); i++, end_ms -= OUTAGE_STEP_MS) {
-                outage->sums_ms[i] += time_between(MAX(from_ms, end_ms - OUTAGE_WINDOW_MS), MIN(until_wall_ms, end_ms));
-                /* Only a window that ends during this outage, or less than a step after it, can be the worst. */
-                if (from_ms < end_ms && end_ms < until_wall_ms + OUTAGE_STEP_MS)
-                        outage->worst_ms = MAX(outage->worst_ms, outage->sums_ms[i]);
-        }
-        /* An outage is counted when it first adds time to the newest window. */
-        if (outage->sums_ms[0] > old_sum_ms && outage->present_ms == 0) {
-                if (outage->count == 0)
-                        outage->first_wall_ms = outage->since_wall_ms;
+        if (is_new_in_window && outage->count == 0)
+                outage->first_wall_ms = outage->since_wall_ms;
+        if (is_new_in_window)
                 outage->count++;
-        }
-        outage->present_ms += outage->sums_ms[0] - old_sum_ms;
+        outage->present_ms += added_ms;
         outage->longest_ms = MAX(outage->longest_ms, outage->present_ms);
 }
 
-/* Accounts for the time from the last entry, which "outage" still describes, to a new entry at wall_ms. "state" is NULL
- * for an entry such as a release. The service then neither serves nor counts as down, until a holder reports a state.
- *
- * An outage begins when the service ceases to serve, and goes on while it moves to another host (O16). But if no holder
- * has reported a state for MOVE_MS, the service was stopped on purpose, or ran on a host that reports no states. That
- * time is no outage, so the count begins anew. */
-static void advance_to_entry(struct service_outage *outage, const struct service_state *state, uint64_t token,
-                             uint64_t wall_ms)
+/* Accounts for the time from the last entry to the next one, which then becomes the last. */
+static void advance_to_entry(struct service_outage *outage, struct outage_entry next)
 {
-        enum service_phase phase = state ? state->phase : SERVICE_STARTING;
-        uint64_t passed_ms = time_between(outage->last_wall_ms, wall_ms);
-        /* If a holder has vanished during its stop, nobody knows how long that stop took. */
-        bool vanished_in_stop = outage->phase == SERVICE_STOPPING && token != outage->token;
-        bool was_down = outage->is_down && !vanished_in_stop;
-        bool follows_long_silence = !outage->serves && !was_down && passed_ms >= MOVE_MS;
+        const struct outage_entry last = outage->last;
+        const uint64_t passed_ms = time_between(last.wall_ms, next.wall_ms);
+        const bool was_up = last.availability == AVAILABILITY_UP, is_up = next.availability == AVAILABILITY_UP;
 
+        /* Add the time down. If a holder has vanished during its stop, nobody knows how long that stop took. */
+        const bool vanished_in_stop = last.phase == SERVICE_STOPPING && next.token != last.token;
+        const bool was_down = last.availability == AVAILABILITY_DOWN && !vanished_in_stop;
         if (was_down)
-                add_time_down(outage, wall_ms);
-        /* If the first entry is a state, since_wall_ms is still 0, and run_ms becomes huge. That is intended: the
-         * service has then run since before the history began. */
-        if (outage->serves || (state && outage->since_wall_ms == 0))
-                outage->run_ms = time_between(outage->since_wall_ms, wall_ms);
-        /* A new run or a new outage begins here. */
-        if (outage->serves != service_phase_serves(phase) || follows_long_silence) {
-                outage->since_wall_ms = wall_ms;
+                add_time_down(outage, next.wall_ms);
+        outage->phase_ms = was_down && next.phase == last.phase ? outage->phase_ms + passed_ms : 0;
+
+        /* Measure the run. If the history begins with a state, the grant is older than the history. The service is then
+         * taken to have run ever since the time 0. */
+        const bool ran_before_history = outage->since_wall_ms == 0 && next.availability != AVAILABILITY_UNKNOWN;
+        if (was_up || ran_before_history)
+                outage->run_ms = time_between(outage->since_wall_ms, next.wall_ms);
+
+        /* Begin a new run or outage. A long silence ends an outage too: the service was then stopped on purpose, or ran
+         * on a host that reports no states. */
+        const bool follows_long_silence = !was_up && !was_down && passed_ms >= MOVE_MS;
+        if (is_up != was_up || follows_long_silence) {
+                outage->since_wall_ms = next.wall_ms;
                 outage->present_ms = 0;
         }
-        outage->phase_ms = was_down && phase == outage->phase ? outage->phase_ms + passed_ms : 0;
+        outage->last = next;
+}
 
-        /* This entry is now the last one. */
-        outage->last_wall_ms = wall_ms;
-        outage->token = token;
-        outage->phase = phase;
-        outage->serves = service_phase_serves(phase);
-        outage->is_down = state && !outage->serves;
+static struct outage_entry make_state_entry(uint64_t wall_ms, uint64_t token, enum service_phase phase)
+{
+        const enum availability availability = service_phase_serves(phase) ? AVAILABILITY_UP : AVAILABILITY_DOWN;
+
+        return (struct outage_entry){ wall_ms, token, availability, phase };
 }
 
 void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
 {
-        bool is_state = strcmp(event->kind, "state") == 0, was_starting = outage->phase == SERVICE_STARTING;
+        const bool is_state = strcmp(event->kind, "state") == 0, was_starting = outage->last.phase == SERVICE_STARTING;
+        /* A new holder begins with a start. So if its first report is "stopped", that start has failed. */
+        const struct outage_entry no_state = { event->wall_ms, event->token, AVAILABILITY_UNKNOWN, SERVICE_STARTING };
         struct service_state state;
 
+        /* These entries concern only the queue. */
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
         service_state_parse(event->detail, &state);
-        advance_to_entry(outage, is_state ? &state : NULL, event->token, event->wall_ms);
-        /* After a failed check or a failed start, the last run no longer speaks for the service. */
-        if (outage->phase == SERVICE_FAILING || (outage->phase == SERVICE_STOPPED && was_starting))
+        advance_to_entry(outage, is_state ? make_state_entry(event->wall_ms, event->token, state.phase) : no_state);
+        /* After a failed check or a failed start, the last run is no longer a sign that the service will recover. */
+        if (outage->last.phase == SERVICE_FAILING || (outage->last.phase == SERVICE_STOPPED && was_starting))
                 outage->run_ms = 0;
         if (is_state && state.crashes >= OUTAGE_LOOP_CRASHES) {
                 outage->crashed = state;
@@ -94,24 +116,32 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
 
 void outage_follow_holder(struct service_outage *outage, const struct service_host *holder)
 {
-        uint64_t now_ms = clock_wall_ms(), begin_ms = MAX(holder->since_wall_ms, outage->last_wall_ms);
-        bool history_has_its_state = holder->token == outage->token && (outage->serves || outage->is_down);
+        const uint64_t now_ms = clock_wall_ms(), grant_ms = MAX(holder->since_wall_ms, outage->last.wall_ms);
+        const bool has_reported =
+                holder->token == outage->last.token && outage->last.availability != AVAILABILITY_UNKNOWN;
+        const bool is_in_orderly_stop = holder->state.pace == PACE_TIMELY;
 
-        /* If the history has no state of this holder, assume that it has been in its present state since its grant. The
-         * exception is an orderly stop by systemd (PACE_TIMELY), which reports its own length below. */
-        if (holder->state.pace != PACE_TIMELY && !history_has_its_state)
-                advance_to_entry(outage, &holder->state, holder->token, begin_ms);
-        advance_to_entry(outage, &holder->state, holder->token, now_ms);
-        /* A stop tells its own length, because a busy cluster may have dropped the entry with which it began. */
+        /* If the history has no state of this holder, assume that it has been in its present phase since its grant.
+         * That would be wrong for an orderly stop, which may follow a long run. */
+        if (!has_reported && !is_in_orderly_stop)
+                advance_to_entry(outage, make_state_entry(grant_ms, holder->token, holder->state.phase));
+
+        /* Account for the time until now, as if the holder had just reported its phase again. */
+        advance_to_entry(outage, make_state_entry(now_ms, holder->token, holder->state.phase));
+
+        /* A stop reports its own length, because a busy cluster may have dropped the entry with which it began. The
+         * outage is at least as old as that stop. */
         outage->phase_ms = MAX(outage->phase_ms, 60000 * holder->state.awaited_minutes);
-        outage->since_wall_ms = MIN(outage->since_wall_ms, time_between(outage->phase_ms, now_ms));
+        const uint64_t phase_began_ms = now_ms - MIN(outage->phase_ms, now_ms);
+        outage->since_wall_ms = MIN(outage->since_wall_ms, phase_began_ms);
 }
 
-/* O16: a problem is not over while it is likely to return. That is so if one more outage would fill the five minutes,
- * or if the service has only just come back from one of several outages. */
+/* O16: a problem is not over while it is likely to return. */
 bool outage_is_over(const struct service_outage *outage)
 {
-        if (outage->sums_ms[0] + outage->longest_ms >= LIMIT_AWAY_MS)
-                return outage->run_ms >= LIMIT_AWAY_MS;
+        /* If one more outage like the longest would reach the limit, the service must run for five minutes. */
+        if (outage->down_ms[0] + outage->longest_ms >= OUTAGE_LIMIT_MS)
+                return outage->run_ms >= OUTAGE_LIMIT_MS;
+        /* A single outage is over at once. After several, the run must outlast the longest one, or a restart. */
         return outage->count <= 1 || outage->run_ms >= MIN(outage->longest_ms, OUTAGE_RESTART_MS);
 }
