@@ -34,7 +34,7 @@ void codec_text8(struct codec codec, char *field, size_t capacity)
         if (codec.out)
                 bytes_put_text8(codec.out, field, strnlen(field, capacity - 1));
         else
-                codec_check(codec, bytes_get_text8(codec.in, field, capacity) == strlen(field));
+                codec_check(codec, !memchr(field, 0, bytes_get_text8(codec.in, field, capacity)));
 }
 
 void codec_text16(struct codec codec, char *field, size_t capacity)
@@ -42,7 +42,7 @@ void codec_text16(struct codec codec, char *field, size_t capacity)
         if (codec.out)
                 bytes_put_text16(codec.out, field, strnlen(field, capacity - 1));
         else
-                codec_check(codec, bytes_get_text16(codec.in, field, capacity) == strlen(field));
+                codec_check(codec, !memchr(field, 0, bytes_get_text16(codec.in, field, capacity)));
 }
 
 void codec_blob(struct codec codec, size_t size_max, const uint8_t **data, size_t *size)
