@@ -590,6 +590,9 @@ TEST(host_is_known_by_the_keys_of_its_nodes)
                 write_file(HOST_KEY_FILE, digits, size);
                 ck_assert(!host_read_key(directory, key));
         }
+        memset(text, 'a', sizeof(text));
+        write_file(HOST_KEY_FILE, text, sizeof(text));
+        ck_assert(!host_read_key(directory, key));
         write_file(HOST_KEY_FILE, digits, sizeof(digits) - 1);
         ck_assert(host_next_key(directory, &number, key));
         ck_assert_uint_eq(number, 2);
