@@ -11,7 +11,6 @@
  * - "last_key" has one row, with the index of the newest entry for a Redis key. Entries after the base snapshot are not
  *   considered. */
 
-#include "store/history.h"
 #include "store/internal.h"
 #include "store/schema.h"
 
@@ -85,16 +84,16 @@ static int copy_to_audit(struct store *store, size_t *ret_count)
  * push all others out. */
 static int trim_audit(struct writer *writer, bool evictions)
 {
-        const struct parameter *surplus = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
+        const struct parameter *kind_and_limit = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
         /* First move the time in audit_span forward to the newest row that will be deleted. If there is no such row,
          * the statement changes nothing. */
-        int rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_SHORTEN, surplus);
+        int rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_SHORTEN, kind_and_limit);
 
         if (rc != SQLITE_OK || sqlite3_changes(writer->database.handle) == 0)
                 return rc;
         /* The deleted entries may have grants, so trim_grants must look at all grants again. */
         writer->grants_trimmed = 0;
-        return database_run_with(&writer->database, STATEMENT_AUDIT_TRIM, surplus);
+        return database_run_with(&writer->database, STATEMENT_AUDIT_TRIM, kind_and_limit);
 }
 
 static int clear_displaced(struct writer *writer)
@@ -110,12 +109,11 @@ static int clear_displaced(struct writer *writer)
 static int trim_displaced(struct writer *writer, uint64_t rows_max)
 {
         struct row_bounds bounds;
-        uint64_t surplus;
         int rc = row_read_bounds(&writer->database, &bounds);
 
         if (rc != SQLITE_OK || writer->displaced_count <= bounds.last + 1 - bounds.first)
                 return rc;
-        surplus = MIN(writer->displaced_count - (bounds.last + 1 - bounds.first), rows_max);
+        const uint64_t surplus = MIN(writer->displaced_count - (bounds.last + 1 - bounds.first), rows_max);
         writer->displaced_count -= surplus;
         return database_run_with(&writer->database, STATEMENT_DISPLACED_TRIM, SQL_WITH(SQL_NUMBER(surplus)));
 }
@@ -146,24 +144,23 @@ int history_keep_displaced(struct writer *writer, uint64_t to, uint64_t rows_max
 }
 
 /* Deletes the grants that are older than all entries in the tables log and displaced. A grant whose entry is in the
- * table audit stays.
- *
- * bounds.first is the oldest index in the log. If the table displaced has rows, STATEMENT_DISPLACED_AFTER overwrites
- * that value with the oldest index in that table. Grants below writer->grants_trimmed were handled by an earlier
- * call. */
+ * table audit stays. Grants below writer->grants_trimmed were handled by an earlier call. */
 static int trim_grants(struct writer *writer)
 {
+        uint64_t first_displaced = 0; /* stays 0 if that table is empty */
         struct row_bounds bounds;
         int rc = row_read_bounds(&writer->database, &bounds);
 
+        /* This asks for the first row after the index 0, and skips 0 rows. */
         if (rc == SQLITE_OK)
                 rc = history_read_number(&writer->database, STATEMENT_DISPLACED_AFTER,
-                                         SQL_WITH(SQL_NUMBER(0), SQL_NUMBER(0)), &bounds.first);
+                                         SQL_WITH(SQL_NUMBER(0), SQL_NUMBER(0)), &first_displaced);
         if (rc != SQLITE_OK)
                 return rc;
+        const uint64_t oldest_index = first_displaced ?: bounds.first;
         rc = database_run_with(&writer->database, STATEMENT_GRANTED_TRIM,
-                               SQL_WITH(SQL_NUMBER(writer->grants_trimmed), SQL_NUMBER(bounds.first)));
-        writer->grants_trimmed = bounds.first;
+                               SQL_WITH(SQL_NUMBER(writer->grants_trimmed), SQL_NUMBER(oldest_index)));
+        writer->grants_trimmed = oldest_index;
         return rc;
 }
 

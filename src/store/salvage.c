@@ -19,7 +19,6 @@
 #include "raft/base_sum.h"
 #include "store/internal.h"
 #include "store/schema.h"
-#include "store/verify.h"
 
 #define SQL_BYTES 128
 /* Strips the details from an extended result code of SQLite. */
@@ -51,12 +50,12 @@ static int begin_table(struct salvage *salvage, struct database *target, const c
                        struct table_copy *copy)
 {
         char sql[SQL_BYTES];
-        int rc, columns;
+        sqlite3_stmt *probe = NULL;
 
         (void)snprintf(sql, sizeof(sql), "SELECT * FROM %s %s", table, condition);
-        rc = sqlite3_prepare_v2(target->handle, sql, -1, &copy->row, NULL);
-        columns = sqlite3_column_count(copy->row);
-        (void)sqlite3_finalize(TAKE_POINTER(copy->row));
+        const int rc = sqlite3_prepare_v2(target->handle, sql, -1, &probe, NULL);
+        const int columns = sqlite3_column_count(probe);
+        (void)sqlite3_finalize(probe);
         if (rc == SQLITE_OK && sqlite3_prepare_v2(salvage->source.handle, sql, -1, &copy->row, NULL) != SQLITE_OK)
                 return SQLITE_CORRUPT;
         (void)snprintf(sql, sizeof(sql), "INSERT INTO %s VALUES (?", table);
@@ -69,11 +68,9 @@ static int begin_table(struct salvage *salvage, struct database *target, const c
 /* Inserts the current row of copy->row into the target. A row that violates the target's schema counts as damage. */
 static int insert_row(const struct table_copy *copy)
 {
-        int rc;
-
         for (int i = 0; i < sqlite3_column_count(copy->row); i++)
                 (void)sqlite3_bind_value(copy->insert, i + 1, sqlite3_column_value(copy->row, i));
-        rc = sqlite3_step(copy->insert);
+        const int rc = sqlite3_step(copy->insert);
         (void)sqlite3_reset(copy->insert);
         if (PRIMARY_CODE(rc) == SQLITE_CONSTRAINT || rc == SQLITE_MISMATCH)
                 return SQLITE_CORRUPT;
@@ -95,13 +92,15 @@ static int copy_table(struct salvage *salvage, struct database *target, const ch
  * returns false if the table does not exist. */
 static bool has_sound_pages(struct salvage *salvage, const char *table)
 {
-        _cleanup_(table_copy_done) struct table_copy check = { 0 };
+        sqlite3_stmt *check = NULL;
         char sql[SQL_BYTES];
 
         (void)snprintf(sql, sizeof(sql), "PRAGMA quick_check(%s)", table);
-        return sqlite3_prepare_v2(salvage->source.handle, sql, -1, &check.row, NULL) == SQLITE_OK &&
-               sqlite3_step(check.row) == SQLITE_ROW && column_text(check.row, 0) &&
-               strcmp(column_text(check.row, 0), "ok") == 0;
+        const bool is_sound = sqlite3_prepare_v2(salvage->source.handle, sql, -1, &check, NULL) == SQLITE_OK &&
+                              sqlite3_step(check) == SQLITE_ROW && column_text(check, 0) &&
+                              strcmp(column_text(check, 0), "ok") == 0;
+        (void)sqlite3_finalize(check);
+        return is_sound;
 }
 
 /* --- the log --- */
@@ -244,7 +243,7 @@ static int copy_rows(struct salvage *salvage, struct database *target, const str
 /* Creates all tables and columns in the target, and gives it the schema version of the source. */
 static int begin_target(struct salvage *salvage, struct database *target, const char *path)
 {
-        _cleanup_(table_copy_done) struct table_copy version = { 0 };
+        _cleanup_(table_copy_done) struct table_copy version = { 0 }; /* it only reads, and so has no "insert" */
         int rc = database_open_copy(target, path);
 
         if (sqlite3_prepare_v2(salvage->source.handle, "PRAGMA user_version", -1, &version.row, NULL) != SQLITE_OK ||

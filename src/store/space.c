@@ -54,13 +54,11 @@ void store_prepare_directory(const char *directory)
 /* Allocates the reserve for the WAL, unless it exists already or the disk has too little room for it. */
 void space_reserve(struct store *store)
 {
-        _cleanup_close_ int fd = -1;
-
         if (store->writer.has_reserve || read_free_bytes(store, NULL) < RESERVE_BYTES + SPARE_BYTES)
                 return;
         /* Closing a file drops all POSIX locks that the process has on it. That is safe here, because SQLite takes no
          * locks on the WAL file. */
-        fd = openat(store->directory_fd, "dlock.db-wal", O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+        _cleanup_close_ int fd = openat(store->directory_fd, "dlock.db-wal", O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
         store->writer.has_reserve = fd >= 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, RESERVE_BYTES) == 0;
 }
 
