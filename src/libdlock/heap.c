@@ -13,11 +13,10 @@ static void place_item(struct heap *heap, struct heap_item *item, size_t index)
 bool heap_reserve(struct heap *heap)
 {
         size_t capacity = 2 * heap->capacity + 1;
-        struct heap_item **items;
 
         if (heap->count < heap->capacity)
                 return true;
-        items = reallocarray(heap->items, capacity, sizeof(struct heap_item *));
+        struct heap_item **items = reallocarray(heap->items, capacity, sizeof(struct heap_item *));
         if (!items)
                 return false;
         heap->items = items;

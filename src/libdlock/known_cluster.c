@@ -10,7 +10,13 @@
  *
  * Each file is looked up by a key. For a remote address, the key is just the address. For an address on this host, the
  * key is the address plus the generation. So after the generation has changed, no user finds the old files for this
- * host any more. */
+ * host any more.
+ *
+ * The handle keeps what it knows in these fields:
+ * - cluster: the cluster that it expects. With the null id, it accepts the first one that answers.
+ * - cluster_read: it has read the user's files.
+ * - cluster_kept: a file names its cluster. Otherwise it knows the cluster only from memory.
+ * - was_welcomed: a node has accepted it at some time. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +24,6 @@
 #include "base/text.h"
 #include "format/dev_cluster.h"
 #include "libdlock/internal.h"
-#include "libdlock/state.h"
 
 /* Room for an address with its port, a space, and a generation. */
 #define KEY_BYTES (LIMIT_ADDRESS_BYTES + 16 + ID128_TEXT_BYTES)
@@ -90,12 +95,12 @@ static struct id128 read_generation(const struct servers *servers)
 static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
-        struct id128 id;
+        struct id128 id, marker;
         int r = state_read(STATE_CLUSTER, &id, problem);
 
         if (r < 0)
                 return r;
-        if (state_read_cluster(id128_format(id, key), &id, problem) == 0) {
+        if (state_read_cluster(id128_format(id, key), &marker, problem) == 0) {
                 (void)snprintf(problem, STATE_ERROR_BYTES, "no cluster is known at these addresses");
                 return -ENOENT;
         }
@@ -144,7 +149,7 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
 static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
-        struct id128 kept, unplaced;
+        struct id128 kept, unplaced, marker;
 
         dlock->generation = read_generation(&dlock->servers);
         /* A cluster of "dlockd --dev" is temporary, so it is not recorded if the handle has only this one server. If
@@ -158,7 +163,7 @@ static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
         dlock->cluster_kept = true;
         /* If this was the unplaced cluster, write the marker file that recall_unplaced looks for. */
         if (recall_unplaced(&unplaced, problem) == 0 && id128_equal(unplaced, kept))
-                (void)state_keep_cluster(id128_format(kept, key), kept, &unplaced, problem);
+                (void)state_keep_cluster(id128_format(kept, key), kept, &marker, problem);
         return kept;
 }
 
@@ -204,12 +209,12 @@ bool identity_reread_cluster(struct dlock *dlock)
         struct id128 generation = read_generation(&dlock->servers), id = { 0 };
         char problem[STATE_ERROR_BYTES];
 
-        /* A handle that is renewing a lease or a session stays with its cluster.
-         *
-         * cluster_kept is false if the handle's cluster was never saved in a file. For such a handle, a missing file
-         * does not mean that the user ran "dlockctl forget-cluster". So it stays with its cluster too, unless the
-         * generation has changed. */
-        if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
+        /* If the handle's cluster was never saved, a missing file does not mean that the user ran "dlockctl
+         * forget-cluster". Only a new generation then shows that the cluster was changed on purpose. */
+        const bool may_have_changed = dlock->cluster_kept || !id128_equal(generation, dlock->generation);
+
+        /* A handle that is renewing a lease or a session always stays with its cluster. */
+        if (holds_any(dlock) || !may_have_changed)
                 return false;
         int r = recall_cluster(&dlock->servers, generation, &id, problem);
         /* Some users may not read the files, so their handles never have cluster_kept. Such a handle gets here only if
@@ -286,7 +291,7 @@ int dlock_forget_cluster(struct dlock *dlock)
 
         if (is_forked(dlock))
                 return -ECHILD;
-        int r = state_forget(STATE_CLUSTER, problem);
+        int r = state_forget(STATE_CLUSTER, problem); /* removes the old single file, and those of all addresses */
         if (r < 0)
                 return set_error(dlock, r, "%s", problem);
         dlock->cluster = (struct id128){ 0 };

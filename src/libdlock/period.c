@@ -66,13 +66,12 @@ int request_set_due(struct dlock *dlock, const struct dlock_request *asked, stru
 {
         const struct dlock_due *due = asked->due;
         struct dlock_request described = *asked;
-        int r;
 
         if (!due)
                 return set_error(dlock, -EINVAL, "missing due time: expected a struct dlock_due");
         /* The protocol sends the schedule as the note of the holder. */
         described.note = due->schedule;
-        r = holder_describe(dlock, &described, request);
+        const int r = holder_describe(dlock, &described, request);
         if (r < 0)
                 return r;
         request->token = asked->token;

@@ -30,13 +30,12 @@ static void tune(int fd)
 int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd)
 {
         _cleanup_close_ int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        int r;
 
         if (fd < 0)
                 return -errno;
         if (address->sa_family != AF_UNIX)
                 tune(fd);
-        r = connect(fd, address, size) < 0 ? -errno : 0;
+        const int r = connect(fd, address, size) < 0 ? -errno : 0;
         if (r < 0 && r != -EINPROGRESS)
                 return r;
         *ret_fd = TAKE_FD(fd);

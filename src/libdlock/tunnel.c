@@ -262,10 +262,9 @@ static const struct reason *find_reason(const char *text)
 static enum tunnel_failure read_problem(int errors, char problem[TUNNEL_PROBLEM_BYTES])
 {
         char text[ERRORS_BYTES + 1] = "", *rest = text;
-        const struct reason *reason;
 
         (void)!pread(errors, text, ERRORS_BYTES, MAX(lseek(errors, 0, SEEK_END) - ERRORS_BYTES, (off_t)0));
-        reason = find_reason(text);
+        const struct reason *reason = find_reason(text);
         for (const char *line; (line = strtok_r(rest, "\r\n", &rest));)
                 if (!reason || strstr(line, reason->words))
                         (void)snprintf(problem, TUNNEL_PROBLEM_BYTES, "%s", line);
@@ -279,7 +278,6 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
 {
         enum tunnel_failure failure = TUNNEL_DOWN;
         int status = SIGKILL;
-        bool lacks_relay;
 
         (void)shutdown(socket, SHUT_RDWR);
         /* If somebody has stopped dlock-tunnel, waitpid would wait for ever, so let it continue. __WCLONE is needed to
@@ -293,7 +291,7 @@ enum tunnel_failure tunnel_end(struct tunnel *tunnel, int socket, char problem[T
          * ssh passes on the exit status of the remote command. Two kinds of status have another explanation. The relay
          * exits with RELAY_EXIT_NO_NODE if its node is gone. A status from 128 up comes from a signal or from ssh
          * itself. Any status but these sets lacks_relay, even 0. */
-        lacks_relay = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
+        bool lacks_relay = WIFEXITED(status) && WEXITSTATUS(status) < 128 && WEXITSTATUS(status) != RELAY_EXIT_NO_NODE;
         (void)strcpy(problem, lacks_relay ? "the login did not run \"dlockctl relay\"" : "ssh has ended");
         /* If ssh has succeeded or was killed, its last line explains nothing. It may just be the banner of the host.
          * dlock-tunnel exits with 128 + SIGKILL if ssh was killed. */
