@@ -29,12 +29,12 @@
 struct listener {
         struct server_stream *stream;
         struct cluster_subscription *subscription;
-        char *prefix;                            /* of the names of locks */
         bool wants_keys;                         /* of dlock-redis */
         bool wants_internal;                     /* dlock's own locks */
         uint64_t per_second;                     /* UINT64_MAX: all changes */
         uint64_t second_began_ms, sent, skipped; /* in the second that began then */
         struct loop_source *timer;               /* calls send_skipped_count */
+        char prefix[];                           /* of the names of locks */
 };
 
 static void listener_free(void *context)
@@ -43,7 +43,6 @@ static void listener_free(void *context)
 
         cluster_unsubscribe(listener->subscription);
         loop_source_free(listener->timer);
-        free(listener->prefix);
         free(listener);
 }
 
@@ -89,7 +88,6 @@ static void on_change(const struct dlock_change *change, void *context)
 {
         struct listener *listener = context;
         bool is_anew = change->kind == DLOCK_CHANGE_ANEW;
-        struct json_object *object;
 
         if ((!listener->wants_keys && rule_is_redis_key(change->lock)) ||
             (!listener->wants_internal && rule_is_reserved(change->lock)))
@@ -98,7 +96,7 @@ static void on_change(const struct dlock_change *change, void *context)
                 return;
         if (!is_anew && !admit_change(listener))
                 return;
-        object = tool_json_change(change);
+        struct json_object *object = tool_json_change(change);
         JSON_ADD(object, JSON_BOOL("owner_generated", change->owner && client_id_is_generated(change->owner)));
         send_object(listener, is_anew ? "anew" : "change", change->after, object);
 }
@@ -117,7 +115,6 @@ void events_answer(struct server_request *request)
         const char *prefix = server_query(request, "prefix") ?: "", *per_second = server_query(request, "per_second");
         const char *keys = server_query(request, "keys"), *internal = server_query(request, "internal");
         const char *last_id = server_header(request, "Last-Event-ID") ?: server_query(request, "after");
-        struct listener *listener;
         uint64_t rate = UINT64_MAX, after = 0;
         bool wants_keys = true, wants_internal = true;
 
@@ -131,8 +128,8 @@ void events_answer(struct server_request *request)
         }
         /* Without a valid id, "after" stays 0, and the subscription begins at the present. */
         (void)parse_u64(last_id ? last_id : "", &after);
-        listener = alloc_zeroed(1, sizeof(*listener));
-        listener->prefix = alloc_text(prefix, strlen(prefix));
+        struct listener *listener = alloc_zeroed(1, sizeof(*listener) + strlen(prefix) + 1);
+        (void)strcpy(listener->prefix, prefix);
         listener->per_second = rate;
         listener->wants_keys = wants_keys;
         listener->wants_internal = wants_internal;

@@ -3,7 +3,6 @@
  *
  * The answer takes two callbacks. on_node_status finds the name of this host, and asks for the holders of the lock.
  * on_holders then searches them for this host. Each why_not function returns the reason for a 503, or NULL. */
-#include <json-c/json.h>
 #include <string.h>
 
 #include "base/alloc.h"

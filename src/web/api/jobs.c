@@ -72,7 +72,7 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
 static void on_list(const struct cluster_view *view, void *context)
 {
         struct server_request *request = context;
-        struct bytes out = { 0 };
+        _cleanup_(bytes_done) struct bytes out = { 0 };
         struct query query;
 
         if (view->last->outcome != DLOCK_YES) {
@@ -82,7 +82,6 @@ static void on_list(const struct cluster_view *view, void *context)
         (void)read_query(request, &query);
         put_page(&out, view->jobs, &query);
         server_answer(request, 200, "application/json", out.data, out.size);
-        bytes_done(&out);
 }
 
 void jobs_list(struct server_request *request)

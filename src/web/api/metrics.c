@@ -148,7 +148,7 @@ static void put_host_counts(struct bytes *out, const struct services *services)
 
 static void answer_when_complete(void)
 {
-        struct bytes out = { 0 };
+        _cleanup_(bytes_done) struct bytes out = { 0 };
         struct asker *asker;
 
         if (reading.problems || !reading.chain_has_ended)
@@ -163,7 +163,6 @@ static void answer_when_complete(void)
                 server_answer(asker->request, 200, FORMAT, out.data, out.size);
                 free(asker);
         }
-        bytes_done(&out);
         end_reading();
 }
 
@@ -283,8 +282,6 @@ static void on_client_left(_unused_ struct server_request *request, void *contex
 
 void metrics_answer(struct server_request *request)
 {
-        struct asker *asker;
-
         if (LIST_EMPTY(&reading.askers)) {
                 reading.cluster = request->cluster;
                 reading.settings = request->settings;
@@ -295,7 +292,7 @@ void metrics_answer(struct server_request *request)
                 }
                 (void)cluster_look(reading.cluster, VIEW_PROBLEMS, on_problems, NULL, &reading.problems);
         }
-        asker = alloc_zeroed(1, sizeof(*asker));
+        struct asker *asker = alloc_zeroed(1, sizeof(*asker));
         asker->request = request;
         request->gone = on_client_left;
         request->context = asker;

@@ -47,19 +47,18 @@ static void show_nodes(const struct cluster_view *view, void *context)
         /* These fields are only for dlockctl. */
         static const char *const unused[] = { "applied",     "log_first", "log_last",  "members",         "host",
                                               "leader_host", "guest",     "host_name", "leader_host_name" };
-        struct json_object *object, *nodes;
 
         if (!view->status->status) {
                 outcome_answer(context, view->status);
                 return;
         }
-        object = tool_json_status(view->status, view->members);
+        struct json_object *object = tool_json_status(view->status, view->members);
         for (size_t i = 0; i < ARRAY_SIZE(unused); i++)
                 json_object_object_del(object, unused[i]);
         /* may_fail says how many more voters may fail. In this answer it is always a number, even if the node is not
          * the leader. */
         json_object_object_add(object, "may_fail", json_object_new_int(MAX(members_spare(view->members, NULL), 0)));
-        nodes = json_object_new_array();
+        struct json_object *nodes = json_object_new_array();
         for (size_t i = 0; i < view->members->count; i++) {
                 struct json_object *node = tool_json_member(&view->members->all[i]);
 

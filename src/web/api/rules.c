@@ -7,11 +7,10 @@
 
 static void on_answer(const struct dlock_answer *answer, void *context)
 {
-        if (answer->outcome != DLOCK_YES && answer->cause != DLOCK_CAUSE_OLD_VERSION) {
+        if (answer->outcome != DLOCK_YES && answer->cause != DLOCK_CAUSE_OLD_VERSION)
                 outcome_answer(context, answer);
-                return;
-        }
-        server_json(context, 200, JSON_OBJECT({ "rules", rules_json(answer->data) }));
+        else /* a node that is too old for rules gives an empty list */
+                server_json(context, 200, JSON_OBJECT({ "rules", rules_json(answer->data) }));
 }
 
 void rules_answer(struct server_request *request)

@@ -8,8 +8,13 @@
  * dlock-web died while acquiring it. So the lock is first acquired as a lease, and made permanent just before the
  * answer.
  *
- * A struct holding is one HTTP request (holding.h). The event loop calls the on_ functions with the cluster's
- * answers. */
+ * The event loop calls the on_ functions with the cluster's answers, in this order:
+ * - To unlock: terraform_unlock, on_hold_to_unlock, on_unlocked.
+ * - To lock: terraform_lock, on_preempt_decided, on_blocking_hold if the lock is taken, on_made_permanent.
+ *
+ * A struct holding is one HTTP request (holding.h). send_answer, holding_refuse and holding_fail answer and free it. If
+ * the HTTP client has left, nobody would unlock the state. holding_undo then releases the lock, and also frees
+ * the holding. */
 #include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,7 +35,7 @@ static struct holding *begin_holding(struct server_request *request, bool has_in
 {
         struct holding *holding = holding_new(request, PREFIX);
 
-        url_append_query(server_url(request), holding->lock, sizeof(holding->locks[0]));
+        url_append_query(server_url(request), holding->locks[0], sizeof(holding->locks[0]));
         (void)client_id_of_holder(cluster_machine(), request->uid, HOLDER, holding->client);
         if (!has_info || lock_info_write(request->body, holding->note))
                 return holding;
@@ -176,7 +181,8 @@ static void on_preempt_decided(const struct dlock_answer *locked, void *context)
                 find_holder(context, on_blocking_hold);
 }
 
-static bool is_same(const struct holding *a, const struct holding *b)
+/* Terraform may send its request again while the first one is still open. The second one then replaces it. */
+static bool is_repeat(const struct holding *a, const struct holding *b)
 {
         return strcmp(a->lock, b->lock) == 0 && lock_info_is_same(a->note, b->note);
 }
@@ -189,6 +195,6 @@ void terraform_lock(struct server_request *request)
                 return;
         holding->ttl_ms = TTL_MS;
         holding->decided = on_preempt_decided;
-        holding->is_same = is_same;
-        holding_take_turn(holding, holding_acquire);
+        holding->is_repeat = is_repeat;
+        holding_start_after_earlier(holding, holding_acquire);
 }

@@ -40,11 +40,10 @@ static struct dlock_change *copy_change(struct dlock_change change)
 {
         const char **texts[] = { &change.lock, &change.owner, &change.host, &change.unit, &change.note };
         size_t size = sizeof(change), used = sizeof(change);
-        char *block;
 
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
                 size += strlen(*texts[i]) + 1;
-        block = alloc_zeroed(1, size);
+        char *block = alloc_zeroed(1, size);
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
                 *texts[i] = strcpy(block + used, *texts[i]);
                 used += strlen(*texts[i]) + 1;
@@ -100,6 +99,8 @@ static void keep_and_publish(struct changes *changes, const struct dlock_change 
 static void begin_subscription(struct changes *changes, struct cluster_subscription *subscription)
 {
         const uint64_t index = dlock_watch_get_index(changes->watch), after = subscription->after;
+        /* A subscriber can resume between kept_after, where the ring buffer begins, and the newest index known here. */
+        const uint64_t newest_index = MAX(index, changes->kept_after);
         const struct dlock_change anew = { .kind = DLOCK_CHANGE_ANEW,
                                            .lock = "",
                                            .owner = "",
@@ -107,10 +108,10 @@ static void begin_subscription(struct changes *changes, struct cluster_subscript
                                            .unit = "",
                                            .note = "",
                                            .index = index,
-                                           .after = MAX(index, changes->kept_after) };
+                                           .after = newest_index };
 
         subscription->must_begin = false;
-        if (after == 0 || after < changes->kept_after || after > anew.after) {
+        if (after == 0 || after < changes->kept_after || after > newest_index) {
                 subscription->handler(&anew, subscription->context);
                 return;
         }
@@ -131,6 +132,8 @@ static bool must_throttle(const struct changes *changes)
         return true;
 }
 
+/* Tells the subscriptions the size of the gap. All that have begun have the function "skipped", or the watch would not
+ * have been throttled. Those that came since then still have must_begin. */
 static void end_throttle(struct changes *changes, uint64_t present_index)
 {
         struct cluster_subscription *subscription;
@@ -158,8 +161,8 @@ static void open_watch(const struct dlock_answer *answer, void *context)
                 end_throttle(changes, present);
         else
                 changes->kept_after = subscription->after != 0 ? MIN(subscription->after, present) : present;
-        if (dlock_watch_new(&changes->watch, cluster_get_reader(observer->cluster), NULL, 0, changes->kept_after) < 0)
-                changes->watch = NULL;
+        /* If this fails, the watch stays closed, and changes_take starts it again. */
+        (void)dlock_watch_new(&changes->watch, cluster_get_reader(observer->cluster), NULL, 0, changes->kept_after);
 }
 
 static void start_watch_if_wanted(struct observer *observer)
@@ -180,6 +183,11 @@ int changes_get_timeout(const struct changes *changes)
         return now_ms < end_ms ? (int)(end_ms - now_ms) : 0;
 }
 
+/* The watch is in one of four states:
+ * - open: changes->watch is set.
+ * - starting: is_starting is set, until open_watch gets the present index.
+ * - throttled: throttled_at is set, and the watch is started again when the second is over.
+ * - closed: none of these is set, and the watch is started as soon as there is a subscription. */
 void changes_take(struct observer *observer)
 {
         struct changes *changes = &observer->changes;
@@ -188,6 +196,7 @@ void changes_take(struct observer *observer)
         uint64_t now_ms = clock_monotonic_ms();
         bool is_new_second = now_ms - changes->second_began_ms >= SECOND_MS;
 
+        /* A new second begins only with an open watch. So after a throttle, a failed start is repeated at once. */
         if (is_new_second && changes->watch) {
                 changes->second_began_ms = now_ms;
                 changes->taken_in_second = 0;

@@ -109,10 +109,9 @@ int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, nod
 {
         struct node_metrics *reports = alloc_zeroed(1, sizeof(*reports));
         const char *servers = getenv("DLOCK_SERVER");
-        int r;
 
         *reports = (struct node_metrics){ .loop = loop, .handler = handler };
-        r = loop_add_timer(loop, process_nodes, reports, &reports->timer);
+        const int r = loop_add_timer(loop, process_nodes, reports, &reports->timer);
         if (r < 0) {
                 free(reports);
                 return r;

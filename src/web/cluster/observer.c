@@ -56,11 +56,9 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop)
 
 struct cluster *cluster_free_observed(struct cluster *cluster)
 {
-        struct observer *observer;
-
         if (!cluster)
                 return NULL;
-        observer = cluster_get_context(cluster);
+        struct observer *observer = cluster_get_context(cluster);
         changes_stop(&observer->changes);
         for (size_t i = 0; i < VIEW_KINDS; i++)
                 view_clear(&observer->views[i]);

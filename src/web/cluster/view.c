@@ -40,7 +40,10 @@ static const struct dlock_answer not_sent = { .outcome = DLOCK_UNKNOWN,
  * send.
  *
  * This one asks for the status, the members and the links, in that order. So the answer belongs to the first of these
- * that the view still lacks. The links are left out if a member is too old to report them. */
+ * that the view still lacks. The links are left out if a member is too old to report them.
+ *
+ * An answer lives only until the next one. So the status and the members are taken over from the handle that has
+ * received them, the "reader". */
 static bool fetch_nodes(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
         if (!answer) {
@@ -52,6 +55,7 @@ static bool fetch_nodes(struct view *view, const struct dlock_answer *answer, st
                 request->operation = DLOCK_OP_MEMBERS;
                 return answer->outcome == DLOCK_YES;
         }
+        /* This cannot happen to the first request, because cluster_look fails if it cannot send that one. */
         if (answer == &not_sent)
                 return false;
         if (!view->members) {
@@ -92,6 +96,7 @@ static bool fetch_problems(struct view *view, const struct dlock_answer *answer,
 
 static bool fetch_services(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
+        /* VIEW_SERVICES_QUICKLY is for the metrics. It reads one page of locks, and then only those with waiters. */
         unsigned pages = view->kind == VIEW_SERVICES ? WEB_SEARCH_ROWS_MAX / DLOCK_PAGE_MAX : 1;
 
         if (!answer)
@@ -130,6 +135,7 @@ void view_deliver(struct view *view, const struct dlock_answer *last)
                                              view->problems, view->services };
         struct cluster_look *look;
 
+        /* During a fetch, the list is incomplete, and nobody gets it. A handler may start the next fetch. */
         while (!view->call && (look = LIST_FIRST(&view->waiters))) {
                 LIST_REMOVE(look, link);
                 look->handler(&result, look->context);
@@ -161,7 +167,7 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         if (view->call)
                 return;
         /* No request is open, so the fetch is complete. */
-        bytes_put_u8(&view->jobs, '\0');
+        bytes_put_u8(&view->jobs, '\0'); /* makes the jobs a string, which is empty for other kinds */
         view->fresh_until_ms = clock_monotonic_ms() + kinds[view->kind].cache_ms;
         view_deliver(view, answer);
         if (kinds[view->kind].cache_ms == 0)
@@ -175,12 +181,10 @@ int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_hand
         struct view *view = &observer->views[kind];
 
         if (!view->call && LIST_EMPTY(&view->waiters) && clock_monotonic_ms() >= view->fresh_until_ms) {
-                int r;
-
                 view_clear(view);
                 view->cluster = cluster;
                 view->kind = kind;
-                r = send_next_request(view, NULL);
+                const int r = send_next_request(view, NULL);
                 if (r < 0)
                         return r;
         }

@@ -16,12 +16,12 @@
 static struct json_object *parse(const char *text, size_t size, int flags, enum json_tokener_error *ret_error)
 {
         struct json_tokener *tokener = json_tokener_new_ex(DEPTH_MAX);
-        struct json_object *object;
 
         if (!tokener)
                 abort();
         json_tokener_set_flags(tokener, flags | JSON_TOKENER_VALIDATE_UTF8);
-        object = json_tokener_parse_ex(tokener, text, (int)size + 1); /* with the zero: nothing follows */
+        /* The size includes the final zero, which tells the parser that nothing follows. */
+        struct json_object *object = json_tokener_parse_ex(tokener, text, (int)size + 1);
         *ret_error = json_tokener_get_error(tokener);
         json_tokener_free(tokener);
         if (json_object_is_type(object, json_type_object))

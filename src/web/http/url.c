@@ -61,15 +61,13 @@ static char *take_host(struct url *url)
 
 bool url_parse(struct url *url, const char *text)
 {
-        char *query, *path, *pair;
-
         *url = (struct url){ .text = alloc_text(text, strlen(text)) };
-        query = path = take_host(url);
+        char *path = take_host(url), *query = path;
         (void)strsep(&query, "?");
         url->path = url->host && !*path ? "/" : path;
         if ((*url->path != '/' && strcmp(text, "*") != 0) || !decode(path, false))
                 return false;
-        while ((pair = strsep(&query, "&")))
+        for (char *pair; (pair = strsep(&query, "&"));)
                 if (*pair && !take_value(url, pair))
                         return false;
         return true;
