@@ -5,7 +5,6 @@
  * connection_backup. The parameter "tag" identifies the request that waits for this answer. */
 #pragma once
 
-#include "base/bytes.h"
 #include "dlockd/daemon.h"
 #include "wire/wire.h"
 

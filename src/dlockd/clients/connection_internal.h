@@ -57,10 +57,10 @@ struct waiting {
  * consume. These limits are called the user's "share". */
 struct user {
         RB_ENTRY(user) link;
-        struct principal name;                               /* the principal, or the address of the host */
-        size_t count;                                        /* the number of its connections */
-        size_t waiting_count, watches, awaits, unread_bytes; /* sums over all its connections */
-        TAILQ_HEAD(, connection) unread;                     /* its connections with unsent answers */
+        struct principal name;                                /* the principal, or the address of the host */
+        size_t count;                                         /* the number of its connections */
+        size_t waiting_count, watches, awaits, output_memory; /* sums over all its connections */
+        TAILQ_HEAD(, connection) unread;                      /* its connections with unsent answers */
         /* Its lanes in the queues that serve users in turn (fair.h). */
         struct fair_lane readers, pages, histories, watchers;
 };
@@ -103,7 +103,7 @@ struct connection {
         size_t waiting_rows;            /* the sum of the row limits of its LIST and HISTORY requests */
         TAILQ_HEAD(, waiting) pages;    /* pages that are ready to be written */
         struct fair_item reader, pager; /* its places in table->readers, and in table->pages or table->histories */
-        size_t unread_bytes;            /* the memory for its unsent answers */
+        size_t output_memory;           /* the memory for its unsent answers */
         uint64_t blocked_at_ms;         /* sending has been blocked since this time */
         uint64_t read_at_ms;            /* when the client last read from a full socket; 0: never */
         TAILQ_ENTRY(connection) dirty_link, ungreeted_link, unread_link;
@@ -135,12 +135,12 @@ struct connection_table {
         size_t waiting_count; /* the sum over all connections */
         struct watch_table *watch;
         struct departed_table *departed;
-        struct rule_desk *rule_desk;          /* NULL until the node first needs the name of a user */
-        size_t watches, awaits, unread_bytes; /* sums over all connections */
-        struct fair_queue readers;            /* connections that have a backlog, and may be served now */
-        struct fair_queue pages, histories;   /* connections whose client has room for its next page */
-        bool reads_history;                   /* the store is reading a page of the history */
-        size_t work, accepted;                /* the work done and the clients accepted in this iteration */
+        struct rule_desk *rule_desk;           /* NULL until the node first needs the name of a user */
+        size_t watches, awaits, output_memory; /* sums over all connections */
+        struct fair_queue readers;             /* connections that have a backlog, and may be served now */
+        struct fair_queue pages, histories;    /* connections whose client has room for its next page */
+        bool reads_history;                    /* the store is reading a page of the history */
+        size_t work, accepted;                 /* the work done and the clients accepted in this iteration */
         /* dirty has the connections with new output. ungreeted has those whose hello the node has not accepted yet. */
         TAILQ_HEAD(, connection) dirty, ungreeted;
         /* All times here are milliseconds of the monotonic clock. next_scan is when flow_tick next looks at all
@@ -223,7 +223,7 @@ struct principal connection_principal(const struct connection *connection);
 /* The "holder" in a request describes the client for people, for example by its host and unit. If the client is local,
  * this function writes this host's name there. host.c explains the exceptions for guests and relays. The new holder is
  * in table->holder, and is valid until the next request. */
-void host_name_holder(struct connection *connection, struct wire_request *request);
+void host_rewrite_holder(struct connection *connection, struct wire_request *request);
 
 /* --- rules.c --- */
 
@@ -280,8 +280,6 @@ void dispatch_forget(struct connection *connection, struct waiting *waiting);
  * last long. If they counted as waiting requests, they could use up the user's share and block the renewal of leases.
  * Returns false, and changes nothing, if a limit for awaits is reached. */
 bool dispatch_count_await(struct waiting *waiting);
-/* Adds one to the counts of watches of the connection, of its user and of the node. */
-void dispatch_count_watch(struct connection *connection);
 /* Lets the watch wait for a change. A parked watch costs no work, so it no longer counts as a waiting request, and the
  * connection's next requests are taken. */
 void dispatch_park_watch(struct waiting *waiting);

@@ -34,6 +34,11 @@ struct waiting *dispatch_add_waiting(struct connection *connection, const struct
         connection->user->waiting_count++;
         connection->waiting_count++;
         connection->waiting_rows += count_rows(waiting->request);
+        if (waiting->type == WIRE_WATCH) {
+                connection->table->watches++;
+                connection->user->watches++;
+                connection->watches++;
+        }
         return waiting;
 }
 
@@ -91,13 +96,6 @@ bool dispatch_count_await(struct waiting *waiting)
 }
 
 /* --- watches --- */
-
-void dispatch_count_watch(struct connection *connection)
-{
-        connection->table->watches++;
-        connection->user->watches++;
-        connection->watches++;
-}
 
 void dispatch_park_watch(struct waiting *waiting)
 {
@@ -175,10 +173,7 @@ void dispatch_forget_waiter(struct connection *connection, uint64_t id)
 void dispatch_gone(const struct connection *connection)
 {
         const struct waiting *waiting;
-        _cleanup_free_ struct lock_request *pending = NULL;
-        _cleanup_free_ struct departed_id *ids = NULL;
         const struct principal principal = connection_principal(connection);
-        struct departed_left left = { .pid = connection->pid, .principal = &principal };
         size_t capacity = connection->waiter_count;
 
         /* Without a pid, the node cannot find out whether the client's process has died. */
@@ -191,8 +186,10 @@ void dispatch_gone(const struct connection *connection)
                 return;
         /* departed.c gets the waiters and sessions that exist already. It also gets the preempts that have no answer
          * yet, because each may still create a waiter. */
-        left.ids = ids = alloc_zeroed(capacity, sizeof(ids[0]));
-        left.pending = pending = alloc_zeroed(capacity, sizeof(pending[0]));
+        _cleanup_free_ struct departed_id *ids = alloc_zeroed(capacity, sizeof(ids[0]));
+        _cleanup_free_ struct lock_request *pending = alloc_zeroed(capacity, sizeof(pending[0]));
+        struct departed_left left = { .pid = connection->pid, .principal = &principal, .ids = ids, .pending = pending };
+
         for (size_t i = 0; i < connection->waiter_count; i++)
                 ids[left.id_count++] = (struct departed_id){ .id = connection->waiters[i], .waits = true };
         TAILQ_FOREACH(waiting, &connection->waiting, link) {

@@ -30,13 +30,12 @@ void fair_remove(struct fair_item *item)
 struct fair_item *fair_take(struct fair_queue *queue)
 {
         struct fair_lane *lane = TAILQ_FIRST(queue);
-        struct fair_item *item;
 
         if (!lane)
                 return NULL;
         TAILQ_REMOVE(queue, lane, link);
         TAILQ_INSERT_TAIL(queue, lane, link);
-        item = TAILQ_FIRST(&lane->items);
+        struct fair_item *item = TAILQ_FIRST(&lane->items);
         fair_remove(item);
         return item;
 }

@@ -2,8 +2,8 @@
  *
  * An iteration does a limited amount of work for clients. One request is one unit of work. A readable connection is
  * served at once, unless this limit or one of those below is reached. The connection then has a "backlog", and epoll
- * stops reporting it as readable. When it may continue, it joins a queue that serves users round-robin. Requests that
- * the node cannot take yet stay in the kernel, so the sender blocks.
+ * stops reporting it as readable. When it may continue, it joins the queue table->readers, which serves users
+ * round-robin. Requests that the node cannot take yet stay in the kernel, so the sender blocks.
  *
  * A request is "waiting" from the time the node takes it until the node answers it. A user may have LIMIT_USER_REQUESTS
  * waiting requests, which is called the user's "share". While the whole node has LIMIT_REQUESTS_WAITING waiting
@@ -12,7 +12,8 @@
  *
  * Answers that a client does not read use the node's memory. So the node takes no requests from a client with many
  * unread answers. There are also limits for the unread answers of one user, and of all users together. If one of these
- * is exceeded, the node disconnects the slowest readers. */
+ * is exceeded, the node disconnects the slowest clients. These limits count "output_memory", which is the size of
+ * the buffers that have unsent answers. */
 #include <assert.h>
 #include <errno.h>
 #include <sys/epoll.h>
@@ -43,7 +44,7 @@ static_assert(LIMIT_USER_UNREAD_BYTES >= 4 * LIMIT_CONNECTION_UNSENT_BYTES, "a u
 
 bool flow_has_capacity(const struct connection *connection)
 {
-        bool is_tight = connection->user->unread_bytes > LIMIT_USER_UNREAD_BYTES / 4;
+        bool is_tight = connection->user->output_memory > LIMIT_USER_UNREAD_BYTES / 4;
 
         return stream_unsent(&connection->stream) <= (is_tight ? TIGHT_BYTES : LIMIT_CONNECTION_UNSENT_BYTES / 4);
 }
@@ -116,14 +117,13 @@ enum socket_state { SOCKET_CLOSED, SOCKET_DRAINED, SOCKET_MAY_HAVE_MORE };
 /* Reads from the socket once. */
 static enum socket_state receive(struct connection *connection)
 {
-        size_t size, limit;
-        int r;
+        size_t size; /* the input that is buffered, and not yet taken */
 
         (void)stream_unread(&connection->stream, &size);
         /* The caller reads only if the buffer has no whole request. So if READ_BYTES are buffered already, they are
          * the beginning of one long request, and the buffer may grow to the longest size of a request. */
-        limit = size < READ_BYTES ? READ_BYTES : LIMIT_CLIENT_REQUEST_BYTES;
-        r = stream_receive(&connection->stream, limit);
+        const size_t limit = size < READ_BYTES ? READ_BYTES : LIMIT_CLIENT_REQUEST_BYTES;
+        const int r = stream_receive(&connection->stream, limit);
         if (r <= 0 && r != -EAGAIN)
                 return SOCKET_CLOSED;
         (void)stream_unread(&connection->stream, &size);
@@ -166,6 +166,7 @@ static void serve_connection(struct connection *connection)
 
 void flow_ready(struct connection *connection, uint32_t events)
 {
+        /* The socket has space again. connection_out marks the connection as dirty, so that send_all writes to it. */
         if (events & EPOLLOUT)
                 (void)connection_out(connection);
         if (events & EPOLLIN && may_take(connection) && connection->table->work < LIMIT_CLIENT_WORK_PER_TURN) {
@@ -182,17 +183,17 @@ void flow_ready(struct connection *connection, uint32_t events)
 
 /* Records that the connection now uses this many bytes for unsent answers, and updates the sums of its user and of the
  * node. */
-static void set_unread_bytes(struct connection *connection, size_t bytes)
+static void set_output_memory(struct connection *connection, size_t bytes)
 {
         struct user *user = connection->user;
 
-        if (connection->unread_bytes == 0 && bytes > 0)
+        if (connection->output_memory == 0 && bytes > 0)
                 TAILQ_INSERT_TAIL(&user->unread, connection, unread_link);
-        else if (connection->unread_bytes > 0 && bytes == 0)
+        else if (connection->output_memory > 0 && bytes == 0)
                 TAILQ_REMOVE(&user->unread, connection, unread_link);
-        user->unread_bytes += bytes - connection->unread_bytes;
-        connection->table->unread_bytes += bytes - connection->unread_bytes;
-        connection->unread_bytes = bytes;
+        user->output_memory += bytes - connection->output_memory;
+        connection->table->output_memory += bytes - connection->output_memory;
+        connection->output_memory = bytes;
 }
 
 static void disconnect(struct connection *connection)
@@ -209,7 +210,7 @@ static void disconnect(struct connection *connection)
 /* Among the user's connections with unsent answers, finds the one whose client has not read for the longest time.
  * Several clients may never have read. The first of them in the list user->unread is then chosen, because it has been
  * blocked the longest. */
-static struct connection *find_slowest_reader(const struct user *user)
+static struct connection *find_slowest_client(const struct user *user)
 {
         struct connection *connection, *slowest = TAILQ_FIRST(&user->unread);
 
@@ -235,19 +236,19 @@ static void send_and_enforce_limits(struct connection *connection)
         }
         /* has_stalled measures from blocked_at_ms. That time starts again if some bytes were sent now, or if the
          * previous call left nothing unsent. */
-        if (after < before || connection->unread_bytes == 0)
+        if (after < before || connection->output_memory == 0)
                 connection->blocked_at_ms = table->now;
-        if (after < before && connection->unread_bytes > 0)
+        if (after < before && connection->output_memory > 0)
                 connection->read_at_ms = table->now; /* the socket was full, so the client must have read */
         stream_shrink(&connection->stream);
         /* The limits are about memory, so the whole buffer counts, and not just the unsent bytes in it. */
-        set_unread_bytes(connection, after > 0 ? connection->stream.out.capacity : 0);
+        set_output_memory(connection, after > 0 ? connection->stream.out.capacity : 0);
         dispatch_offer_page(connection);
         resume_connection(connection);
-        while (user->unread_bytes > LIMIT_USER_UNREAD_BYTES)
-                disconnect(find_slowest_reader(user));
-        while (table->unread_bytes > LIMIT_UNREAD_BYTES)
-                disconnect(find_slowest_reader(share_most_unread(table)));
+        while (user->output_memory > LIMIT_USER_UNREAD_BYTES)
+                disconnect(find_slowest_client(user));
+        while (table->output_memory > LIMIT_UNREAD_BYTES)
+                disconnect(find_slowest_client(share_most_unread(table)));
 }
 
 static void send_all(struct connection_table *table)
@@ -282,7 +283,7 @@ static bool has_stalled(const struct connection *connection)
         bool may_pause =
                 stream_unsent(&connection->stream) <= PAUSED_BYTES && !connection->backlog && !connection->closing;
 
-        return connection->unread_bytes > 0 && !may_pause &&
+        return connection->output_memory > 0 && !may_pause &&
                connection->table->now - connection->blocked_at_ms >= LIMIT_STALL_MS;
 }
 
@@ -306,7 +307,7 @@ void flow_tick(struct connection_table *table)
 
 void flow_forget(struct connection *connection)
 {
-        set_unread_bytes(connection, 0);
+        set_output_memory(connection, 0);
         fair_remove(&connection->reader);
         if (connection->dirty)
                 TAILQ_REMOVE(&connection->table->dirty, connection, dirty_link);

@@ -125,11 +125,10 @@ void invite_write(const struct daemon *daemon, struct bytes *out, uint64_t tag, 
         char text[INVITE_CODE_TEXT_BYTES + LIMIT_ADDRESS_BYTES + 64], buffer[INVITE_CODE_TEXT_BYTES],
                 id[RAFT_INVITE_ID_BYTES];
         struct digest secret;
-        int size;
 
         tls_digest(code->secret, sizeof(code->secret), &secret);
-        size = snprintf(text, sizeof(text), "code=%s\naddress=%s\nid=%s\n", invite_code_format(code, buffer),
-                        daemon->address, raft_invite_id(&secret, id));
+        const int size = snprintf(text, sizeof(text), "code=%s\naddress=%s\nid=%s\n", invite_code_format(code, buffer),
+                                  daemon->address, raft_invite_id(&secret, id));
         page_write_text(daemon, out, tag, text, (size_t)size);
 }
 

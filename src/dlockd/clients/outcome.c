@@ -1,4 +1,17 @@
-/* outcome.c - turns the replica's answers to changes and to operators' requests into results for clients. */
+/* outcome.c - turns the replica's answers to changes and to operators' requests into results for clients.
+ *
+ * A result has an outcome of the protocol, a cause for programs, and a reason for people. Two tables give these for
+ * each outcome of the replica. For a change, refine_result then adds what depends on the request or on the answer.
+ *
+ * The fields "token" and "owner" of an answer normally describe a hold, and are passed on to the client. But some
+ * refusals carry other facts in them, which go only into the reason:
+ *
+ *   outcome          token                        owner
+ *   LOCK_FULL        the limit that was reached
+ *   LOCK_OTHER_TTL   the expected time to live
+ *   LOCK_FORBIDDEN   the rule                     the refused user; empty for a client over TCP
+ *   LOCK_TOO_SOON                                 the former holder
+ *   LOCK_DELAYED                                  the former holder */
 #include "dlockd/clients/outcome.h"
 
 #include <inttypes.h>
@@ -9,9 +22,7 @@
 #include "dlockd/clients/page.h"
 #include "lock/rules.h"
 
-/* These tables translate each outcome of the replica into what the client gets: an outcome of the protocol, a cause and
- * a reason. For changes, refine_result may then replace parts of the result. In particular, it writes the reasons that
- * contain values known only at run time. Some outcomes need no reason, and keep the empty one. */
+/* An empty reason is either not needed, or is written by refine_result. */
 static const struct reply changes[] = {
         [LOCK_YES] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
         [LOCK_HELD] = { WIRE_NO, DLOCK_CAUSE_HELD, "" },
@@ -102,23 +113,31 @@ static struct wire_result result_of(const struct reply *reply)
         return result;
 }
 
-/* After a restore or a recovery, the cluster is "quiet": it grants no locks for a while. This writes the reason for
- * that. The parameter "ms" is the remaining time, which is shown in seconds, rounded up. */
-static void explain_quiet(uint64_t ms, char reason[LIMIT_REASON_BYTES + 1])
+/* After a restore or a recovery, the cluster is "quiet": it grants no locks for a while. Returns the rest of that time
+ * in seconds, rounded up, or 0 if the cluster is not quiet. */
+static uint64_t find_quiet_seconds(const struct daemon *daemon)
+{
+        const uint64_t until_ms = lock_table_quiet_until(replica_table(daemon->replica));
+        const uint64_t now_ms = replica_cluster_ms(daemon->replica);
+
+        return until_ms > now_ms ? (until_ms - now_ms + 999) / 1000 : 0;
+}
+
+static void explain_quiet(uint64_t seconds, char reason[LIMIT_REASON_BYTES + 1])
 {
         WRITE_REASON(reason,
                      "the cluster was restored or recovered, and grants no locks for another %" PRIu64
                      " s, until earlier leases have expired",
-                     (ms + 999) / 1000);
+                     seconds);
 }
 
+/* Writes the reason if the cluster is quiet. Otherwise it leaves the reason as it is. */
 void outcome_tell_quiet(const struct daemon *daemon, char reason[LIMIT_REASON_BYTES + 1])
 {
-        uint64_t until = lock_table_quiet_until(replica_table(daemon->replica)),
-                 now = replica_cluster_ms(daemon->replica);
+        const uint64_t seconds = find_quiet_seconds(daemon);
 
-        if (until > now)
-                explain_quiet(until - now, reason);
+        if (seconds > 0)
+                explain_quiet(seconds, reason);
 }
 
 /* Sets free_in_ms to the rest of the lock-delay, and writes the reason with that time rounded up to tenths of a second.
@@ -129,14 +148,14 @@ static void explain_delay(const struct daemon *daemon, const struct replica_answ
         uint64_t until = answer->until_cluster_ms, now = replica_cluster_ms(daemon->replica);
 
         result->free_in_ms = until > now ? (uint32_t)MIN(until - now, (uint64_t)LIMIT_DELAY_MS) : 1;
-        WRITE_REASON(result->reason, "free in %" PRIu32 ".%" PRIu32 " s (lock-delay after %s lost it)",
-                     (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
+        const uint32_t tenths = (result->free_in_ms + 99) / 100;
+        WRITE_REASON(result->reason, "free in %" PRIu32 ".%" PRIu32 " s (lock-delay after %s lost it)", tenths / 10,
+                     tenths % 10, answer->owner.text);
 }
 
-/* Writes which limit was reached. In an answer with LOCK_FULL, the field "token" is no fencing token. It is an enum
- * lock_limit, plus the flag LOCK_LIMIT_OF_USER if the limit is the one for a single user. A leader of an older version
- * sends 0. */
-static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
+/* Writes which limit was reached. The code is an enum lock_limit, plus the flag LOCK_LIMIT_OF_USER if the limit is the
+ * one for a single user. A leader of an older version sends 0. */
+static void explain_limit(uint64_t code, char reason[LIMIT_REASON_BYTES + 1])
 {
         static const char *const names[LOCK_LIMIT_END] = {
                 [LOCK_LIMIT_LOCKS] = "locks, held or waited for",
@@ -145,9 +164,9 @@ static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
                 [LOCK_LIMIT_PERIODS] = "locks with a period",
                 [LOCK_LIMIT_RESULTS] = "requests within 10 minutes",
         };
-        bool of_user = token & LOCK_LIMIT_OF_USER;
+        bool of_user = code & LOCK_LIMIT_OF_USER;
         const char *who = of_user ? "a user" : "the cluster";
-        uint64_t limit = token & ~(uint64_t)LOCK_LIMIT_OF_USER;
+        uint64_t limit = code & ~(uint64_t)LOCK_LIMIT_OF_USER;
 
         if (limit == LOCK_LIMIT_BYTES)
                 WRITE_REASON(reason, "limit reached: a user may have at most %d MiB of lock names and notes",
@@ -160,6 +179,19 @@ static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
         else
                 WRITE_REASON(reason, "limit reached: %s may have at most %zu %s", who,
                              lock_limit_most((enum lock_limit)limit, of_user), names[limit]);
+}
+
+/* LOCK_NO_SESSION means something different for each type of request. */
+static void refine_no_session(enum wire_type type, struct wire_result *result)
+{
+        if (type == WIRE_PREEMPT) {
+                result->outcome = WIRE_REJECTED; /* it has named a session that it cannot use */
+        } else if (type == WIRE_AWAIT) {
+                WRITE_REASON(result->reason, "no longer waiting: the session has ended, or the wait was given up");
+        } else if (type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE || type == WIRE_EXTEND) {
+                result->cause = DLOCK_CAUSE_BROKEN;
+                WRITE_REASON(result->reason, "an operator broke this lock: it becomes free when its lease expires");
+        }
 }
 
 /* Corrects the result from the table "changes" where it depends on more than the replica's outcome: for example on the
@@ -184,10 +216,8 @@ static void refine_result(const struct daemon *daemon, enum wire_type type, cons
                 outcome_tell_quiet(daemon, reason);
                 break;
         case LOCK_QUIET:
-                /* outcome_tell_quiet writes nothing if the cluster has stopped being quiet since the leader refused. So
-                 * first write a fallback for 1 ms, which the text rounds up to "1 s". */
-                explain_quiet(1, reason);
-                outcome_tell_quiet(daemon, reason);
+                /* The quiet time may have ended since the leader refused. The reason then says "1 s". */
+                explain_quiet(find_quiet_seconds(daemon) ?: 1, reason);
                 break;
         case LOCK_TOO_SOON:
                 WRITE_REASON(reason, "already granted within the period, to %s", answer->owner.text);
@@ -201,10 +231,6 @@ static void refine_result(const struct daemon *daemon, enum wire_type type, cons
         case LOCK_FORBIDDEN:
                 lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name,
                                    reason);
-                /* In this answer, "token" identifies the rule, and "owner" is the name of the refused user, or empty
-                 * for a client over TCP. The client must not take them for a hold, so they are cleared. */
-                result->token = 0;
-                result->owner = (struct client_id){ .size = 0 };
                 /* In a rejection, "holders" is not a count, but a flag that says that a rule has refused the user. */
                 result->holders = WIRE_HOLDERS_FORBIDDEN;
                 if (answer->owner.size == 0)
@@ -219,17 +245,7 @@ static void refine_result(const struct daemon *daemon, enum wire_type type, cons
                         WRITE_REASON(reason, "this lock has no fixed lease, so it cannot be extended");
                 break;
         case LOCK_NO_SESSION:
-                /* The meaning depends on the request. A PREEMPT has named a session that it cannot use. An AWAIT has
-                 * found that its waiter is gone. A KEEP, BEGIN, DUE or EXTEND has found that an operator broke the
-                 * lock. Other requests keep the result from the table. */
-                if (type == WIRE_PREEMPT) {
-                        result->outcome = WIRE_REJECTED;
-                } else if (type == WIRE_AWAIT) {
-                        WRITE_REASON(reason, "no longer waiting: the session has ended, or the wait was given up");
-                } else if (type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE || type == WIRE_EXTEND) {
-                        result->cause = DLOCK_CAUSE_BROKEN;
-                        WRITE_REASON(reason, "an operator broke this lock: it becomes free when its lease expires");
-                }
+                refine_no_session(type, result);
                 break;
         case LOCK_NO_LEADER:
                 WRITE_REASON(reason, "%s", page_why_no_member(daemon) ?: changes[LOCK_NO_LEADER].reason);
@@ -247,12 +263,10 @@ void outcome_of_change(const struct daemon *daemon, enum wire_type type, const s
 {
         *ret_result = result_of(&changes[answer->outcome]);
         ret_result->index = answer->index;
-        /* With LOCK_FULL and LOCK_OTHER_TTL, answer->token is a limit or a time to live. With LOCK_TOO_SOON and
-         * LOCK_DELAYED, answer->owner is a former holder. The client would mistake these for a real token or the
-         * current holder. So they are not copied, and appear only in the reason. */
-        if (answer->outcome != LOCK_FULL && answer->outcome != LOCK_OTHER_TTL)
+        /* The client must not mistake other facts for a token or a holder: see the list at the top of this file. */
+        if (answer->outcome != LOCK_FULL && answer->outcome != LOCK_OTHER_TTL && answer->outcome != LOCK_FORBIDDEN)
                 ret_result->token = answer->token;
-        if (answer->outcome != LOCK_TOO_SOON && answer->outcome != LOCK_DELAYED)
+        if (answer->outcome != LOCK_TOO_SOON && answer->outcome != LOCK_DELAYED && answer->outcome != LOCK_FORBIDDEN)
                 ret_result->owner = answer->owner;
         refine_result(daemon, type, answer, ret_result);
 }

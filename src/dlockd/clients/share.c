@@ -53,7 +53,7 @@ struct user *share_most_unread(struct connection_table *table)
         struct user *user, *most = RB_ROOT(&table->users);
 
         RB_FOREACH(user, user_tree, &table->users)
-                if (user->unread_bytes > most->unread_bytes)
+                if (user->output_memory > most->output_memory)
                         most = user;
         return most;
 }

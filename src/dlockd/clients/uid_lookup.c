@@ -162,11 +162,9 @@ bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, 
 
 bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name)
 {
-        struct cached_user *known;
-
         if (uid_lookup_recall(names, uid, now, ret_name))
                 return true;
-        known = find_user(names, uid);
+        struct cached_user *known = find_user(names, uid);
         if (names->threads < THREADS_MAX && (!known || !known->is_running))
                 begin_lookup(names, known ? known : add_user(names, uid));
         return false;
