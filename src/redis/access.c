@@ -37,8 +37,6 @@ static bool process_has_group(int fd, const struct group *group)
 
 bool access_allows(int fd, char *refusal, size_t refusal_size)
 {
-        const struct passwd *user;
-        const struct group *group;
         uid_t uid;
 
         if (owner_of_peer(fd, &uid) != OWNER_LOCAL) {
@@ -47,9 +45,9 @@ bool access_allows(int fd, char *refusal, size_t refusal_size)
         }
         if (uid == 0 || uid == geteuid())
                 return true;
-        user = getpwuid(uid);
+        const struct passwd *user = getpwuid(uid);
         /* The database is read for each connection, so adduser needs no restart of any program. */
-        group = getgrnam(GROUP);
+        const struct group *group = getgrnam(GROUP);
         if (group && ((user && is_member(user, group)) || process_has_group(fd, group)))
                 return true;
         if (user)

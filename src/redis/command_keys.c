@@ -51,13 +51,12 @@ void command_getrange(struct call *call)
         const struct key *key = get_key(call, 1);
         const int64_t size = key->exists ? (int64_t)key->value.size : 0;
         int64_t first, last;
-        bool is_reversed;
 
         if (!word_to_integer(call->words->at[2], &first) || !word_to_integer(call->words->at[3], &last)) {
                 reply_fail(call->reply, ERROR_INTEGER);
                 return;
         }
-        is_reversed = last < first && first < 0;
+        const bool is_reversed = last < first && first < 0;
         first = find_place(first, size);
         last = MIN(find_place(last, size), size - 1);
         if (is_reversed || first > last)

@@ -126,17 +126,16 @@ void command_script(struct call *call)
 {
         const struct words *words = call->words;
         const struct word last = words->at[words->count - 1];
-        struct script *script;
 
         if (word_is(words->at[1], "load") && words->count == 3) {
-                script = script_load(last, call->reply);
+                struct script *script = script_load(last, call->reply);
                 if (script)
                         reply_text(call->reply, script->digest);
                 (void)script_unref(script);
         } else if (word_is(words->at[1], "exists") && words->count > 2) {
                 reply_array(call->reply, words->count - 2);
                 for (size_t i = 2; i < words->count; i++) {
-                        script = script_find(words->at[i]);
+                        struct script *script = script_find(words->at[i]);
                         reply_integer(call->reply, script != NULL);
                         (void)script_unref(script);
                 }

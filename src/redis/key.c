@@ -133,7 +133,7 @@ void key_load(struct key *key, const struct dlock_row *row)
 
 void key_take_read(struct key *key, const struct key *other)
 {
-        key->read_at = other->read_at;
+        key->read_sequence = other->read_sequence;
         key->read = other->read;
         key->exists = key->read.is_held;
         key->value = key->read.value;

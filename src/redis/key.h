@@ -18,7 +18,8 @@ struct key_value {
 struct key {
         struct word name;
         char lock[DLOCK_NAME_MAX + 1];
-        uint64_t read_at; /* the moment at which the read began; 0: there is none, or a change may have followed */
+        /* The sequence number of the read (request.h). It is 0 if the key is unread, or may have changed since. */
+        uint64_t read_sequence;
         struct {
                 bool is_held;
                 bool is_fixed; /* false: it was not acquired through a gateway, so no gateway changes it */
@@ -31,7 +32,7 @@ struct key {
         bool exists;
         struct key_value value;
         int64_t left_ms;
-        bool is_time_set, is_time_read;
+        bool is_time_set, is_time_read; /* the command has set left_ms, or has looked at it */
 };
 
 /* The keys that one command names, each once. */

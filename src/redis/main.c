@@ -40,13 +40,12 @@ static int start_program(void *context)
         struct requests *requests = &program->requests;
         char client[DLOCK_CLIENT_MAX + 1];
         const struct cluster_settings settings = { .client = client, .undos_of_one_max = REDIS_UNDOS_MAX };
-        int r;
 
         /* The client id is random, so that no other user can take it first. After a restart, the gateway has another
          * id, but can still release the old locks by their tokens (X5). */
         client_id_of_redis(client);
         requests->loop = program->gateway.loop;
-        r = cluster_new(&requests->cluster, requests->loop, &settings);
+        const int r = cluster_new(&requests->cluster, requests->loop, &settings);
         return r < 0 ? r : redis_server_new(&program->server, requests, &program->gateway.sockets);
 }
 

@@ -14,13 +14,12 @@ bool word_is(struct word word, const char *text)
 bool word_to_integer(struct word word, int64_t *ret_value)
 {
         char text[24], shortest[24];
-        int64_t value;
 
         if (word.size >= sizeof(text))
                 return false;
         memcpy(text, word.data, word.size);
         text[word.size] = '\0';
-        value = strtoll(text, NULL, 10);
+        const int64_t value = strtoll(text, NULL, 10);
         (void)snprintf(shortest, sizeof(shortest), "%" PRId64, value);
         if (!word_is(word, shortest))
                 return false;

@@ -32,14 +32,13 @@ struct script *script_find(struct word digest)
 struct script *script_load(struct word text, struct reply *reply)
 {
         char digest[SHA1_DIGEST_STRING_LENGTH];
-        struct script *script;
 
         if (text.size > REDIS_SCRIPT_BYTES_MAX) {
                 reply_fail(reply, "ERR a script has at most %d bytes", REDIS_SCRIPT_BYTES_MAX);
                 return NULL;
         }
         (void)SHA1Data((const uint8_t *)text.data, text.size, digest);
-        script = script_find((struct word){ digest, strlen(digest) });
+        struct script *script = script_find((struct word){ digest, strlen(digest) });
         if (script || !sandbox_compile(text, reply))
                 return script;
         script = alloc_zeroed(1, sizeof(*script) + text.size);
