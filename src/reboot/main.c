@@ -1,6 +1,5 @@
 /* dlock-reboot - lets the hosts of a cluster reboot one at a time. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,15 +36,11 @@ static int print_failure(const char *text)
 
 static int ask_for_reboot(const struct settings *settings)
 {
-        int fd;
-
         if (geteuid() != 0)
                 return print_failure("only root can reboot this host");
         (void)file_make_directory(TURNS_DIRECTORY, 0755);
-        fd = open(TURNS_NOW, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-        if (fd < 0)
+        if (!turns_create_file(TURNS_NOW))
                 return print_failure(phrase("cannot write " TURNS_NOW ": %s", strerror(errno)));
-        (void)close(fd);
         /* NOLINTNEXTLINE(cert-env33-c): a fixed command */
         if (system("systemctl start --no-block dlock-reboot.service") != 0) {
                 (void)unlink(TURNS_NOW);
@@ -74,6 +69,7 @@ static void serve_reboots(void)
         /* The directory is missing if this is the only dlock package on the host. */
         (void)mkdir(trouble_directory(), 0755);
         trouble_open("root");
+        /* reboot_take_turns does all the work, and returns 0 when none is left. The body runs only after an error. */
         while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
                 PHRASE_SCOPE;
 

@@ -6,7 +6,6 @@
 #include <netdb.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/parse.h"
@@ -65,6 +64,7 @@ static enum place locate_node(const struct member *member)
          * have found it. */
         if (!address_parse(member->address, 0, &address) || address_is_local(&address))
                 return ELSEWHERE;
+        /* Any port will do, because nothing is sent. 9 is that of the service "discard". */
         if (getaddrinfo(address.host, "9", &hints, &found) != 0)
                 return UNKNOWN;
         for (struct addrinfo *item = found; item && !is_own; item = item->ai_next)
@@ -89,29 +89,31 @@ static void add_links_of_other_host(struct members *members, struct dlock *dlock
 static struct members *read_members(const char **ret_problem)
 {
         _cleanup_dlock_ struct dlock *dlock = NULL;
-        _cleanup_answer_ struct dlock_answer *links = NULL;
         struct dlock_answer answer;
-        struct members *members;
-        int r;
 
         *ret_problem = open_handle(&dlock, "local");
         if (*ret_problem)
                 return NULL;
-        r = dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer);
-        links = dlock_answer_keep(dlock);
-        if (r == 0 && answer.outcome == DLOCK_UNREACHABLE) {
+
+        int r = dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer);
+        _cleanup_answer_ struct dlock_answer *links = dlock_answer_keep(dlock); /* empty without a local node */
+        const bool has_local_node = r == 0 && answer.outcome == DLOCK_YES;
+        const bool needs_other_host = r == 0 && answer.outcome == DLOCK_UNREACHABLE;
+
+        if (needs_other_host) {
                 *ret_problem = open_handle(&dlock, NULL);
                 if (*ret_problem)
                         return NULL;
         }
-        if (r == 0 && (answer.outcome == DLOCK_YES || answer.outcome == DLOCK_UNREACHABLE))
+        if (has_local_node || needs_other_host)
                 r = dlock_members(dlock, &answer);
+        /* If either request has failed, r and the answer are from that one. */
         if (r < 0 || answer.outcome != DLOCK_YES) {
                 *ret_problem = phrase("no dlock node says which others are connected: %.160s",
                                       r < 0 ? dlock_get_error(dlock) : answer.reason);
                 return NULL;
         }
-        members = members_take(dlock);
+        struct members *members = members_take(dlock);
         if (links->size > 0)
                 members_add_links(members, links->data);
         else
@@ -154,13 +156,11 @@ static const char *check_own_voters_linked(void)
 const char *reboot_find_lag(const char *lock)
 {
         const char *problem = NULL;
-        glob_t sockets;
+        _cleanup_(globfree) glob_t sockets = { 0 };
 
-        if (glob(SOCKETS, 0, NULL, &sockets) == 0) {
+        if (glob(SOCKETS, 0, NULL, &sockets) == 0)
                 for (size_t i = 0; !problem && i < sockets.gl_pathc; i++)
                         problem = check_caught_up(sockets.gl_pathv[i], lock);
-                globfree(&sockets);
-        }
         return problem ? problem : check_own_voters_linked();
 }
 
@@ -184,7 +184,7 @@ const char *reboot_find_danger(unsigned others)
 
                 voters += member->voter != 0;
                 here += member->voter && place == HERE;
-                left += member_is_working(member) && place != HERE;
+                left += member_is_working(member) && place != HERE; /* only voters count as working */
                 /* The list came from another host, so only the address could tell whether this voter runs here. */
                 if (member->voter && place == UNKNOWN && !members->has_links)
                         return phrase("the dlock node %.64s may be on this host: cannot resolve its address %.100s",
@@ -192,7 +192,7 @@ const char *reboot_find_danger(unsigned others)
         }
         if (!members)
                 return problem;
-        left -= left < others ? left : others;
+        left -= MIN(left, others);
         if (here == 0 || is_majority(left, voters))
                 return NULL;
         return phrase("without this host, the cluster has no majority: %u of %u voting nodes are left", left, voters);

@@ -1,4 +1,11 @@
-/* record.c - stores the last reboots of this host, to detect a loop in which each boot asks for another reboot. */
+/* record.c - stores the last reboots of this host, to detect a loop in which each boot asks for another reboot.
+ *
+ * Two counters rise with each reboot. Both begin anew if the next reboot is asked for more than an hour later.
+ *
+ * - in_a_row finds a host that needs another reboot as soon as it is back. record_end_row resets it when the host is
+ *   back and needs none.
+ * - "lately" finds a program that asks only some minutes after each boot, when in_a_row is 0 again. That looks the same
+ *   as several real upgrades, so its limit is higher. */
 #include "record.h"
 
 #include <errno.h>
@@ -11,8 +18,6 @@
 /* A reboot that is asked for within this time after the last one may be part of a loop. */
 #define SOON_S 3600
 #define IN_A_ROW_MAX 2
-/* A program may ask for a reboot only some minutes after each boot. That looks the same as several real upgrades, so
- * more of these reboots are allowed. */
 #define LATELY_MAX 5
 
 static FILE *open_record(const char *mode)
@@ -67,6 +72,14 @@ struct record record_add_reboot(struct record record, uint64_t needed_at, uint64
         record.in_a_row++;
         record.lately++;
         return record;
+}
+
+void record_end_row(struct record *record)
+{
+        if (record->in_a_row == 0)
+                return;
+        record->in_a_row = 0;
+        (void)record_save(record);
 }
 
 unsigned record_futile_reboots(const struct record *record, uint64_t needed_at)

@@ -5,10 +5,10 @@
 #include <stdint.h>
 
 struct record {
-        uint64_t token;    /* of its last turn */
-        uint64_t time;     /* of the last reboot, in seconds of the wall clock */
-        unsigned in_a_row; /* consecutive reboots, each for a need that the last one did not end */
-        unsigned lately;   /* reboots, each of which was needed within an hour of the one before */
+        uint64_t token;    /* the token with which this host last held the reboot lock */
+        uint64_t time;     /* when it last rebooted, in seconds of the wall clock */
+        unsigned in_a_row; /* those of the reboots in "lately" that came since the host last needed none */
+        unsigned lately;   /* the latest reboots, each of which was asked for within an hour of the one before */
 };
 
 /* A missing or damaged file gives zeros. */
@@ -18,5 +18,7 @@ int record_save(const struct record *record);
 
 /* The record after one more reboot, which was asked for at the time needed_at. */
 struct record record_add_reboot(struct record record, uint64_t needed_at, uint64_t now);
+/* Call it when the host is back and needs no further reboot. It resets in_a_row, and saves the record. */
+void record_end_row(struct record *record);
 /* Detects a reboot loop. Returns the number of reboots in it, or 0. needed_at: when the next one was asked for. */
 unsigned record_futile_reboots(const struct record *record, uint64_t needed_at);

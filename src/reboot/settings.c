@@ -27,16 +27,13 @@ static bool take_minute(const char **text, unsigned *ret_minute)
 static bool take_window(const char *value, void *target)
 {
         struct settings *settings = target;
-        unsigned begin, end;
 
         settings->has_window = strcasecmp(value, "any") != 0;
         if (!settings->has_window)
                 return true;
-        if (!take_minute(&value, &begin) || *value++ != '-' || !take_minute(&value, &end) || *value || begin == end)
+        if (!take_minute(&value, &settings->window_begin) || *value++ != '-')
                 return false;
-        settings->window_begin = begin;
-        settings->window_end = end;
-        return true;
+        return take_minute(&value, &settings->window_end) && !*value && settings->window_begin != settings->window_end;
 }
 
 #define IN(member) .section = "reboot", VALUE_IN(struct settings, member)
