@@ -121,8 +121,13 @@ struct lock_flight *lock_flight_free(struct lock_flight *flight)
 static struct mark *find_mark(const struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
                               size_t size)
 {
-        struct mark probe = { .subject = subject, .number = number, .data = data, .size = size };
+        /* Each request looks up several marks. An initializer would also clear the many fields that no lookup reads. */
+        struct mark probe;
 
+        probe.subject = subject;
+        probe.number = number;
+        probe.data = data;
+        probe.size = size;
         probe.hash = hash_mark(&probe);
         return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks[probe.hash % BUCKETS], &probe);
 }
@@ -139,7 +144,10 @@ static struct mark *add_mark(struct lock_flight *flight, enum subject subject, u
 {
         struct mark *mark = spares_take(&flight->spare_marks, sizeof(*mark) + size), *existing;
 
-        *mark = (struct mark){ .subject = subject, .number = number, .data = mark->own, .size = size };
+        mark->subject = subject;
+        mark->number = number;
+        mark->data = mark->own;
+        mark->size = size;
         if (size > 0)
                 memcpy(mark->own, data, size);
         mark->hash = hash_mark(mark);
