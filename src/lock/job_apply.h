@@ -1,7 +1,8 @@
 /* job_apply.h - for the files that apply entries to periods and jobs (L3 to L15). Internal to lock/.
  *
  * job_begin.c begins runs, job_end.c ends runs and periods, and job_manage.c declares, pauses and removes jobs. The
- * entry for a job with a schedule is called DUE. It either begins a run, or only "declares" the schedule.
+ * entry for a job with a schedule is called DUE. It begins a run, "declares" the schedule, or "amends" the job, as a
+ * pause does.
  *
  * A run begins a "period", in which the job must not run again. The period lasts from period->age_ms to period->end_ms,
  * which are both ages of the cluster. A job with a schedule or --every is "watched": if no run succeeds in time, the

@@ -57,7 +57,7 @@ static struct period_record *declare_job(struct lock_table *table, const struct 
 
         if (!lock_job_may_change(table, period, job, &change->principal) || (is_revive && is_active))
                 return NULL;
-        /* The sender becomes the owner. Only root can add a job for another user. */
+        /* If the schedule is adopted, the sender becomes the owner. Only root can add a job for another user. */
         (void)lock_job_user_of(&change->principal, owner);
         if (!is_revive && strcmp(owner, PRINCIPAL_ROOT) == 0)
                 (void)strcpy(owner, principal_of_uid(change->due.uid).text);
@@ -66,7 +66,7 @@ static struct period_record *declare_job(struct lock_table *table, const struct 
                 /* A removed job comes back with its runs, and the alarm watches it again. */
                 lock_schedule_watch(&job->state.schedule, age_now_ms(table));
         else if (has_same_schedule && is_active)
-                /* The job is added once more, which can change only its owner and its grace. */
+                /* The job is added once more. It gets this owner and grace, and keeps its due times. */
                 lock_job_adopt_schedule(table, &job->state, &change->fields, owner);
         else
                 start_schedule(table, job, &change->fields, owner);

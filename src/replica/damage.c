@@ -69,8 +69,8 @@ void replica_distrust_disk(struct replica *replica)
 void damage_count_row(struct stored_rows *stored, const struct raft_record *row)
 {
         base_sum_add(&stored->sum, row);
-        /* Two rows are outside the lock table: the cluster's time of birth, and the acked indexes. Remember their
-         * hashes, which write_sum needs. */
+        /* Besides the lock table and the addresses, the sum covers two rows: the cluster's time of birth, and the acked
+         * indexes. Remember their hashes, which write_sum needs. */
         if (replica_is_born(row))
                 stored->born_hash = base_hash_row(row);
         else if (replica_is_acked_row(row))

@@ -11,6 +11,8 @@
  *   late after a failure, without a schedule     JOB_NO_SUCCESS   JOB_FAILING
  *   late for any other reason                    JOB_NO_SUCCESS   JOB_NO_SUCCESS
  *
+ * A paused or removed job is always JOB_WELL. After a reset, a failed run alone no longer makes a job JOB_FAILING.
+ *
  * job->age_ms is the present time, as the age of the cluster. job->unwatched_age_ms is not 0 if a person has ended the
  * job's trouble, as by a reset or a pause, and no run has succeeded since.
  *
