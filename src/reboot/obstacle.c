@@ -71,11 +71,8 @@ static bool window_is_open(const struct settings *settings)
                reboot_window_is_open(settings, (unsigned)(local.tm_hour * 60 + local.tm_min));
 }
 
-/* Returns NULL if the window is open, and a reboot would interrupt nothing. */
-static const char *find_reason_to_wait(const struct settings *settings)
+static const char *describe_closed_window(const struct settings *settings)
 {
-        if (window_is_open(settings))
-                return reboot_find_activity();
         return phrase("waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
 }
 
@@ -174,7 +171,9 @@ static struct obstacle check_inside_window(struct turns *turns, uint64_t token)
                 return obstacle;
 
         /* These checks can take minutes, so the window may have closed, or other work may have begun. */
-        const char *reason = find_reason_to_wait(turns->settings);
+        if (!window_is_open(turns->settings))
+                return (struct obstacle){ OBSTACLE_RACE, describe_closed_window(turns->settings) };
+        const char *reason = reboot_find_activity();
         if (reason)
                 return (struct obstacle){ OBSTACLE_RACE, reason };
         reason = check_running_jobs(turns);
@@ -265,7 +264,8 @@ const char *obstacle_check_and_report(struct turns *turns, uint64_t token)
         }
         if (!window_is_open(turns->settings)) {
                 update_report(turns, check_outside_window(turns));
-                return find_reason_to_wait(turns->settings);
+                /* The window may have opened meanwhile, but only the checks inside it can allow a reboot. */
+                return describe_closed_window(turns->settings);
         }
         const struct obstacle obstacle = check_inside_window(turns, token);
         update_report(turns, obstacle);

@@ -251,6 +251,28 @@ def test_a_host_whose_turn_comes_after_the_window_leaves_it_to_others():
             wait_until(lambda: host.has("reboots"), host.log)
 
 
+@takes_long
+def test_a_window_that_opens_during_a_failing_check_allows_no_reboot():
+    with Cluster(followers=0) as cluster:
+        token = take(cluster, "reboot")
+        host = Host(cluster, f'{SLOW}; [ -e "$D/healthy" ] || {{ echo broken; exit 1; }}', "window = 00:00-12:00", needs_reboot=True)
+        # Once an overdue reboot has been reported, the checks also run while the window is closed.
+        os.utime(host.directory / "run/reboot-required", (1, 1))
+        host.set_hour(6)
+        with host:
+            wait_until(lambda: "broken" in host.log(), host.log)
+            (host.directory / "healthy").touch()
+            wait_for_queue(cluster, "reboot", 1)
+            (host.directory / "healthy").rename(host.directory / "slow")
+            host.set_hour(18)
+            give_back(cluster, token, "reboot")
+            wait_until(lambda: host.has("checks"), host.log)
+            host.set_hour(6)
+            (host.directory / "go").touch()
+            wait_until(lambda: host.has("reboots") or tool(cluster, "check", "reboot")[0] == 1, host.log)
+            assert not host.has("reboots"), host.log()
+
+
 @needs_root
 def test_a_witness_counts_for_the_majority():
     """It serves no clients, so the servers of others say how many are left."""
