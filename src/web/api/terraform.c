@@ -9,7 +9,7 @@
  * answer.
  *
  * The event loop calls the on_ functions with the cluster's answers, in this order:
- * - To unlock: terraform_unlock, on_hold_to_unlock, on_unlocked.
+ * - To unlock: terraform_unlock, on_hold_to_unlock, perhaps on_found_without_query, on_unlocked.
  * - To lock: terraform_lock, on_preempt_decided, on_blocking_hold if the lock is taken, on_made_permanent.
  *
  * A struct holding is one HTTP request (holding.h). send_answer, holding_refuse and holding_fail answer and free it. If
