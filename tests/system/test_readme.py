@@ -20,6 +20,7 @@ APP = "[Service]\nExecStart=sleep infinity\n"
 WITH_REDIS = 'import redis; db = redis.Redis(port=7479).lock("db", 30); print(db.acquire()); db.release()'
 SOURCE = "/home/alice/dlock"
 _, INSTALL, START = ONE_HOST[0].splitlines()
+(STOPPED,) = re.findall(r"`(The voter named .*?)`", TEXT)
 (PURGE,) = re.findall(r"`(apt-get purge .*?)`", TEXT)
 
 
@@ -58,7 +59,7 @@ def follow_one_host(host):
         output = type_in(host, command, status=1 if "bob" in command else 0)
         assert prints(expected, output), f"{command}\n{output}\nis not\n{expected}"
     shown = type_in(host, f"stty cols 100; {ONE_HOST[2]}")
-    assert re.search(r'The voter named "leader" .*is stopped', shown) and re.search(r"follower-\d .* leads", shown), shown
+    assert prints(f"... {STOPPED} ...", shown) and re.search(r"follower-\d .* leads", shown), shown
     for verb in ("stop", "restart"):
         type_in(host, f"systemctl {verb} dlock-leader && dlockctl status --check")
 

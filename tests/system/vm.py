@@ -25,7 +25,7 @@ from lab import wait_until
 from services import UNITS, find_unlocked_code, wait_for_no_problem, within
 
 sys.path.append(str(ROOT / "tests"))
-from guides import section, text_of
+from guides import HOSTS, examples, prints, section, text_of
 
 CANARY = f"/usr/bin/python3 -SI /usr/local/lib/canary.py {qemu.BRIDGE_ADDRESS}"
 BOUND_S = 300
@@ -253,9 +253,9 @@ time.sleep(100)
 
 def test_the_watchdog_resets_a_frozen_host_before_the_next_one_begins(site):
     vm = site.vm
-    (recipe,) = section("dlock-hold", "A WATCHDOG")
+    (recipe,) = (example for example in examples("dlock-hold", HOSTS) if example.heading == "A WATCHDOG")
     with site.service("frozen"):
-        assert "i6300ESB" in vm.out(f"set -e\n{recipe}")
+        assert prints(recipe.output, vm.out(f"set -e\n{recipe.text}")) and "i6300ESB" in vm.out("wdctl")
         # The new hold gets the delay. The next boot has no watchdog, because an emulator can be too slow for it.
         site.a.run("dlockctl drain")
         vm.run("rm /etc/systemd/system.conf.d/watchdog.conf && sync && dlockctl service stop frozen && dlockctl service start frozen", bound=BOUND_S)
