@@ -9,9 +9,9 @@
  * A job with a schedule or --every is "watched": the alarm reports it as late if no run succeeds in time.
  * state.expect_ms is the time given with --every.
  *
- * Both entries work on a decoded copy of the job, which is all zero for a new job. They first save the old state in
- * job->undo, because the run is "taken back" if its command never starts (job_end.c). Then they add the run, and update
- * the period and what the alarm expects. */
+ * Both entries work on a decoded copy of the job, which is all zero for a new job. If there is an old state, they
+ * save it in job->undo, because the run is "taken back" if its command never starts (job_end.c). Then they add the run,
+ * and update the period and what the alarm expects. */
 #include <assert.h>
 #include <string.h>
 
@@ -55,8 +55,8 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
  *
  * period_ms is the length of the period that the repeat asks for. reset_age_ms and reset_end_ms are the start and the
  * end of the old period. Without a reset both are 0, and nothing happens. */
-static void continue_reset_period(const struct lock_table *table, struct period_record *period,
-                                  const struct lock_job_state *state, uint64_t period_ms)
+static void continue_if_reset(const struct lock_table *table, struct period_record *period,
+                              const struct lock_job_state *state, uint64_t period_ms)
 {
         if (age_now_ms(table) < MIN(state->reset_end_ms, state->reset_age_ms + period_ms)) {
                 period->age_ms = state->reset_age_ms;
@@ -73,27 +73,29 @@ static void use_up_reset(struct lock_job_state *state)
 
 /* --- BEGIN: a run without a due time --- */
 
-/* Called when the job's owner or root begins a run without a schedule. The latest command line of such a user decides
- * what is expected of the job. So the job loses its schedule. If the command line has no --every either, the job is no
- * longer watched. */
-static void drop_expectation(const struct lock_table *table, struct lock_job_state *state, bool has_every)
+/* Updates what the alarm expects, after the run was added.
+ * - Any user's --every sets the time in which a success is expected.
+ * - Only the owner or root can take an expectation away. Their command line replaces the old schedule or --every. */
+static void update_expectation(const struct lock_table *table, struct lock_job *job, const struct lock_fields *begin,
+                               bool is_by_owner)
 {
-        if (lock_job_is_scheduled(state) || !has_every)
-                lock_job_note_unwatched(table, state);
-        if (!has_every)
-                state->expect_ms = 0;
-        state->schedule = (struct lock_schedule){ .tries = 0 };
-        state->is_removed = false;
-}
+        struct lock_job_state *state = &job->state;
+        const bool has_every = begin->run & RUN_EVERY;
+        /* A reset may have cleared expect_ms, but it has then set may_repeat. The job still counts as watched (L10). */
+        const bool was_watched = state->expect_ms != 0 || state->may_repeat;
 
-/* Lateness is normally measured from the last success. For a new job, or one that is watched only from now on, it is
- * measured from the start of this run. */
-static void set_expectation(struct lock_job *job, const struct lock_fields *begin, bool was_watched)
-{
-        if (job->run_count == 1 || (!was_watched && (begin->run & RUN_EVERY)))
-                job->state.expected_since_ms = job->state.changed_ms;
-        if (begin->run & RUN_EVERY)
-                job->state.expect_ms = begin->period_ms;
+        if (is_by_owner && table->level >= LEVEL_DUE) {
+                if (lock_job_is_scheduled(state) || !has_every)
+                        lock_job_note_unwatched(table, state);
+                state->schedule = (struct lock_schedule){ .tries = 0 };
+                state->expect_ms = 0;
+                state->is_removed = false;
+        }
+        if (has_every)
+                state->expect_ms = begin->period_ms;
+        /* Lateness is normally measured from the last success. For a new or newly watched job, it counts from now. */
+        if (job->run_count == 1 || (has_every && !was_watched))
+                state->expected_since_ms = age_now_ms(table);
 }
 
 void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
@@ -102,19 +104,14 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         struct period_record *period = lock_table_get_period(table, &begin->name);
         const uint64_t period_ms = run_period_ms(begin->run, begin->period_ms);
         struct lock_job job;
+        const bool is_job = lock_job_read(period, &job);
 
         assert(hold);
-        /* These facts are about the job as it was before this run. A run within the period of an earlier run is a
-         * retry, and does not begin a new period (L5). */
-        const bool is_retry = lock_job_read(period, &job) &&
-                              lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
+        /* lock_job_is_repeated says that the last period still lasts. The leader then accepts only a retry (L5). */
+        const bool is_retry = is_job && lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
         const bool is_by_owner = lock_job_may_change(table, period, &job, &hold->account->principal);
-        /* A reset may have cleared expect_ms, but it has then set may_repeat. Such a job still counts as watched here.
-         * So its lateness is measured from the last success, and not from this run (L10). */
-        const bool was_watched = job.state.expect_ms != 0 || job.state.may_repeat;
-        /* With --once-for KEY, a period counts for one key only. So it is never continued after a reset. */
-        const bool has_key = (begin->run | job.state.kind) & RUN_ONCE_FOR;
 
+        /* Without a period there is nothing to save. Taking the run back then ends the new period. */
         if (period)
                 prepare_undo(period, &job);
         period = lock_period_use(table, hold, &begin->name, is_retry ? KEEP_PERIOD : period_ms);
@@ -125,19 +122,22 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
 
         period->names_user = true; /* the stored row of a job always includes its user */
         add_run(table, &job, hold);
-        if (is_by_owner && table->level >= LEVEL_DUE)
-                drop_expectation(table, &job.state, begin->run & RUN_EVERY);
-        /* If the job still has a schedule, a reset stays for the next run with a due time. */
+        update_expectation(table, &job, begin, is_by_owner);
+
+        /* If another user than the owner runs the job, it keeps its schedule. A reset then waits for the next DUE. */
         if (!lock_job_is_scheduled(&job.state)) {
+                /* With --once-for KEY in this run or the last, a period counts for one key, and is never continued. */
+                const bool has_key = (begin->run | job.state.kind) & RUN_ONCE_FOR;
+
                 if (!has_key)
-                        continue_reset_period(table, period, &job.state, period_ms);
+                        continue_if_reset(table, period, &job.state, period_ms);
                 use_up_reset(&job.state);
         }
+
         job.state.kind = begin->run & (RUN_UNTIL_SUCCESS | RUN_ONCE_FOR);
         /* A run counts as a failure until it has succeeded. */
         job.state.failures = is_retry ? job.state.failures + 1 : 1;
         job.state.changed_ms = age_now_ms(table);
-        set_expectation(&job, begin, was_watched);
         lock_job_write(table, period, &job);
 }
 
@@ -163,10 +163,10 @@ struct period_record *lock_job_begin_due(struct lock_table *table, const struct 
         struct lock_schedule *schedule = &job->state.schedule;
 
         assert(hold);
-        /* The table may have forgotten the job since the leader decided. Then this run is a first run too. */
-        const bool is_new_job = !lock_job_is_scheduled(&job->state);
-        const bool is_first = change->verdict == DUE_FIRST || is_new_job;
-        const bool may_set_schedule = is_new_job || lock_job_may_change(table, period, job, &hold->account->principal);
+        /* Without a schedule this is always a first run. The table may have forgotten the job since the verdict. */
+        const bool lacks_schedule = !lock_job_is_scheduled(&job->state);
+        const bool is_first = change->verdict == DUE_FIRST || lacks_schedule;
+        const bool is_by_owner = lacks_schedule || lock_job_may_change(table, period, job, &hold->account->principal);
 
         if (period) {
                 prepare_undo(period, job);
@@ -179,16 +179,18 @@ struct period_record *lock_job_begin_due(struct lock_table *table, const struct 
         add_run(table, job, hold);
         if (is_first) {
                 period = lock_period_use(table, hold, &change->name, first_run_period_ms(&change->due.start));
+                /* The schedule has not moved yet, so its next due time is the first one that was missed. */
                 job->runs[0].missed = change->due.missed;
                 job->runs[0].missed_wall_ms = change->due.missed > 0 ? schedule->next_wall_ms : 0;
-                if (may_set_schedule && !job->runs[0].is_for_other_user)
+                if (is_by_owner && !job->runs[0].is_for_other_user)
                         lock_job_adopt_schedule(table, &job->state, &change->fields, job->runs[0].user);
                 lock_schedule_move(schedule, &change->due.start, age_now_ms(table));
         } else {
                 period = lock_period_use(table, hold, &change->name, KEEP_PERIOD);
-                continue_reset_period(table, period, &job->state, job->state.reset_end_ms - job->state.reset_age_ms);
+                continue_if_reset(table, period, &job->state, job->state.reset_end_ms - job->state.reset_age_ms);
         }
         use_up_reset(&job->state);
+        /* A first run has just moved done_wall_ms to its due time. Its retries and repeats share that time. */
         job->runs[0].due_wall_ms = schedule->done_wall_ms;
         /* A repeat starts the count of tries anew, so it gets retries of its own. */
         if (change->verdict == DUE_REPEAT)

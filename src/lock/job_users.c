@@ -1,8 +1,23 @@
-/* job_users.c - finds the owner of a job, and checks what other users may do. job_users.h has the rules. */
+/* job_users.c - finds the owner of a job, and checks what other users may do.
+ *
+ * Root and the owner may change a job as they like. Any other user is a "stranger". But a stranger may really be the
+ * owner, under the uid that it has on another host. So strangers may do what leaves the job as it is:
+ *
+ *   request                           a stranger may send it
+ *   run for a due time, or declare    with the job's own schedule
+ *   add its host to the job's list    with the job's own schedule, within the limits of may_amend()
+ *   pause, resume, forget a host      never
+ *   remove                            never
+ *
+ * A "user" is always a text such as "uid:1000": a principal without its host. Root of a guest is "guest uid:0", and
+ * counts as an ordinary user. Only principal_is_root() accepts it too. */
 #include "lock/job_users.h"
 
 #include <stdio.h>
 #include <string.h>
+
+/* Gives the user of a principal. The text is valid until the end of the enclosing block. */
+#define USER_OF(principal) lock_job_user_of(principal, (char[LIMIT_PRINCIPAL_BYTES + 1]){ 0 })
 
 const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_PRINCIPAL_BYTES + 1])
 {
@@ -13,26 +28,23 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
 
 static bool is_user(const struct principal *principal, const char *user)
 {
-        char buffer[LIMIT_PRINCIPAL_BYTES + 1];
-
-        return strcmp(lock_job_user_of(principal, buffer), user) == 0;
+        return strcmp(USER_OF(principal), user) == 0;
 }
 
-/* Root of a guest does not count, because its user is "guest uid:0". */
-static bool is_trusted_root(const char *user)
+static bool is_root(const char *user)
 {
         return strcmp(user, PRINCIPAL_ROOT) == 0;
 }
 
-/* True if this user was the last to use the period. */
-static bool is_period_of(const struct period_record *period, const char *user)
+static bool was_last_used_by(const struct period_record *period, const char *user)
 {
         return period->account && is_user(&period->account->principal, user);
 }
 
-/* True if this user made one of the job's recorded runs. Root may repeat the job of another user, and that must not
- * make root the owner (L14). So this function and find_last_user skip the runs with is_for_other_user. */
-static bool has_run_of(const struct lock_job *job, const char *user)
+/* --- who owns a job --- */
+
+/* A run is a user's "own" unless root made it to repeat the job of another user (L14). */
+static bool has_own_run(const struct lock_job *job, const char *user)
 {
         for (size_t i = 0; i < job->run_count; i++)
                 if (strcmp(job->runs[i].user, user) == 0 && !job->runs[i].is_for_other_user)
@@ -40,23 +52,28 @@ static bool has_run_of(const struct lock_job *job, const char *user)
         return false;
 }
 
-static const char *find_last_user(const struct lock_job *job)
+static const char *find_owner(const struct lock_job *job)
 {
-        size_t number = 0;
+        if (lock_job_is_scheduled(&job->state))
+                return job->state.schedule.user;
+        if (has_own_run(job, PRINCIPAL_ROOT))
+                return PRINCIPAL_ROOT;
 
+        /* The newest own run decides. If there is none, the oldest run does. */
+        size_t number = 0;
         while (number + 1 < job->run_count && job->runs[number].is_for_other_user)
                 number++;
         return job->runs[number].user;
 }
 
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job,
-                                     const struct principal *user)
+                                     const struct principal *by)
 {
-        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || !is_user(user, PRINCIPAL_ROOT))
+        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || !is_root(USER_OF(by)))
                 return false;
         if (lock_job_is_scheduled(&job->state))
-                return !is_trusted_root(job->state.schedule.user);
-        return job->run_count > 0 && !has_run_of(job, PRINCIPAL_ROOT);
+                return !is_root(find_owner(job));
+        return job->run_count > 0 && !has_own_run(job, PRINCIPAL_ROOT);
 }
 
 bool lock_job_is_gone(const struct lock_job *job)
@@ -65,24 +82,22 @@ bool lock_job_is_gone(const struct lock_job *job)
 }
 
 bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
-                         const struct principal *user)
+                         const struct principal *by)
 {
-        char name[LIMIT_PRINCIPAL_BYTES + 1];
-
-        if (!period || lock_job_is_gone(job) || is_user(user, PRINCIPAL_ROOT))
+        if (!period || lock_job_is_gone(job) || is_root(USER_OF(by)))
                 return true;
-        if (lock_job_is_scheduled(&job->state))
-                return is_user(user, job->state.schedule.user);
         if (period->job)
-                return is_user(user, find_last_user(job)) && !has_run_of(job, PRINCIPAL_ROOT);
-        /* The lock has a period but is not a job. It belongs to the user who used it last, if that user is known.
+                return is_user(by, find_owner(job));
+
+        /* The lock has a period, but is no job. That period belongs to its last user, if that user is known.
          *
-         * An old period is stored without its user (names_user is false), so nodes may disagree about that user after a
-         * restart. From LEVEL_SUM on they must all give the same answer (S1), so such a period has no owner. */
-        if (!period->names_user && table->level >= LEVEL_SUM)
-                return true;
-        return !period->account || is_period_of(period, lock_job_user_of(user, name));
+         * names_user says that the user is stored on disk. If it is not, a node forgets the user at a restart, while
+         * others still know it. From LEVEL_SUM on, all nodes must decide alike (S1), so they all ignore such a user. */
+        const bool has_known_user = period->account && (period->names_user || table->level < LEVEL_SUM);
+        return !has_known_user || was_last_used_by(period, USER_OF(by));
 }
+
+/* --- who may send a request --- */
 
 bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fields *asked)
 {
@@ -91,75 +106,86 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
         return holder_get(asked->holder, &holder) && strcmp(holder.note, job->state.schedule.text) == 0;
 }
 
-/* Decides whether the user may "amend" a job with a schedule: pause it, resume it, or change its list of hosts. Root
- * and the owner may. Here, even a job that is gone still belongs to its last owner.
- *
- * The owner may have another uid on another host, and then looks like another user. So other users may add their host
- * to the list, on three conditions:
- * - They have the same schedule as the job.
- * - If root owns the job, they are at least root of a guest.
- * - Their host does not push another host out of a full list. */
-static bool may_amend(const struct lock_job *job, const struct lock_fields *asked, const struct principal *user)
+/* To "amend" a job with a schedule is to pause it, resume it, or change its list of hosts. For these requests, even a
+ * job that is gone still belongs to its last owner. */
+static bool may_amend(const struct lock_job *job, const struct lock_fields *asked, const struct principal *by)
 {
-        if (is_user(user, PRINCIPAL_ROOT) || is_user(user, job->state.schedule.user))
+        if (is_root(USER_OF(by)) || is_user(by, find_owner(job)))
                 return true;
+        /* A stranger may only add its host. */
         if (!lock_due_sets_host(asked->due.kind) || !lock_job_has_schedule_of(job, asked))
                 return false;
-        if (is_trusted_root(job->state.schedule.user) && !principal_is_root(user->text))
+        /* Root has the same uid everywhere. So the only stranger who may add a host to its job is root of a guest. */
+        if (is_root(find_owner(job)) && !principal_is_root(by->text))
                 return false;
+        /* The host must not push another one out of a full list. */
         return job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0;
 }
 
-/* Decides whether the user may send this request. It is either a REMOVE_JOB, or a DUE, which begins a run, amends the
- * job, or declares its schedule. */
-bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *user)
+/* True if the request runs or declares the job with the schedule that it already has. A host declares a job with
+ * REVIVE, and "dlockctl job add" with ADD, which also sets the grace. Any other request gives false. */
+static bool keeps_schedule(const struct lock_job *job, const struct lock_fields *asked)
 {
-        const struct period_record *period = lock_table_get_period(table, &asked->name);
-        char name[LIMIT_PRINCIPAL_BYTES + 1];
-        struct lock_job job;
-        const bool is_job = lock_job_read(period, &job);
-        const bool begins_run = asked->token != 0;     /* only a run needs a hold */
-        const bool removes_job = asked->due.kind == 0; /* a REMOVE_JOB leaves asked->due empty */
+        const bool runs_or_revives = asked->due.kind == LOCK_DUE_RUN || asked->due.kind == LOCK_DUE_REVIVE;
+        const bool adds_again = asked->due.kind == LOCK_DUE_ADD && asked->due.grace_ms == job->state.schedule.grace_ms;
 
-        if (lock_job_is_scheduled(&job.state) && lock_due_amends(asked->due.kind))
-                return may_amend(&job, asked, user);
-        if (lock_job_may_change(table, period, &job, user))
-                return true;
-
-        /* The user is neither root nor the owner. If there is no schedule yet, such a user may only begin a run, and
-         * only of a new job or of one that it has run before. */
-        if (!lock_job_is_scheduled(&job.state))
-                return begins_run && (!is_job || has_run_of(&job, lock_job_user_of(user, name)));
-        /* The user may be the owner under the uid of another host. So it may run and declare the job, as long as that
-         * changes nothing. */
-        if (removes_job || !lock_job_has_schedule_of(&job, asked))
-                return false;
-        /* The request has the job's schedule. But "dlockctl job add" also sets the grace, so that must be the same
-         * too. */
-        return asked->due.kind != LOCK_DUE_ADD || asked->due.grace_ms == job.state.schedule.grace_ms;
+        return (runs_or_revives || adds_again) && lock_job_has_schedule_of(job, asked);
 }
 
-/* Decides whether a user who is no operator may reset a job with a schedule. The owner may, and so may the user of the
- * last run, if that run had a due time. A remote client never may. */
-bool lock_job_is_run_by(const struct lock_job *job, const struct principal *principal)
+/* Decides about each of the requests that the head of this file lists. */
+bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *by)
 {
-        if (principal_is_remote(principal->text))
-                return false;
-        bool made_last_scheduled_run = job->runs[0].due_wall_ms != 0 && is_user(principal, job->runs[0].user);
+        const struct period_record *period = lock_table_get_period(table, &asked->name);
+        struct lock_job job;
+        const bool is_job = lock_job_read(period, &job);
 
-        return is_user(principal, job->state.schedule.user) || made_last_scheduled_run;
+        if (lock_job_is_scheduled(&job.state) && lock_due_amends(asked->due.kind))
+                return may_amend(&job, asked, by);
+        if (lock_job_may_change(table, period, &job, by))
+                return true;
+        if (lock_job_is_scheduled(&job.state))
+                return keeps_schedule(&job, asked);
+
+        /* There is no schedule yet. A stranger may then only run a new job, or one that it has run before. */
+        const bool begins_run = asked->token != 0; /* only a run needs a hold */
+        return begins_run && (!is_job || has_own_run(&job, USER_OF(by)));
+}
+
+/* --- who may reset a job --- */
+
+/* A job with a schedule "is run by" its owner, and by the user of its last run if that run had a due time. These users
+ * may reset it without being operators (replica/admin.c). A remote client never counts. */
+bool lock_job_is_run_by(const struct lock_job *job, const struct principal *by)
+{
+        const bool made_last_scheduled_run = job->runs[0].due_wall_ms != 0 && is_user(by, job->runs[0].user);
+
+        return !principal_is_remote(by->text) && (is_user(by, job->state.schedule.user) || made_last_scheduled_run);
 }
 
 bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
 {
-        return by && (is_user(by, PRINCIPAL_ROOT) || is_period_of(period, job->runs[0].user));
+        return by && (is_root(USER_OF(by)) || was_last_used_by(period, job->runs[0].user));
 }
 
-/* True if root has made a recorded run, even a repeat. Runs on ignored_host do not count, unless that is NULL. */
-static bool has_root_run(const struct lock_job *job, const char *ignored_host)
+/* --- when an operator evicts the last user of a period ---
+ *
+ * lock_period_evict() asks in this order:
+ * 1. Does the job belong to other hosts? Then it stays unchanged.
+ * 2. Does it outlast the eviction? Then it stays, but its period is reset. Otherwise it is deleted. */
+
+bool lock_job_belongs_to_other_hosts(const struct period_record *period)
+{
+        const bool evicts_root_or_guest_root = period->account && principal_is_root(period->account->principal.text);
+        struct lock_job job;
+
+        return evicts_root_or_guest_root && lock_job_read(period, &job) && (job.pause_id != 0 || job.hosts.count > 1);
+}
+
+/* Runs on ignored_host do not count, unless that is NULL. */
+static bool has_root_run_or_repeat(const struct lock_job *job, const char *ignored_host)
 {
         for (const struct lock_run *run = job->runs; run < job->runs + job->run_count; run++)
-                if (is_trusted_root(run->user) && (!ignored_host || strcmp(run->host, ignored_host) != 0))
+                if (is_root(run->user) && (!ignored_host || strcmp(run->host, ignored_host) != 0))
                         return true;
         return false;
 }
@@ -170,17 +196,9 @@ bool lock_job_outlasts_eviction(const struct period_record *period)
 
         (void)lock_job_read(period, &job);
         /* Root of one host is evicted. The job stays if root also runs it elsewhere. */
-        if (is_period_of(period, PRINCIPAL_ROOT))
-                return has_root_run(&job, job.runs[0].host);
+        if (was_last_used_by(period, PRINCIPAL_ROOT))
+                return has_root_run_or_repeat(&job, job.runs[0].host);
         /* An ordinary user is evicted. The job stays if somebody else owns its schedule, or if root runs it too. */
-        const bool has_other_owner = period->account && !is_period_of(period, job.state.schedule.user);
-        return (lock_job_is_scheduled(&job.state) && has_other_owner) || has_root_run(&job, NULL);
-}
-
-bool lock_job_belongs_to_other_hosts(const struct period_record *period)
-{
-        struct lock_job job;
-
-        return lock_job_read(period, &job) && (job.pause_id != 0 || job.hosts.count > 1) && period->account &&
-               principal_is_root(period->account->principal.text);
+        const bool evicts_stranger = period->account && !was_last_used_by(period, find_owner(&job));
+        return (lock_job_is_scheduled(&job.state) && evicts_stranger) || has_root_run_or_repeat(&job, NULL);
 }

@@ -26,16 +26,16 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
 /* True if the job is "gone": it was removed, and its list of hosts is empty. A removed job that still has a host in its
  * list is not gone, because that host will declare the job again. */
 bool lock_job_is_gone(const struct lock_job *job);
-/* True if this user may change or remove the job: root and the owner may (L9). A job that is gone has no owner, so
+/* True if "by" may change or remove the job: root and the owner may (L9). A job that is gone has no owner, so
  * anybody may. Another user cannot take over a job of root just by running it. */
 bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
-                         const struct principal *user);
+                         const struct principal *by);
 /* True if the request has the same schedule as the job. A request carries its schedule in the note of its holder. */
 bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fields *asked);
-/* True if user is root, and is about to repeat another user's job after a reset. Such a run does not make root the
+/* True if "by" is root, and is about to repeat another user's job after a reset. Such a run does not make root the
  * owner (L14). */
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job,
-                                     const struct principal *user);
+                                     const struct principal *by);
 /* A job with --every is expected to succeed regularly, and the alarm reports it if it does not. A reset of the job's
  * period can also end that expectation. Returns true if this reset may do so. The parameter "by" is the user who asked
  * for the reset. If it is NULL, no user did, and the result is false.
