@@ -35,8 +35,9 @@ const char *node_format_address(const struct address *address);
 /* node_address.c */
 /* Gives the address the form of inet_ntop(3), so that texts can be compared. False: it is not numeric. */
 bool node_make_canonical(struct address *address);
-/* Whether other hosts can reach this one at wanted. *choices is "" at first, and gets some that work. */
-bool node_is_reachable_at(const char *wanted, char **choices);
+/* True if an interface of this host has the address "wanted". Loopback and link-local addresses do not count. Unless
+ * choices is NULL, *choices is "" at first, and gets some addresses that do count. */
+bool node_has_interface_at(const char *wanted, char **choices);
 /* The node tells the others an address of its settings, which need not be on this host. */
 bool node_is_advertised(const struct node_settings *node);
 /* Warns if a node of this host has this address in its settings, but the host has not. It never ends the command. */

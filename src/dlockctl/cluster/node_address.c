@@ -18,7 +18,7 @@ bool node_make_canonical(struct address *address)
                inet_ntop(family, &bytes, address->host, sizeof(address->host));
 }
 
-bool node_is_reachable_at(const char *wanted, char **choices)
+bool node_has_interface_at(const char *wanted, char **choices)
 {
         struct ifaddrs *all = NULL;
         bool found = false;
@@ -35,7 +35,7 @@ bool node_is_reachable_at(const char *wanted, char **choices)
                     strchr(own.host, '%') || address_is_local(&own))
                         continue;
                 found |= strcmp(own.host, wanted) == 0;
-                if (strlen(*choices) + strlen(own.host) + 4 < CHOICES_BYTES)
+                if (choices && strlen(*choices) + strlen(own.host) + 4 < CHOICES_BYTES)
                         phrase_join(choices, " or ", own.host);
         }
         freeifaddrs(all);
@@ -48,7 +48,7 @@ struct address node_read_address(const char *text)
         bool is_numeric = node_parse_address(text, &address) && node_make_canonical(&address);
         char *choices = "";
 
-        if (!node_is_reachable_at(is_numeric ? address.host : "", &choices))
+        if (!node_has_interface_at(is_numeric ? address.host : "", &choices))
                 tool_die(EXIT_USAGE,
                          "invalid address %s: expected an IP address of this host that others can reach%s%s%s", text,
                          *choices ? ", such as " : ", but this host has none", choices,
@@ -72,7 +72,7 @@ void node_warn_of_lost_address(const char *text)
         char *choices = "";
 
         if (!address_parse(text, NODE_PORT, &address) || !node_make_canonical(&address) || address_is_local(&address) ||
-            node_is_reachable_at(address.host, &choices))
+            node_has_interface_at(address.host, &choices))
                 return;
         for (unsigned number = 0; number < UNITS_NODES; number++) {
                 if (!units_is_enabled(number) || node_try_settings(number, &node) != 0 || node_is_advertised(&node) ||

@@ -90,12 +90,11 @@ static void choose_node_if_better(struct rescue *rescue, const struct node_setti
         bool is_read = node->database && rescue_run_dlockd(rescue, node->number, NULL, "--facts", &output) == 0;
         const struct rescue_facts facts = read_facts(is_read ? output : "");
         const bool serves_clients = *node->socket != '\0';
+        const bool has_better_data = is_read && is_better_than_chosen(&facts, rescue);
 
-        if (is_read && is_better_than_chosen(&facts, rescue)) {
-                rescue->node = *node;
+        if (has_better_data)
                 rescue->local = facts;
-                rescue->has_old_node = true;
-        } else if (!rescue->has_old_node && serves_clients) {
+        if (has_better_data || (!rescue->has_old_node && serves_clients)) {
                 rescue->node = *node;
                 rescue->has_old_node = true;
         }
@@ -114,7 +113,7 @@ static void take_address_from_settings(struct rescue *rescue)
                 return;
         /* Loopback is accepted only if the host had a node. On a new host it is merely the default. */
         if ((!rescue->is_new_host && address_is_local(&rescue->peers)) ||
-            node_is_reachable_at(rescue->peers.host, &choices))
+            node_has_interface_at(rescue->peers.host, &choices))
                 return;
         tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s",
                  command, *choices ? ", with an ADDRESS such as " : "", choices);
