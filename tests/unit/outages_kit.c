@@ -11,7 +11,7 @@
 
 #define APP "app.service"
 #define FIRST_MS UINT64_C(1000000000)
-/* As in hold_move.c and marks.c. */
+/* As in hold_move.c, hold_standing.c and marks.c. */
 #define STAY_DOWN_MS 10000
 #define DOWN_MS 6000
 #define UNHEALTHY_MS 600000

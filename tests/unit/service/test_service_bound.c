@@ -165,11 +165,11 @@ static void make_oneshot(void)
 TEST(a_stop_command_is_spared_until_the_unit_has_a_daemon_again)
 {
         make_oneshot();
-        ck_assert(look() && unit(APP)->by_command && !bound_must_kill(unit(APP), true));
+        ck_assert(look() && unit(APP)->by_command && !bound_may_kill(unit(APP)));
         fake_set(APP, "ActiveState", "deactivating");
-        ck_assert(look() && !bound_must_kill(unit(APP), true) && bound_first_alive(&bound, true));
+        ck_assert(look() && !bound_may_kill(unit(APP)) && bound_first_alive(&bound, true));
         fake_set(APP, "Service.MainPID", "7");
-        ck_assert(look() && bound_must_kill(unit(APP), true));
+        ck_assert(look() && bound_may_kill(unit(APP)));
 }
 
 TEST(a_unit_whose_stop_has_failed_stays_alive)
@@ -225,11 +225,11 @@ TEST(umount_is_spared_but_mount_is_not_and_the_hold_never_abandons_a_mount)
 {
         fake_set(HOLD, "PropagatesStopTo", "srv.mount");
         fake_set("srv.mount", "ActiveState", "activating");
-        ck_assert(look() && bound_must_kill(unit("srv.mount"), true));
+        ck_assert(look() && bound_may_kill(unit("srv.mount")));
         fake_set("srv.mount", "ActiveState", "active");
         ck_assert(look() && !bound_only_commands_left(&bound));
         fake_set("srv.mount", "ActiveState", "deactivating");
-        ck_assert(look() && !bound_must_kill(unit("srv.mount"), true));
+        ck_assert(look() && !bound_may_kill(unit("srv.mount")));
 }
 
 TEST(an_added_service_and_its_parts_are_known_before_they_are_bound_but_not_at_a_stop)
