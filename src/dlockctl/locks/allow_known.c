@@ -167,11 +167,10 @@ static bool search_log(struct search *search, struct dlock *dlock)
 static bool search_finds_no_lock(struct search *search, struct dlock *dlock)
 {
         /* The locks that begin with the rule come first, because the list of all locks is cut after PAGES_MAX pages. */
-        if (!search_held(search, dlock, search->rule, 1) || !search_jobs(search, dlock))
-                return false;
-        if (!search_services(search, dlock) || !search_held(search, dlock, NULL, PAGES_MAX) || search->is_covered)
-                return false;
-        return search_log(search, dlock) && !search->is_covered;
+        const bool has_answers = search_held(search, dlock, search->rule, 1) && search_jobs(search, dlock) &&
+                                 search_services(search, dlock) && search_held(search, dlock, NULL, PAGES_MAX);
+
+        return has_answers && !search->is_covered && search_log(search, dlock) && !search->is_covered;
 }
 
 /* --- the warning --- */
