@@ -1,20 +1,14 @@
 /* job_state.c - judges a job from its record: whether it is late, failing or unreliable, and which runs it has missed.
  *
- * A job is late from job->late_age_ms on. This file finds out why (late_reason), and what people are told (condition):
+ * job->age_ms is the present time, as an age of the cluster. The job is late when that reaches job->late_age_ms.
+ * job_judge then answers two questions, each with an enum job_trouble:
  *
- *   situation                                    late_reason      condition
- *   not late, and the last run has succeeded     JOB_WELL         JOB_WELL
- *   not late, but the last run has failed        JOB_WELL         JOB_FAILING
- *   late, and a due time has no run              JOB_MISSED       JOB_MISSED
- *   late, and a run does not end                 JOB_HANGS        JOB_HANGS
- *   late after a failure, with a schedule        JOB_FAILING      JOB_FAILING
- *   late after a failure, without a schedule     JOB_NO_SUCCESS   JOB_FAILING
- *   late for any other reason                    JOB_NO_SUCCESS   JOB_NO_SUCCESS
+ * - late_reason: why is the job late? It is JOB_WELL if the job is not late.
+ * - condition: what are people told? That is the same, except that a failed run is told at once, before the job is
+ *   late, and that nothing is told about a paused or removed job.
  *
- * A paused or removed job is always JOB_WELL. After a reset, a failed run alone no longer makes a job JOB_FAILING.
- *
- * job->age_ms is the present time, as the age of the cluster. job->unwatched_age_ms is not 0 if a person has ended the
- * job's trouble, as by a reset or a pause, and no run has succeeded since.
+ * job->unwatched_age_ms is not 0 if a person has dismissed the job's trouble, as by a reset or a pause, and no run has
+ * succeeded since.
  *
  * job->runs has the newest run first. So run + 1 is the run before, and of two pointers the greater is the older. */
 #include "report/job_state.h"
@@ -35,8 +29,7 @@
 /* A job may leave processes behind in only some of its runs, and the alarm checks only every 5 minutes. So such a run
  * is still reported for this time, although newer runs have followed. */
 #define KILLS_KEPT_MS 1800000
-/* A "series" is one or more failures in a row. An unreliable job has at least this many failures and series. It is
- * reliable again after RELIABLE_SUCCESSES successes in a row. */
+/* The section on unreliable jobs explains these. */
 #define UNRELIABLE_FAILURES 5
 #define UNRELIABLE_SERIES 3
 #define RELIABLE_SUCCESSES 10
@@ -53,34 +46,38 @@ bool job_run_has_failed(const struct job_run *run)
         return run && run->result != JOB_OK && run->result != JOB_RUNS;
 }
 
-/* A run counts as hung if it has lasted longer than the grace, and the next due time is late too. If that due time is
- * still far away, the run gets a day (LIMIT_DUE_RUN_MS) on top of the grace. */
+/* --- late and failing jobs --- */
+
 static enum job_trouble find_late_reason(const struct job *job)
 {
-        bool is_next_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
+        const bool is_next_run_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
+        /* A run that holds up the next one is hung once it has lasted for the grace. Any other run gets a day more. */
+        const uint64_t hung_after_ms = job->grace_ms + (is_next_run_late ? 0 : LIMIT_DUE_RUN_MS);
 
         if (!job->late)
                 return JOB_WELL;
         if (!*job->schedule)
                 return JOB_NO_SUCCESS;
-        if (!job->due.is_running && is_next_late)
+        if (!job->due.is_running && is_next_run_late)
                 return JOB_MISSED;
-        if (job->due.is_running &&
-            (uint64_t)job->runs->took_ms >= job->grace_ms + (is_next_late ? 0 : LIMIT_DUE_RUN_MS))
+        if (job->due.is_running && (uint64_t)job->runs[0].took_ms >= hung_after_ms)
                 return JOB_HANGS;
         return job_run_has_failed(job_last_ended(job)) ? JOB_FAILING : JOB_NO_SUCCESS;
 }
 
 static enum job_trouble find_condition(const struct job *job)
 {
-        bool was_reset_since_last_run = job->unwatched_age_ms != 0 && job->due.may_repeat;
+        /* A person can dismiss the trouble of a late job with a reset. may_repeat is true from a reset until the next
+         * run begins, so here it shows that the last run came before the reset. */
+        const bool is_dismissed = job->unwatched_age_ms != 0 && job->due.may_repeat;
+        const bool is_failing = job_run_has_failed(job_last_ended(job)) && !is_dismissed;
 
         if (job->removed || job->due.is_paused)
                 return JOB_WELL;
-        /* JOB_NO_SUCCESS names no cause, so a failed run says more. Each other reason stands. */
-        if (job->late && job->late_reason != JOB_NO_SUCCESS)
+        /* A missed or hung run is newer than the last failure, so it comes first. */
+        if (job->late_reason == JOB_MISSED || job->late_reason == JOB_HANGS)
                 return job->late_reason;
-        return job_run_has_failed(job_last_ended(job)) && !was_reset_since_last_run ? JOB_FAILING : job->late_reason;
+        return is_failing ? JOB_FAILING : job->late_reason;
 }
 
 static int compare_times(const void *a, const void *b)
@@ -135,35 +132,34 @@ uint64_t job_failing_since(const struct job *job)
         return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
 }
 
-/* With --until-success, a failed run is retried, so failures are expected. True if a later run has succeeded for the
- * same due time, or with --every (expect_ms) within the same period. */
-static bool was_repaired_by_retry(const struct job *job, const struct job_run *run)
+/* --- unreliable jobs --- */
+
+/* An ordinary failure is over with the next success. But a job that fails every other time would then cause endless
+ * messages, so it gets one lasting problem instead. A job is unreliable if all of this holds for its stored runs:
+ *
+ * 1. It has at least 5 failures that no retry has repaired.
+ * 2. Its failures form at least 3 series. A "series" is one or more failures in a row: "fail fail ok fail" has two.
+ * 3. It has not succeeded 10 times since the last failure, and no person has dismissed its trouble, as by a reset.
+ * 4. The failures are not just one outage of one host.
+ * 5. The unrepaired failures are at least a quarter of its runs. If only this is lacking, the job is "doubtful". */
+
+/* A retry has the same due time as the failed run. With --every (expect_ms), it begins in the same period. */
+static bool has_successful_retry(const struct job *job, const struct job_run *run)
 {
         uint64_t end_wall_ms = job->expect_ms == 0 ? 0 : run->since_wall_ms + run_period_ms(RUN_EVERY, job->expect_ms);
 
-        for (const struct job_run *later = job->runs; job->until_success && later < run; later++)
-                if (later->result == JOB_OK && (run->due_wall_ms != 0 ? later->due_wall_ms == run->due_wall_ms
-                                                                      : later->since_wall_ms < end_wall_ms))
+        for (const struct job_run *later = job->runs; later < run; later++) {
+                const bool is_retry = run->due_wall_ms != 0 ? later->due_wall_ms == run->due_wall_ms
+                                                            : later->since_wall_ms < end_wall_ms;
+
+                if (is_retry && later->result == JOB_OK)
                         return true;
+        }
         return false;
 }
 
-/* True if all failures were on one host, and that host had no success between them. That is reported as a problem of
- * the host, so it does not make the job unreliable. There must be a failure. */
-static bool is_outage_of_one_host(const struct job_failures *failures)
-{
-        for (const struct job_run *run = failures->newest; run <= failures->oldest; run++) {
-                const bool has_failed = job_run_has_failed(run),
-                           is_there = strcmp(run->host, failures->newest->host) == 0;
-
-                if ((has_failed && !is_there) || (!has_failed && is_there))
-                        return false;
-        }
-        return true;
-}
-
-/* Counts the series: "fail fail ok fail" has two. A "broken" host keeps failing while the others succeed. That is a
- * problem of its own, so its failures since it broke begin no series. */
+/* For rule 2. A host is "broken" while the job keeps failing there, and succeeds elsewhere. That is reported as a
+ * problem of its own, so the failures of that host since it broke begin no series. */
 static size_t count_series(const struct job *job)
 {
         const struct job_run *broke_at = job_hosts_find_broken(job).first_failure;
@@ -171,16 +167,29 @@ static size_t count_series(const struct job *job)
         size_t count = 0;
 
         for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
-                const bool is_of_broken_host = broke_at && run <= broke_at && strcmp(run->host, broke_at->host) == 0;
+                const bool is_excused = broke_at && run <= broke_at && strcmp(run->host, broke_at->host) == 0;
 
                 if (!job_run_has_failed(run)) {
                         is_in_series = false;
-                } else if (!is_in_series && !is_of_broken_host) {
+                } else if (!is_in_series && !is_excused) {
                         is_in_series = true;
                         count++;
                 }
         }
         return count;
+}
+
+/* For rule 4. Once a broken host is repaired, count_series no longer excuses its failures, but they are still stored.
+ * This recognizes them: from the oldest failure to the newest, one host has always failed, and the others never. */
+static bool is_outage_of_one_host(const struct job_failures *failures)
+{
+        for (const struct job_run *run = failures->newest; run <= failures->oldest; run++) {
+                const bool is_on_that_host = strcmp(run->host, failures->newest->host) == 0;
+
+                if (job_run_has_failed(run) != is_on_that_host)
+                        return false;
+        }
+        return true;
 }
 
 /* O13: one series of failures ends with a success. Only failures that keep coming back make a job unreliable. */
@@ -195,7 +204,8 @@ struct job_failures job_count_failures(const struct job *job)
                 if (!job_run_has_failed(run))
                         continue;
                 failures.failed++;
-                unrepaired += !was_repaired_by_retry(job, run);
+                /* Only a job with --until-success is expected to need retries. */
+                unrepaired += !(job->until_success && has_successful_retry(job, run));
                 failures.newest = failures.newest ?: run;
                 failures.oldest = run;
         }
@@ -209,6 +219,8 @@ struct job_failures job_count_failures(const struct job *job)
         failures.reliability = 4 * unrepaired >= failures.ended ? JOB_UNRELIABLE : JOB_DOUBTFUL;
         return failures;
 }
+
+/* --- other facts about the runs --- */
 
 const struct job_run *job_find_killing_run(const struct job *job)
 {
@@ -254,6 +266,8 @@ enum job_output job_find_output(const struct job *job)
         return suffix && strcmp(suffix, ".service") == 0 ? JOB_IN_JOURNAL : JOB_IN_TERMINAL;
 }
 
+/* --- due times --- */
+
 /* The due time after this one, in the zone of this host; 0: none. */
 static uint64_t find_next_due(const struct job *job, uint64_t wall_ms)
 {
@@ -293,11 +307,12 @@ size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED
         const uint64_t now_wall_ms = job->due.next_wall_ms + (job->age_ms - job->due.next_age_ms);
         const size_t count = list_due_times(job, job->due.next_wall_ms, now_wall_ms, ret_wall_ms);
 
-        /* The latest due time can still get its run, so it is left out until its grace is over. If it is the only one,
-         * JOB_MISSED already says that it is. A full list was cut, so nothing more is left out. */
-        const bool is_grace_over = count == 1 || ret_wall_ms[count - 1] + job->grace_ms <= now_wall_ms;
-        const bool is_latest_missed = job->late_reason == JOB_MISSED && is_grace_over;
-        return is_latest_missed || count == JOBS_MISSED_MAX ? count : count - 1;
+        /* A full list was cut, so it is taken to end before the latest due time. */
+        if (count == JOBS_MISSED_MAX)
+                return count;
+        /* The latest due time can still get its run. It counts only after its grace, and only with JOB_MISSED. */
+        const bool is_grace_over = ret_wall_ms[count - 1] + job->grace_ms <= now_wall_ms;
+        return is_grace_over && job->late_reason == JOB_MISSED ? count : count - 1;
 }
 
 size_t jobs_missed_before(const struct job *job, const struct job_run *run, uint64_t ret_wall_ms[JOBS_MISSED_MAX])

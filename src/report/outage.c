@@ -10,9 +10,11 @@
  *   12:03:45   web2 starting   down           still 40 s, and still the same outage
  *   12:04:05   web2 running    up             the outage has ended with 60 s down, and a run begins
  *
- * Each entry goes through advance_to_entry, which accounts for the time since the entry before it. Time down is added
- * to each window that it overlaps. If it is 12:13:30 now, window 0 begins at 12:03:30, and gets 30 of these 60 s.
- * Window 1 begins and ends one step of 10 s earlier, and gets 40 s. */
+ * Each entry goes through advance_to_entry, which accounts for the time since the entry before it.
+ *
+ * Time down is added to each ten-minute window that it overlaps. If it is 12:13:30 now, window 0 begins at 12:03:30,
+ * and gets 30 of these 60 s. Window 1 begins and ends one step of 10 s earlier, and gets 40 s. So each window has what
+ * an observer would have counted at its end. */
 #include "report/outage.h"
 
 #include <string.h>
@@ -23,20 +25,23 @@
 /* When a service moves, the next holder reports its state within this time. */
 #define MOVE_MS 60000
 
-/* Adds a stretch of time down to the windows, and returns the part that lies in the newest one. */
+/* Adds the time down between these two wall times to all windows, and returns the part that lies in window 0.
+ *
+ * worst_window_ms takes only the windows that end while the service is down. Suppose that it was down from 12:00 to
+ * 12:06. The window that ends at 12:06 makes worst_window_ms six minutes. At 12:11, that window is too old, and the
+ * problem is over. The window that ends at 12:10 has the same six minutes, and would prolong the problem to 12:15. */
 static uint64_t add_to_windows(struct service_outage *outage, uint64_t from_ms, uint64_t until_ms)
 {
         const uint64_t now_ms = clock_wall_ms(), old_down_ms = outage->down_ms[0];
 
         for (size_t i = 0; i < OUTAGE_WINDOWS; i++) {
                 const uint64_t end_ms = now_ms - i * OUTAGE_STEP_MS, begin_ms = end_ms - OUTAGE_WINDOW_MS;
-                /* The stretch is extended by a step, because hardly any window ends exactly with it. */
-                const bool ends_in_stretch = from_ms < end_ms && end_ms < until_ms + OUTAGE_STEP_MS;
+                /* This allows one step more, because hardly any window ends exactly at until_ms. */
+                const bool ends_while_down = from_ms < end_ms && end_ms < until_ms + OUTAGE_STEP_MS;
 
                 /* Add the overlap. time_between gives 0 if its second time is the earlier one. */
                 outage->down_ms[i] += time_between(MAX(from_ms, begin_ms), MIN(until_ms, end_ms));
-                /* Later windows do not count, or an outage would be reported for longer after its end. */
-                if (ends_in_stretch)
+                if (ends_while_down)
                         outage->worst_window_ms = MAX(outage->worst_window_ms, outage->down_ms[i]);
         }
         return outage->down_ms[0] - old_down_ms;
@@ -71,13 +76,13 @@ static void advance_to_entry(struct service_outage *outage, struct outage_entry 
         outage->phase_ms = was_down && next.phase == last.phase ? outage->phase_ms + passed_ms : 0;
 
         /* Measure the run. If the history begins with a state, the grant is older than the history. The service is then
-         * taken to have run ever since the time 0. */
+         * taken to have run for long: since_wall_ms is 0 only before the first entry, so this gives decades. */
         const bool ran_before_history = outage->since_wall_ms == 0 && next.availability != AVAILABILITY_UNKNOWN;
         if (was_up || ran_before_history)
                 outage->run_ms = time_between(outage->since_wall_ms, next.wall_ms);
 
         /* Begin a new run or outage. A long silence ends an outage too: the service was then stopped on purpose, or ran
-         * on a host that reports no states. */
+         * on a host that reports no states. The first entry always counts as following a long silence. */
         const bool follows_long_silence = !was_up && !was_down && passed_ms >= MOVE_MS;
         if (is_up != was_up || follows_long_silence) {
                 outage->since_wall_ms = next.wall_ms;
@@ -119,7 +124,7 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
         const uint64_t now_ms = clock_wall_ms(), grant_ms = MAX(holder->since_wall_ms, outage->last.wall_ms);
         const bool has_reported =
                 holder->token == outage->last.token && outage->last.availability != AVAILABILITY_UNKNOWN;
-        const bool is_in_orderly_stop = holder->state.pace == PACE_TIMELY;
+        const bool is_in_orderly_stop = holder->state.pace == PACE_TIMELY; /* It stops, and is not overdue. */
 
         /* If the history has no state of this holder, assume that it has been in its present phase since its grant.
          * That would be wrong for an orderly stop, which may follow a long run. */
@@ -129,8 +134,8 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
         /* Account for the time until now, as if the holder had just reported its phase again. */
         advance_to_entry(outage, make_state_entry(now_ms, holder->token, holder->state.phase));
 
-        /* A stop reports its own length, because a busy cluster may have dropped the entry with which it began. The
-         * outage is at least as old as that stop. */
+        /* A busy cluster may have dropped the entry with which a stop began. So a holder that is stopping also reports
+         * for how many minutes it has awaited the end of a unit. The phase and the outage are at least that old. */
         outage->phase_ms = MAX(outage->phase_ms, 60000 * holder->state.awaited_minutes);
         const uint64_t phase_began_ms = now_ms - MIN(outage->phase_ms, now_ms);
         outage->since_wall_ms = MIN(outage->since_wall_ms, phase_began_ms);
