@@ -7,11 +7,7 @@
  *   id  parent  number  root  path       options    type  source
  *   58  31      0:45    /     /srv/data  rw       - btrfs /dev/sdb rw
  *
- * A process in a sandbox sees copies of the host's mounts. A copy has the same device number, but another id. So the
- * ids come from two places:
- * - struct file_system has those that count for every process: the mounts of the disk that the "mounter" sees, and the
- *   "submounts", which the host has mounted below these.
- * - For each process, list_mounts_that_count adds that process's own copies of both.
+ * A process in a sandbox sees copies of the host's mounts. A copy has the same device number, but another id.
  *
  * The lists in this file are texts in which each item has a space on both sides, as in " 31  58 ". So "" is the empty
  * list, and two lists are joined by writing one after the other. */
@@ -64,25 +60,30 @@ static char *list_mounts(pid_t pid, dev_t wanted)
         return ids;
 }
 
-/* Most file systems have the device number of their disk. But the kernel gives a btrfs a number of the form 0:N, which
- * only its mounts show. If the process sees the disk mounted as a btrfs, this sets system->number to that number.
+/* Sets system->number and system->mounts from the mounts that this process sees.
  *
- * The list *seen_btrfs only saves work: it has each btrfs that was compared with the disk already. */
-static void learn_btrfs_number(struct file_system *system, pid_t pid, char **seen_btrfs)
+ * Most file systems have the device number of their disk. But the kernel gives a btrfs a number of the form 0:N, which
+ * only its mounts show. The list *seen_btrfs has the number of each btrfs that was compared with the disk already. */
+static void learn_number_and_mounts(struct file_system *system, pid_t pid, char **seen_btrfs)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
         _cleanup_free_ char *line = NULL;
-        char number[32];
+        char *ids = "", id[16], number[32];
 
         for (size_t size = 0; file && getline(&line, &size, file) > 0;) {
                 const char *btrfs = strstr(line, " - btrfs ");
 
-                if (!btrfs || sscanf(line, "%*s %*s %31s", number) != 1 || list_has(*seen_btrfs, number))
+                if (sscanf(line, "%15s %*s %31s", id, number) != 2)
                         continue;
-                if (disk_is_same(system->device, decode_field(btrfs + strlen(" - btrfs "))))
-                        system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
-                phrase_add(seen_btrfs, " %s ", number);
+                if (btrfs && !list_has(*seen_btrfs, number)) {
+                        if (disk_is_same(system->device, decode_field(btrfs + strlen(" - btrfs "))))
+                                system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
+                        phrase_add(seen_btrfs, " %s ", number);
+                }
+                if (strcmp(number, phrase("%u:%u", major(system->number), minor(system->number))) == 0)
+                        phrase_add(&ids, " %s ", id);
         }
+        system->mounts = ids;
 }
 
 /* Returns the ids of the other mounts that the process sees below those in the list "ids", at any depth. A file that
@@ -244,8 +245,8 @@ static void close_directory(DIR **directory)
                 (void)closedir(*directory);
 }
 
-/* Only process 1, which has the mounts of the host, decides whether the disk has submounts. A container may have its
- * root on the disk, and everything that it has bound from the host would then count as a submount. */
+/* Mounts below the disk are taken only from process 1, which has the mounts of the host. A container may have its root
+ * on the disk, and everything that it has bound from the host would then count as below the disk. */
 static void learn_submounts_and_sockets(struct file_system *system)
 {
         const char *below = list_mounts_below(1, system->mounts);
@@ -264,10 +265,8 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 return false;
         *ret_system = (struct file_system){ .device = device, .number = status.st_rdev, .mounts = "" };
         /* Find the first process that sees a mount of the file system. */
-        while (!*ret_system->mounts && (ret_system->mounter = next_pid_while_busy(processes, device)) != 0) {
-                learn_btrfs_number(ret_system, ret_system->mounter, &seen_btrfs);
-                ret_system->mounts = list_mounts(ret_system->mounter, ret_system->number);
-        }
+        while (!*ret_system->mounts && (ret_system->mounter = next_pid_while_busy(processes, device)) != 0)
+                learn_number_and_mounts(ret_system, ret_system->mounter, &seen_btrfs);
         learn_submounts_and_sockets(ret_system);
         /* Return false if process 1 runs from this file system, because the caller would then end the processes of the
          * whole host. Normally the root disk never gets here, because disk_of_mount excludes it. But disk_of_mount does
@@ -275,25 +274,25 @@ bool file_system_find(const char *device, struct file_system *ret_system)
         return !has_link_into(ret_system, ret_system->mounts, "/proc/1/{root,exe}");
 }
 
+/* "fresh" describes the same file system as "system", with numbers that are read now. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid)
 {
-        const bool is_btrfs = major(system->number) == 0;
-
-        /* The number of a block device stays valid, so there is nothing to read again. */
-        if (!is_btrfs && !system->below)
-                return file_system_is_used_by(system, pid);
-
-        /* Describe the file system anew. A btrfs has the number 0, for unknown, until a mount shows its number. */
+        bool is_btrfs = major(system->number) == 0;
         struct file_system fresh = { .device = system->device, .number = is_btrfs ? 0 : system->number };
         char *seen_btrfs = "";
 
-        learn_btrfs_number(&fresh, system->mounter, &seen_btrfs);
-        fresh.mounts = list_mounts(system->mounter, fresh.number);
+        /* The number of a block device stays valid. */
+        if (!is_btrfs && !system->below)
+                return file_system_is_used_by(system, pid);
+        learn_number_and_mounts(&fresh, system->mounter, &seen_btrfs);
         /* The mounter may have ended. If pid does not see the file system either, nothing confirms that it uses it. */
         if (!*fresh.mounts) {
-                learn_btrfs_number(&fresh, pid, &seen_btrfs);
-                if (!*list_mounts(pid, fresh.number))
+                learn_number_and_mounts(&fresh, pid, &seen_btrfs);
+                if (!*fresh.mounts)
                         return false;
+                /* Keep only the device number. file_system_is_used_by reads the mounts of pid itself. Mounts below the
+                 * disk are derived only from those of the mounter, so none counts in this case. */
+                fresh.mounts = "";
         }
         learn_submounts_and_sockets(&fresh);
         return file_system_is_used_by(&fresh, pid);
