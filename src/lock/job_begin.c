@@ -124,7 +124,7 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         add_run(table, &job, hold);
         update_expectation(table, &job, begin, is_by_owner);
 
-        /* If another user than the owner runs the job, it keeps its schedule. A reset then waits for the next DUE. */
+        /* If neither root nor the owner runs the job, it keeps its schedule. A reset then waits for the next DUE. */
         if (!lock_job_is_scheduled(&job.state)) {
                 /* With --once-for KEY in this run or the last, a period counts for one key, and is never continued. */
                 const bool has_key = (begin->run | job.state.kind) & RUN_ONCE_FOR;

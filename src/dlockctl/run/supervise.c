@@ -12,8 +12,8 @@
  * and lock. These move the stage forward, which says what it does to the processes:
  *
  *     STAGE_STOPPING   begin_stop(): the lock is lost, the parent is gone, or processes outlive the command
- *     STAGE_KILLING    decide_stage(): the grace is over. With --on-lost kill, begin_stop() goes here at once.
- *     STAGE_KEEPING    hold_for_minimum_time(): no process is left */
+ *     STAGE_KILLING    decide_stage(): the grace is over. After a loss with --on-lost kill, begin_stop() goes here at
+ * once. STAGE_KEEPING    hold_for_minimum_time(): no process is left */
 #include <stdlib.h>
 
 #include "base/os/memory.h"
