@@ -180,7 +180,7 @@ TEST(a_unit_with_a_stop_command_has_stopped_only_when_systemd_reports_a_success)
         hold_remove_record(&hold);
         unit = hold.bound.units;
         ck_assert(bound_first_alive(&hold.bound, false) && !bound_may_kill(unit));
-        unit->no_daemon = false;
+        unit->is_spared = false;
         ck_assert(bound_may_kill(unit));
         unit->active = false;
         ck_assert(!bound_first_alive(&hold.bound, true));

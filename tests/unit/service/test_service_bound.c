@@ -136,7 +136,7 @@ TEST(the_hold_waits_for_its_disks_even_after_the_lease_and_names_a_busy_mount_fi
         ck_assert(look() && bound_first_alive(&bound, true) == unit("srv.mount"));
         fake_set("srv.mount", "ActiveState", "inactive");
         ck_assert(look() && bound_first_alive(&bound, true) == unit(disk));
-        ck_assert(unit(disk)->no_daemon && !bound_only_commands_left(&bound));
+        ck_assert(unit(disk)->is_spared && !bound_only_commands_left(&bound));
         fake_set(disk, "ActiveState", "inactive");
         ck_assert(look() && !bound_first_alive(&bound, true));
 }
