@@ -1,4 +1,4 @@
-/* watchdog.c - the times at which a hold that hangs is killed, so that its units still stop in time. */
+/* watchdog.c - computes when a hanging "dlockctl hold" is killed, and sets the kernel's timer for that. */
 #include "watchdog.h"
 
 #include <signal.h>
@@ -7,24 +7,30 @@
 
 #include "base/cleanup.h"
 
-/* The time that systemd needs to start "dlockctl hold --finish" after it has killed the hold. */
+/* The time that systemd needs to start "dlockctl hold --finish" after it has killed this process. */
 #define FINISH_MS 1500u
 
-/* A pause of the host looks like a hang. So the watchdog waits until the units would get SIGTERM anyway, and at least
- * for half of the time that is left. */
+/* The watchdog should fire late, because a short pause of the host looks like a hang. But it must reserve some time for
+ * --finish before kill_ms. That reserve is the grace, or FINISH_MS if that is longer. It never takes more than half of
+ * the time that is left.
+ *
+ * For example, with a grace of 2 s and 8 s left, the watchdog fires after 6 s. With 3 s left, it fires after 1.5 s. */
 uint64_t watchdog_timeout_ms(uint64_t now_ms, uint64_t kill_ms, uint32_t grace_ms)
 {
-        uint64_t finish_ms = MAX(grace_ms, FINISH_MS), left_ms;
-
         if (kill_ms <= now_ms)
-                return 1;
-        left_ms = kill_ms - now_ms;
-        return left_ms - MIN(left_ms / 2, finish_ms);
+                return 1; /* 0 would turn the watchdog off */
+
+        const uint64_t left_ms = kill_ms - now_ms;
+        const uint64_t reserve_ms = MAX(grace_ms, FINISH_MS);
+
+        return left_ms - MIN(left_ms / 2, reserve_ms);
 }
 
-uint64_t watchdog_stop_ms(uint64_t now_ms, uint64_t kill_ms, uint64_t turn_ms)
+/* The timer fires at kill_ms, but always leaves the process time for one more iteration. A process that gets here after
+ * kill_ms kills the units itself, so it needs no timer any more. */
+uint64_t watchdog_stop_ms(uint64_t now_ms, uint64_t kill_ms, uint64_t iteration_ms)
 {
-        return now_ms < kill_ms ? MAX(kill_ms, now_ms + turn_ms) : 0;
+        return now_ms < kill_ms ? MAX(kill_ms, now_ms + iteration_ms) : 0;
 }
 
 void watchdog_kill_at(uint64_t at_ms)
