@@ -21,7 +21,8 @@
 #define DOWN_MS 6000
 /* The supervisor counts as missing after this time. A restart of it takes less. */
 #define NO_SUPERVISOR_MS 3000
-/* A holder waits so long for space in /run. With the shortest lease, its addresses last a little longer. */
+/* The host is unhealthy when /run has been full for so long. Even with the shortest lease, the service keeps its
+ * floating addresses until then. */
 #define RUN_FULL_MS 1500
 #define FULL_REASON "/run is full"
 
@@ -33,7 +34,7 @@ static uint64_t track_supervisor(struct hold *hold)
         struct mark file = { .reason = "", .age_ms = 0 }; /* stays so if there is no file */
 
         hold->is_supervised = mark_read_state(hold->options->unit, &file);
-        service_state_parse(file.reason, &hold->service);
+        service_state_parse(file.reason, &hold->service); /* "reason" is the first line of any mark */
 
         /* A supervisor that runs always names the floating addresses, if only as "none". */
         const bool supervisor_runs = *hold->service.addresses != 0;
@@ -135,11 +136,14 @@ const char *hold_tell_standing(const struct hold *hold, char text[HOLD_STANDING_
         return text;
 }
 
+/* Returns true if the supervisor has reported since the grant that the service runs, but a part of it fails. */
 bool hold_has_failing_part(const struct hold *hold)
 {
         return hold->standing == HOLD_UNHEALTHY && hold->mark.kind == MARK_KIND_PART && is_marked_since_grant(hold);
 }
 
+/* Returns true if the supervisor has just reported that the service does not run at all, and this host has had the lock
+ * for long enough to give up. */
 bool hold_is_down(const struct hold *hold)
 {
         return hold->standing == HOLD_UNHEALTHY && hold->mark.kind == MARK_KIND_DOWN && hold->mark.age_ms < DOWN_MS &&
