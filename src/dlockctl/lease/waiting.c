@@ -5,7 +5,8 @@
  *
  * - A person at a terminal is told of the holder and of trouble in the cluster.
  * - The log of a hold unit, or of a job that may repeat a failed run, gets only the holder (waiting->tells_at_once).
- * - Any other script is told of the holder only if it waits by mistake.
+ * - Any other script is told of the holder only if it has made one of two mistakes. Either it has acquired the lock
+ *   itself with "dlockctl lock", or it wants to share the lock, but gives other --slots than the holders.
  *
  * A reason is printed only when it changes, and never with --quiet. */
 #include "waiting.h"
@@ -20,7 +21,6 @@
 #include "dlockctl/user_text.h"
 #include "lease.h"
 
-#define NEVER UINT64_MAX
 /* A shorter wait needs no explanation. */
 #define SILENT_MS 1000
 /* The holder may change, so it is read again and again: often for a person, and less often for a service. */
@@ -86,8 +86,8 @@ static void print_if_host_is_gone(struct waiting *waiting, const struct dlock_ro
         tool_warn("%s: %s", hold->lock, loss);
 }
 
-/* The holder is a run of this job. It may be this very run, whose grant is on its way. Each other run is named once, so
- * its client id is remembered as the reason. */
+/* The holder is a run of the same job. That may be this very run, whose grant is on its way. Any other run is named
+ * once. The printed line changes with time, so the client id serves to recognize a repetition. */
 static void print_other_run(struct waiting *waiting, const struct dlock_row *row)
 {
         bool is_this_run = strcmp(row->owner, dlock_get_client(waiting->dlock)) == 0;
@@ -107,9 +107,9 @@ static void ask_for_holder(struct waiting *waiting, size_t index)
                 (void)dlock_process(waiting->dlock);
 }
 
-/* Prints what blocks the lock. If the lock is free, it asks about the next lock, whose answer comes here again. If this
- * user holds the lock by "dlockctl lock", advice says what to type. Otherwise it is "". */
-static void explain_lock(struct waiting *waiting, const struct dlock_answer *answer, const char *advice)
+/* Prints who holds the lock, followed by unlock_hint, or how long its lock-delay lasts. If the lock is free, another
+ * lock of the request must be the cause, so this asks about the next one. */
+static void explain_lock(struct waiting *waiting, const struct dlock_answer *answer, const char *unlock_hint)
 {
         char text[WAITING_TEXT_BYTES], words[80];
 
@@ -121,7 +121,7 @@ static void explain_lock(struct waiting *waiting, const struct dlock_answer *ans
                 USER_TEXT_LEND(waiting->dlock); /* describing the holder may need further requests on this handle */
 
                 lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
-                print_if_new(waiting, phrase("%s%s", text, advice));
+                print_if_new(waiting, phrase("%s%s", text, unlock_hint));
                 print_if_host_is_gone(waiting, answer->rows);
         } else if (answer->free_in_ms > 0) {
                 print_if_new(waiting, phrase("%s cannot be acquired yet, %s", answer->lock, tool_free(answer, words)));
@@ -130,26 +130,27 @@ static void explain_lock(struct waiting *waiting, const struct dlock_answer *ans
         }
 }
 
-/* A script can wait by two mistakes: it has acquired the lock itself, or the holders have other --slots. One look rules
- * the first mistake out. The second can come with any new holder, so only a request with slots needs further looks. */
-static void explain_to_script(struct waiting *waiting, const struct dlock_answer *answer, const char *advice)
+/* Names the holder only if the script waits for its own hold, or cannot share the lock because of its --slots. */
+static void explain_to_script(struct waiting *waiting, const struct dlock_answer *answer, const char *unlock_hint)
 {
-        char text[LEASE_SLOTS_BYTES];
-        const uint32_t slots = waiting->terms->slots;
-        const bool is_held = answer->count > 0, is_held_by_this_user = is_held && *advice;
-        const bool waits_for_itself = is_held_by_this_user && tree_is_below(getpid(), (pid_t)answer->rows->pid);
-        const bool slots_differ = is_held && *lease_compare_slots(slots, answer->rows->slots, text);
+        const struct dlock_row *holder = answer->count > 0 ? answer->rows : NULL;
+        const bool is_held_by_this_user = holder && *unlock_hint; /* only that user gets a hint */
+        const bool waits_for_itself = is_held_by_this_user && tree_is_below(getpid(), (pid_t)holder->pid);
+        const bool wants_to_share = waiting->terms->slots > 1;
+        const bool slots_differ = holder && holder->slots > 1 && holder->slots != waiting->terms->slots;
 
-        if (waits_for_itself || slots_differ)
-                explain_lock(waiting, answer, advice);
-        else if (slots <= 1)
-                waiting->look_at_ms = NEVER;
+        if (waits_for_itself || (wants_to_share && slots_differ))
+                explain_lock(waiting, answer, unlock_hint);
+        else if (!wants_to_share)
+                waiting->wants_looks = false; /* later holders matter only for their slots */
 }
 
 static void explain_wait(struct waiting *waiting, const struct dlock_answer *answer)
 {
         PHRASE_SCOPE;
-        const char *advice = callers_advise_holder(waiting->tool, answer);
+        /* If this user has acquired the lock with "dlockctl lock", the hint says how to release it. Otherwise it is
+         * empty. */
+        const char *unlock_hint = callers_advise_holder(waiting->tool, answer);
         const bool is_for_person = waiting_is_watched(waiting->tool);
         const char *trouble = is_for_person ? waiting_find_trouble(answer) : NULL;
 
@@ -159,9 +160,9 @@ static void explain_wait(struct waiting *waiting, const struct dlock_answer *ans
         else if (trouble)
                 print_if_new(waiting, trouble);
         else if (is_for_person || waiting->tells_at_once)
-                explain_lock(waiting, answer, advice);
+                explain_lock(waiting, answer, unlock_hint);
         else
-                explain_to_script(waiting, answer, advice);
+                explain_to_script(waiting, answer, unlock_hint);
 }
 
 /* If the library knows what delays the request, this prints that. Otherwise it asks a node from time to time. */
@@ -171,7 +172,7 @@ static void look_for_reason(struct waiting *waiting, uint64_t now_ms)
 
         if (*known_reason)
                 print_if_new(waiting, known_reason);
-        if (now_ms < waiting->look_at_ms)
+        if (!waiting->wants_looks || now_ms < waiting->look_at_ms)
                 return;
         waiting->look_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? SHOW_MS : SHOW_MS_NO_TERMINAL);
         if (!*known_reason)
@@ -184,7 +185,7 @@ static int find_timeout_ms(const struct waiting *waiting, uint64_t now_ms)
         int library_ms = dlock_get_timeout(waiting->dlock);
         uint64_t look_ms = waiting->look_at_ms - now_ms;
 
-        if (waiting->look_at_ms == NEVER)
+        if (!waiting->wants_looks)
                 return library_ms;
         return library_ms >= 0 && (uint64_t)library_ms < look_ms ? library_ms : (int)look_ms;
 }
@@ -194,22 +195,22 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
         int64_t id = dlock_submit(waiting->dlock, request);
         int r = id < 0 ? (int)id : 0;
-        bool may_wait_by_mistake = waiting->is_run || waiting->terms->slots > 1;
+        /* A script needs looks only if it may have made one of the two mistakes. */
+        const bool may_be_mistake = waiting->is_run || waiting->terms->slots > 1;
 
         waiting->id = (uint64_t)id;
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->lock_index = 0;
-        /* Plan the first look. A script that cannot wait by mistake needs none. */
-        waiting->look_at_ms = NEVER;
-        if (waiting->tells_at_once)
-                waiting->look_at_ms = 0;
-        else if (waiting_is_watched(waiting->tool) || (waiting->queues && may_wait_by_mistake))
-                waiting->look_at_ms = clock_boottime_ms() + SILENT_MS;
+        waiting->wants_looks =
+                waiting->tells_at_once || waiting_is_watched(waiting->tool) || (waiting->queues && may_be_mistake);
+        if (waiting->wants_looks)
+                waiting->look_at_ms = waiting->tells_at_once ? 0 : clock_boottime_ms() + SILENT_MS;
+
         while (r >= 0 && (r = dlock_process(waiting->dlock)) >= 0) {
                 while (dlock_next(waiting->dlock, ret_answer) > 0) {
                         if (ret_answer->id == waiting->id)
                                 return 0;
-                        if (waiting->look_at_ms != NEVER && ret_answer->operation == DLOCK_OP_SHOW)
+                        if (waiting->wants_looks && ret_answer->operation == DLOCK_OP_SHOW)
                                 explain_wait(waiting, ret_answer);
                 }
 

@@ -17,7 +17,7 @@ struct waiting {
         const struct terms *terms;
         struct dlock *dlock;
         const char *lock;   /* the first, of several */
-        bool tells_at_once; /* it names the holder without a delay, and also to a service */
+        bool tells_at_once; /* name the holder without a delay, even without a terminal */
         bool is_run;        /* the command is "dlockctl run" */
         /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
         int (*pause)(struct waiting *waiting, int timeout_ms);
@@ -26,8 +26,9 @@ struct waiting {
         uint64_t id;                          /* of the request */
         bool queues;                          /* the request waits in the queue of the lock */
         size_t lock_index;                    /* of the lock whose holder was last asked for */
-        uint64_t look_at_ms;                  /* when a node is asked next; UINT64_MAX: never */
-        char last_reason[WAITING_TEXT_BYTES]; /* a sentence, or the client id of another run of this job */
+        bool wants_looks;                     /* a node is asked from time to time why the request waits */
+        uint64_t look_at_ms;                  /* when it is asked next */
+        char last_reason[WAITING_TEXT_BYTES]; /* the last text that waiting_update_reason() got */
 
         uint64_t lost_token; /* of the last hold whose host was said to be gone */
 };
