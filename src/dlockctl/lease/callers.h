@@ -6,8 +6,8 @@
 
 #include "terms.h"
 
-/* For a request that would wait for lock and the extra locks. True: it would wait for one of these runs, and
- * a line on standard error says so. Asks the cluster only below a run. Without an answer it is false. */
+/* Returns true if a request for "lock" and the extra locks would wait for a caller, and then says so on standard error.
+ * It asks the cluster only if this process seems to have a caller. Without an answer it returns false. */
 bool callers_block(const struct terms *terms, struct dlock *dlock, const char *lock, uint64_t wait_ms);
 
 /* A phrase for the end of a line about the first holder. It says what to type if "dlockctl lock" of this user has

@@ -38,7 +38,8 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         if (answer->id != loss->request_id)
                 return false;
         loss->request_id = 0;
-        /* The hold is not known to be gone if the node still lists it, or if the node lags behind its grant. */
+        /* A token is the log index of its grant, so a node with a lower index has not seen this hold yet. The hold is
+         * gone only if a node has seen it, and no longer lists it. */
         if (!answer_is_yes_or_no(answer) || answer->index < loss->token || answer->token == loss->token)
                 return true;
         loss->is_gone = true;
@@ -49,9 +50,9 @@ bool loss_hear(struct loss *loss, const struct dlock_answer *answer)
         return true;
 }
 
-/* The margin is the time that a lease reserves for processes to die after SIGKILL. Here they get at most half of it.
- * The lock-delay of a service is only its --kill-after plus one margin, and the news of the loss needs the other half
- * to arrive. */
+/* SIGKILL comes a little before the lock-delay ends, so that the processes have time to die. For example, a service has
+ * a grace of 1.5 s and a margin of 0.5 s, so its lock-delay is 2 s. SIGKILL comes half a margin early, after 1.75 s.
+ * The service thus gets its whole grace even if the news of the loss takes 0.25 s to arrive. */
 uint64_t loss_kill_ms(const struct loss *loss, const struct lease_times *times)
 {
         return loss->free_ms != 0 ? loss->free_ms - MIN(times->margin_ms / 2, KILL_LEAD_MS_MAX) : UINT64_MAX;

@@ -18,6 +18,8 @@ static int check_word_after_wait(const char *word)
                                  word, word);
         if (!parse_duration_ms(word, &(uint64_t){ 0 }))
                 return OPTIONS_GO_ON;
+        /* Older versions took a word such as "2w" as a name. That must keep working, so this only warns, and goes
+         * on. */
         if (options_has_weeks(word))
                 return tool_fail(OPTIONS_GO_ON, "warning: %s is taken as the name of a lock; did you mean --wait=%s?",
                                  word, word);

@@ -1,6 +1,6 @@
 /* terms.h - the terms on which lock, run and hold acquire locks.
  *
- * The options of each of these commands begin with this struct. A command makes its plan in a copy. */
+ * The options of each of these commands begin with this struct. A command that adjusts them does so in a copy. */
 #pragma once
 
 #include "dlockctl/options.h"
@@ -9,11 +9,11 @@
 
 struct terms {
         const char *extra_locks[DLOCK_LOCKS_MAX]; /* after the first lock: all of them or none */
-        size_t extra_lock_count;                  /* DLOCK_LOCKS_MAX: too many, which the library says */
+        size_t extra_lock_count;                  /* a full array is one too many, and libdlock refuses it */
         bool exact_name;
         const char *note;
-        uint64_t wait_ms; /* 0: no wait; hold: without end, unless never_waits */
-        bool never_waits;
+        uint64_t wait_ms;                     /* with 0, lock and run do not wait, but hold waits without a limit */
+        bool never_waits;                     /* --try or --wait=0 was given, so even hold does not wait */
         uint32_t slots;                       /* 0 or 1: exclusive; else a number of holders, or DLOCK_SHARED */
         const struct command_option *sharing; /* the option that set slots */
         uint32_t ttl_ms;                      /* 0: not given */
@@ -28,7 +28,8 @@ struct terms {
 
 #define TERMS_DEFAULTS .terms = { .lock_delay_ms = -1, .kill_after_ms = -1 }
 
-/* Rows for the tables of options. Each command adds its help. */
+/* Each TERM_ macro is the beginning of a row in a table of options, to which the command adds its help. For example,
+ * TERM_TTL has the name "ttl", the kind of its value, the field ttl_ms, the valid range, and the placeholder "TIME". */
 #define TERM(name, kind, member, ...)                                   \
         {                                                               \
                 name, kind, VALUE_IN(struct terms, member), __VA_ARGS__ \

@@ -62,7 +62,8 @@ int times_plan_service(const struct terms *terms, const char *added_options, str
 
         const int code = lease_plan_times(&fitted, /* kills_at_once= */ false, ret_times);
 
-        /* The default lock-delay has a spare second. A service does without it, so that a take-over fits into 15 s. */
+        /* Without --lock-delay, the delay is the time to stop the holder plus a spare second. A service gets only the
+         * time to stop, so that another host takes over sooner. */
         if (terms->lock_delay_ms < 0)
                 ret_times->lock_delay_ms = MIN(ret_times->lock_delay_ms, ret_times->grace_ms + ret_times->margin_ms);
         return code;

@@ -11,11 +11,12 @@ const char *times_write_ttl(uint32_t ttl_ms);
 const char *times_write_service(uint32_t ttl_ms);
 /* Finds the ttl of such options in a text. 0: it has none. */
 uint32_t times_read_service(const char *text);
-/* As lease_plan_times, for a service. added_options is the text from "service add". In terms, the administrator's own
- * options may have overridden it. */
+/* As lease_plan_times, for a service. added_options has the options that "service add" has written. "terms" has the
+ * options in effect, which the administrator may have changed. */
 int times_plan_service(const struct terms *terms, const char *added_options, struct lease_times *ret_times);
 
-/* Gives a job the lease that fits the time to its next run. The times to stop it stay (T11). late_after_ms may be 0. */
+/* Lengthens the ttl of a job to fit the time to its next run. grace_ms and margin_ms do not change (T11). late_after_ms
+ * may be 0. */
 void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uint64_t late_after_ms);
 
 /* For so long the cluster may be silent, and the holder goes on. Whole seconds. */
