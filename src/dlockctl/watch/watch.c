@@ -57,8 +57,10 @@ static int check_line(struct command_line *line)
                                         fnmatch("*#[[:blank:]]*", prefix, 0) == 0;
         /* This matches "reload# note". The shell itself understands "reload # note", "## note" and "$# ". */
         const bool exec_has_comment = fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0;
-        /* A prefix such as "issue #5" may be meant, so it gets only the warning. */
+        /* A prefix such as "issue #5" may be meant, so it gets only the warning. Further operands cannot be meant,
+         * because the command takes only one. */
         const bool is_surely_comment = prefix_has_comment && (line->count > 1 || strstr(prefix, "# "));
+        /* A person may give --state too. Only the unit, which sets COMMAND, is refused for a comment. */
         const bool is_run_by_unit = options->state && getenv("COMMAND");
 
         if (options->state && (prefix_has_comment || exec_has_comment))

@@ -8,12 +8,15 @@
  * For example, if entry 8 releases three locks, the pair goes from "7 0" over "7 1" and "7 2" to "8 0".
  *
  * A new watch first lists the held locks, and runs the command for each. It cannot resume within that list, so AFTER is
- * 0 until the list is complete. If the next watch finds AFTER at 0 and DONE above 0, it knows that commands have run,
- * and tells the command that changes are lost.
+ * 0 until the list is complete. The next watch therefore finds one of three cases:
+ *
+ *   "7 2"   It resumes after entry 7, and skips two changes.
+ *   "0 0"   No command has run yet. It begins with the list.
+ *   "0 2"   Commands have run, but it cannot resume. It tells the command that changes are lost, and lists again.
  *
  * The file has one line: "AFTER DONE AFTER DONE CLUSTER PREFIX". It is overwritten in place, which needs no free space
  * on the disk. If a crash of the host mixes the new line with the old one, the two pairs differ, and the next watch
- * begins anew. */
+ * cannot resume. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -93,10 +96,10 @@ static bool is_intact_and_ours(const char *line, const char *own_line)
                strcmp(line + NUMBERS_BYTES, own_line + NUMBERS_BYTES) == 0;
 }
 
-/* Returns true if all numbers are 0, which means that no watch with this file has run a command yet. */
-static bool is_unused(const char *line)
+/* Returns false for an empty file, and if all its numbers are 0. A damaged line may have had others, so it counts. */
+static bool shows_earlier_work(const char *line, size_t size)
 {
-        return strspn(line, "0 ") >= NUMBERS_BYTES;
+        return size > 0 && strspn(line, "0 ") < NUMBERS_BYTES;
 }
 
 /* Retries while the disk is too full to create the file. */
@@ -115,6 +118,8 @@ static void open_file(struct watch_state *state)
                 tool_die(EXIT_USAGE, "%s is not a regular file: expected another path", state->path);
 }
 
+/* Opens the file and loads the state. Returns true if changes are lost, because an earlier watch has run commands, and
+ * this one cannot resume where that one ended. */
 bool watch_state_begin(struct watch_state *state)
 {
         char line[LINE_BYTES] = "", own_line[LINE_BYTES], *rest;
@@ -139,11 +144,12 @@ bool watch_state_begin(struct watch_state *state)
                 state->done = strtoull(rest, NULL, 10);
         }
 
-        /* If an earlier watch has run commands but left no usable index, the command must learn that changes are lost.
-         * DONE is then set to 1, so that the next watch finds the same if this one ends early. */
-        const bool has_lost_changes = size > 0 && state->after == 0 && !is_unused(line);
+        /* AFTER is still 0 if the file is new, damaged or not ours, or if the last watch ended during its list. */
+        const bool can_resume = state->after != 0;
+        const bool has_lost_changes = !can_resume && shows_earlier_work(line, (size_t)size);
 
-        if (state->after == 0)
+        /* The pair "0 1" keeps the loss on record, in case this watch ends before it has told the command. */
+        if (!can_resume)
                 state->done = has_lost_changes ? 1 : 0;
         write_state(state);
         return has_lost_changes;
@@ -156,18 +162,19 @@ bool watch_state_flush(struct watch_state *state)
         return !state->write_has_failed;
 }
 
-/* change->after is the index from which a new watch would miss nothing. It stays below change->index until the last
- * change of that entry. */
+/* Records that the command has run for this change. The library supplies the new AFTER in change->after. For the three
+ * changes of entry 8, that is 7, 7 and 8. During a list it is 0. */
 void watch_state_done(struct watch_state *state, const struct dlock_change *change)
 {
-        const bool completes_entry = change->index <= change->after, is_in_list = change->after == 0;
+        const bool is_in_list = change->after == 0;
+        const bool is_last_of_entry = !is_in_list && change->after >= change->index;
+        const bool announces_new_list = is_in_list && change->index == 0;
 
-        if (completes_entry && !is_in_list)
-                state->done = 0; /* the new AFTER covers this change */
-        else if (!completes_entry && change->after == state->after)
-                state->done++; /* it is one more change beyond the same AFTER */
-        else
-                state->done = 1; /* it is the first change of an entry, or of a list */
+        /* DONE counts from AFTER or from the start of the list, so it begins again with each new one. */
+        if (change->after != state->after || announces_new_list)
+                state->done = 0;
+        /* The last change of an entry is not counted, because AFTER now covers that whole entry. */
+        state->done = is_last_of_entry ? 0 : state->done + 1;
         state->after = change->after;
         write_state(state);
 }
