@@ -209,11 +209,9 @@ const char *holders_find_old_wait(struct turns *turns, bool *ret_waits)
         const char *failure = turns_describe_failure(turns, dlock_ask(turns->dlock, &request, &answer), &answer);
 
         *ret_waits = false;
-        if (failure)
-                return failure;
-        for (size_t i = 0; i < answer.count; i++)
+        for (size_t i = 0; !failure && i < answer.count; i++)
                 *ret_waits = *ret_waits || is_of_this_host(turns, &answer.rows[i]);
-        return NULL;
+        return failure;
 }
 
 /* If several hosts may reboot at a time, the hold of one unhealthy host does not stop the others. So they look for its

@@ -19,7 +19,6 @@
 struct turns {
         const struct settings *settings;
         struct dlock *dlock;
-        char client[DLOCK_CLIENT_MAX + 1]; /* the client id that this handle uses */
         struct record record;
         char *logged_status;                     /* the last line that was logged, or NULL */
         char health_problem[DLOCK_NOTE_MAX + 1]; /* the result of the last check after the reboot; "": none was found */

@@ -39,10 +39,8 @@ static bool is_own_address(const struct addrinfo *address)
 
         return fd >= 0 && connect(fd, address->ai_addr, address->ai_addrlen) == 0 &&
                getsockname(fd, (struct sockaddr *)&from, &size) == 0 &&
-               getnameinfo((struct sockaddr *)&from, size, from_text, sizeof(from_text), NULL, 0, NI_NUMERICHOST) ==
-                       0 &&
-               getnameinfo(address->ai_addr, address->ai_addrlen, to_text, sizeof(to_text), NULL, 0, NI_NUMERICHOST) ==
-                       0 &&
+               getnameinfo((struct sockaddr *)&from, size, from_text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0 &&
+               getnameinfo(address->ai_addr, address->ai_addrlen, to_text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0 &&
                (strcmp(from_text, to_text) == 0 || strcmp(from_text, "127.0.0.1") == 0);
 }
 
@@ -60,8 +58,8 @@ static enum place locate_node(const struct member *member)
 
         if (strcmp(member->link.kind, "this-host") == 0)
                 return HERE;
-        /* A loopback address means the host of the node that has answered. If that were this host, the test above would
-         * have found it. */
+        /* A member with a loopback address runs beside the node that has answered. Its link is not "this-host", so that
+         * is another host. */
         if (!address_parse(member->address, 0, &address) || address_is_local(&address))
                 return ELSEWHERE;
         /* Any port will do, because nothing is sent. 9 is that of the service "discard". */
@@ -100,11 +98,10 @@ static struct members *read_members(const char **ret_problem)
         const bool has_local_node = r == 0 && answer.outcome == DLOCK_YES;
         const bool needs_other_host = r == 0 && answer.outcome == DLOCK_UNREACHABLE;
 
-        if (needs_other_host) {
+        if (needs_other_host)
                 *ret_problem = open_handle(&dlock, NULL);
-                if (*ret_problem)
-                        return NULL;
-        }
+        if (*ret_problem)
+                return NULL;
         if (has_local_node || needs_other_host)
                 r = dlock_members(dlock, &answer);
         /* If either request has failed, r and the answer are from that one. */

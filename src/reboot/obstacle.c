@@ -2,7 +2,8 @@
  *
  * Most obstacles pass by themselves, such as a running installer. But one that stays would keep the host from its
  * reboot for ever, and nobody would notice. So it is reported as a trouble of this host, usually once the reboot is
- * "overdue": it has been needed for a day. There is only one such report, which each new one replaces.
+ * "overdue": it has been needed for a day. There is only one such report, which each new one replaces. A report
+ * has a delay, and is shown to people only when it has lasted that long.
  *
  * The first half of this file finds an obstacle, and reports nothing. The second half updates the report, according to
  * the kind of that obstacle.
@@ -95,11 +96,12 @@ static struct obstacle check_this_host(struct turns *turns)
         return (struct obstacle){ reason ? OBSTACLE_TEMPORARY : OBSTACLE_NONE, reason };
 }
 
-/* Checks whether the other hosts allow a reboot. "token" is that of this host's hold of the reboot lock, or 0. */
+/* Checks whether the other hosts allow a reboot. A host's "turn" is its hold of the reboot lock. "token" is that of
+ * this host's turn, or 0. */
 static struct obstacle check_other_hosts(struct turns *turns, uint64_t token)
 {
         struct holders holders;
-        const char *complaint = NULL;
+        const char *complaint = NULL; /* says that another host is unhealthy after its reboot */
         const char *failure = holders_review(turns, &holders) ?: holders_find_complaint(turns, &complaint);
 
         if (failure) {
@@ -145,6 +147,7 @@ static const char *check_running_jobs(struct turns *turns)
         uint64_t now_ms = clock_boottime_ms(), patience_ms = turns->settings->patience_ms;
         struct dlock_answer answer;
 
+        /* Only a host with the key of a node can have a node of its own. */
         if (turns->key_count > 0 && dlock_status(turns->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
                 running.node = phrase("%s", answer.status->node);
         (void)jobs_ask(turns->dlock, NULL, false, note_job_if_here, &running, &answer);

@@ -2,7 +2,7 @@
  *
  * Two counters rise with each reboot. Both begin anew if the next reboot is asked for more than an hour later.
  *
- * - in_a_row finds a host that needs another reboot as soon as it is back. record_end_row resets it when the host is
+ * - in_a_row finds a host that needs another reboot as soon as it is back. record_end_streak resets it when the host is
  *   back and needs none.
  * - "lately" finds a program that asks only some minutes after each boot, when in_a_row is 0 again. That looks the same
  *   as several real upgrades, so its limit is higher. */
@@ -74,7 +74,7 @@ struct record record_add_reboot(struct record record, uint64_t needed_at, uint64
         return record;
 }
 
-void record_end_row(struct record *record)
+void record_end_streak(struct record *record)
 {
         if (record->in_a_row == 0)
                 return;

@@ -19,6 +19,6 @@ int record_save(const struct record *record);
 /* The record after one more reboot, which was asked for at the time needed_at. */
 struct record record_add_reboot(struct record record, uint64_t needed_at, uint64_t now);
 /* Call it when the host is back and needs no further reboot. It resets in_a_row, and saves the record. */
-void record_end_row(struct record *record);
+void record_end_streak(struct record *record);
 /* Detects a reboot loop. Returns the number of reboots in it, or 0. needed_at: when the next one was asked for. */
 unsigned record_futile_reboots(const struct record *record, uint64_t needed_at);

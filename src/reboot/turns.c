@@ -7,6 +7,8 @@
  * 4. end_turn_if_healthy releases the lock. While the host is unhealthy, it keeps the lock, and tells the others why in
  *    a "complaint". That is a request in the lock's queue, with the reason as its note.
  *
+ * A file, the "record", counts the recent reboots, so that a host does not reboot for ever (record.c).
+ *
  * The main loop is reboot_take_turns, at the end. Each pass reads the lock anew, and takes the step that is due. */
 #include <fcntl.h>
 #include <poll.h>
@@ -56,6 +58,8 @@ bool reboot_is_needed(void)
         return exists(TURNS_REQUIRED) || exists(TURNS_NOW);
 }
 
+/* Returns when a package has asked for the reboot. A time soon after the last reboot is a sign of a reboot loop. The
+ * request of a person must never look like that, so it gets UINT64_MAX. */
 uint64_t reboot_find_time_of_need(void)
 {
         struct stat status;
@@ -257,59 +261,57 @@ static const char *check_health(const struct turns *turns)
         return reboot_find_fault(CHECKS_DIRECTORY) ?: reboot_find_lag(turns->settings->lock);
 }
 
-/* Asks for the lock again, with the problem as the note. The request waits behind this host's own hold for COMPLAINT_S,
- * and "dlockctl show" lists it. It is exclusive, so hosts behind it cannot share the lock either. Returns false if it
- * is granted, which means that an operator has broken this host's hold. */
-static bool publish_complaint(struct turns *turns, const char *problem)
-{
-        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
-                                               .lock = turns->settings->lock,
-                                               .wait_ms = COMPLAINT_S * 1000,
-                                               .note = problem };
-        struct dlock_answer answer;
-        int r = dlock_ask(turns->dlock, &request, &answer);
-        PHRASE_SCOPE;
-        const char *failure = turns_describe_failure(turns, r, &answer);
-
-        if (failure)
-                log_and_pause(turns, failure);
-        else if (answer.outcome == DLOCK_YES)
-                release_turn(turns, answer.token);
-        return r < 0 || answer.outcome != DLOCK_YES;
-}
-
-static void *repeat_complaint(void *context)
+/* Keeps a complaint in the queue until turns->is_rechecking is false. Each complaint waits behind this host's own hold,
+ * and times out after COMPLAINT_S. It is an exclusive request, so hosts behind it cannot share the lock either. */
+static void *complain(void *context)
 {
         struct turns *turns = context;
+        const struct dlock_request complaint = { .operation = DLOCK_OP_PREEMPT,
+                                                 .lock = turns->settings->lock,
+                                                 .wait_ms = COMPLAINT_S * 1000,
+                                                 .note = turns->health_problem };
 
-        while (publish_complaint(turns, turns->health_problem) && atomic_load(&turns->is_rechecking))
-                ;
+        do {
+                PHRASE_SCOPE;
+                struct dlock_answer answer;
+                const int r = dlock_ask(turns->dlock, &complaint, &answer);
+                const char *failure = turns_describe_failure(turns, r, &answer);
+
+                if (failure) {
+                        log_and_pause(turns, failure);
+                } else if (answer.outcome == DLOCK_YES) {
+                        /* An operator has broken this host's hold, so that the other hosts can go on. */
+                        release_turn(turns, answer.token);
+                        break;
+                }
+        } while (atomic_load(&turns->is_rechecking));
         return NULL;
 }
 
-/* Checks a host again that was unhealthy. That can take minutes, and others must not reboot meanwhile. So a thread
- * repeats the complaint until the checks have ended. Only that thread uses turns->dlock in this time. */
-static const char *recheck_health(struct turns *turns)
+/* The health checks can take minutes, and the complaint must stay in the queue meanwhile. So a thread complains, and
+ * has turns->dlock to itself. This returns when the last complaint has timed out, so the caller needs no pause. */
+static const char *check_health_while_complaining(struct turns *turns)
 {
         pthread_t thread;
 
         atomic_store(&turns->is_rechecking, true);
-        bool has_thread = pthread_create(&thread, NULL, repeat_complaint, turns) == 0;
+        bool has_thread = pthread_create(&thread, NULL, complain, turns) == 0;
         const char *problem = check_health(turns);
 
         atomic_store(&turns->is_rechecking, false);
         if (has_thread)
                 (void)pthread_join(thread, NULL);
         else
-                (void)repeat_complaint(turns);
+                (void)complain(turns);
         return problem;
 }
 
-/* An unhealthy host keeps its turn, so the main loop calls this again at once. From that second call on,
- * recheck_health publishes the complaint. Its time in the queue is also the pause between two checks. */
+/* Checks the health once. An unhealthy host keeps its turn and stores its problem, and the main loop calls this
+ * again. */
 static void end_turn_if_healthy(struct turns *turns, uint64_t token)
 {
-        const char *problem = *turns->health_problem ? recheck_health(turns) : check_health(turns);
+        const bool was_unhealthy = *turns->health_problem != '\0';
+        const char *problem = was_unhealthy ? check_health_while_complaining(turns) : check_health(turns);
 
         (void)snprintf(turns->health_problem, sizeof(turns->health_problem), "%s", problem ? problem : "");
         sanitize_text(turns->health_problem);
@@ -320,10 +322,10 @@ static void end_turn_if_healthy(struct turns *turns, uint64_t token)
 
 /* --- the main loop --- */
 
+/* Replaces the handle by one with this client id. */
 static int open_client(struct turns *turns, const char *client, char error[SETTINGS_ERROR_BYTES])
 {
         turns->dlock = dlock_free(turns->dlock);
-        (void)snprintf(turns->client, sizeof(turns->client), "%s", client);
         const int r = dlock_new(&turns->dlock, NULL, error, SETTINGS_ERROR_BYTES);
         return r < 0 ? r : dlock_set_client(turns->dlock, client);
 }
@@ -340,7 +342,7 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                 trouble_end(TURNS_TROUBLE); /* main.c may have reported wrong settings */
         while (r == 0) {
                 struct holders holders;
-                bool has_old_wait;
+                bool has_old_wait; /* an earlier process of this host has left a request in the queue */
                 PHRASE_SCOPE;
 
                 /* A host may get its name late in the boot, and may get a node at any time. */
@@ -355,12 +357,18 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
 
                 const bool has_turn = holders.own_token != 0;
                 if (!has_turn && !reboot_is_needed())
-                        record_end_row(&turns.record);
+                        record_end_streak(&turns.record); /* this host is in no reboot loop */
                 if (!reboot_is_needed())
                         obstacle_withdraw_report(&turns);
 
+                /* The client id shows others whose turn it is. It is made from the key of this host's node, or else
+                 * from the machine id. So it changes when the host joins or leaves the cluster. */
                 const char *client = holders_choose_client(&turns, &holders);
-                if (strcmp(turns.client, client) != 0)
+                /* Another holder is late, or is a twin: it has the same name or machine id as this host. The process
+                 * then keeps running, so that "systemctl status" shows the warning. */
+                const char *warning = holders.late_message ?: holders.twin_message;
+
+                if (strcmp(dlock_get_client(turns.dlock), client) != 0)
                         r = open_client(&turns, client, error);
                 else if (has_turn && !exists(REBOOT_PENDING)) /* this host has rebooted */
                         end_turn_if_healthy(&turns, holders.own_token);
@@ -368,10 +376,10 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                         log_and_pause(&turns, "waits until its old place in the queue expires");
                 else if (reboot_is_needed())
                         try_reboot(&turns, holders.own_token);
-                else if (has_turn)
-                        release_turn(&turns, holders.own_token);       /* nobody wants the reboot any more */
-                else if (holders.late_message || holders.twin_message) /* stay, so that the status shows it */
-                        log_and_pause(&turns, holders.late_message ?: holders.twin_message);
+                else if (has_turn) /* nobody wants the reboot any more */
+                        release_turn(&turns, holders.own_token);
+                else if (warning)
+                        log_and_pause(&turns, warning);
                 else
                         break;
         }
