@@ -52,8 +52,7 @@ bool access_allows(int fd, char *refusal, size_t refusal_size)
                 return true;
         if (user)
                 (void)snprintf(refusal, refusal_size,
-                               "%s is not in the group " GROUP ". Run as root: adduser %s " GROUP, user->pw_name,
-                               user->pw_name);
+                               "%1$s is not in the group " GROUP ". Run as root: adduser %1$s " GROUP, user->pw_name);
         else
                 (void)snprintf(refusal, refusal_size, "uid %u is not in the group " GROUP, (unsigned)uid);
         return false;

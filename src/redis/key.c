@@ -133,6 +133,7 @@ void key_load(struct key *key, const struct dlock_row *row)
 
 void key_take_read(struct key *key, const struct key *other)
 {
+        key->has_valid_read = true;
         key->read_sequence = other->read_sequence;
         key->read = other->read;
         key->exists = key->read.is_held;

@@ -18,8 +18,8 @@ struct key_value {
 struct key {
         struct word name;
         char lock[DLOCK_NAME_MAX + 1];
-        /* The sequence number of the read (request.h). It is 0 if the key is unread, or may have changed since. */
-        uint64_t read_sequence;
+        bool has_valid_read;    /* false: the lock was not read yet, or may have changed since */
+        uint64_t read_sequence; /* when the read was sent, as a sequence number (request.h) */
         struct {
                 bool is_held;
                 bool is_fixed; /* false: it was not acquired through a gateway, so no gateway changes it */
