@@ -87,12 +87,13 @@ static void send_release_or_cancel(void *context, _unused_ uint32_t events)
 void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
                   cluster_undo_handler handler, void *context)
 {
-        struct undo *undo;
         size_t count = 0;
 
         while (locks[count])
                 count++;
-        undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
+
+        struct undo *undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
+
         undo->cluster = cluster;
         undo->client = client ? strcpy(undo->client_text, client) : NULL;
         for (; undo->locks_left < count; undo->locks_left++)
