@@ -1,21 +1,18 @@
 /* known_cluster.c - decides which cluster a handle (a struct dlock) may talk to.
  *
- * If a new cluster answered at the address of an old one, it would grant locks that are still held in the old one. So
- * the library writes a file for each user and address, with the id of the cluster that has answered there. A handle may
- * have several addresses. If a cluster is known for one of these addresses, the handle expects that cluster at all its
- * addresses. The usual sockets in /run/dlock count as one address.
+ * If a new cluster answered at the address of an old one, it would grant locks that are still held in the old one.
+ * So the library saves the id of the first cluster that answers at an address, in a file of the user. A handle that
+ * has this address then expects that cluster, at all its addresses.
  *
- * Root may move this host to another cluster on purpose, but cannot delete the files of all users. Instead, root
- * changes the host's "generation", an id in /etc/dlock/generation.
+ * There are two ways to change the cluster on purpose. A user can delete these files with "dlockctl forget-cluster".
+ * And root can move the whole host to another cluster, which changes the host's "generation", an id in
+ * /etc/dlock/generation. The generation is part of the key under which an address on this host is saved. So after a
+ * move, no user finds the old files any more.
  *
- * Each file is looked up by a key. For a remote address, the key is just the address. For an address on this host, the
- * key is the address plus the generation. So after the generation has changed, no user finds the old files for this
- * host any more.
- *
- * The handle keeps what it knows in these fields:
+ * The handle has these fields:
  * - cluster: the cluster that it expects. With the null id, it accepts the first one that answers.
  * - cluster_read: it has read the user's files.
- * - cluster_kept: a file names its cluster. Otherwise it knows the cluster only from memory.
+ * - cluster_kept: its cluster is saved in a file, and not only known in memory.
  * - was_welcomed: a node has accepted it at some time. */
 #include <errno.h>
 #include <stdio.h>
@@ -28,7 +25,7 @@
 /* Room for an address with its port, a space, and a generation. */
 #define KEY_BYTES (LIMIT_ADDRESS_BYTES + 16 + ID128_TEXT_BYTES)
 
-/* --- what the user remembers --- */
+/* --- the key of an address --- */
 
 static bool is_on_this_host(const struct address *address)
 {
@@ -83,16 +80,14 @@ static struct id128 read_generation(const struct servers *servers)
         return (struct id128){ 0 };
 }
 
-/* Up to version 1.2.0, each user had a single file, with one cluster id and no address. The cluster in that old file is
- * called "unplaced". This function reads its id.
+/* --- the legacy cluster --- */
+
+/* Up to version 1.2.0, each user had a single file, with a cluster id but no address. This "legacy cluster" is
+ * expected at any address, until it has answered at one and is saved there. The old file must be ignored from then
+ * on, but older programs still need it. So a marker file, whose key is the cluster's id, retires it.
  *
- * A handle expects the unplaced cluster if none of the handle's addresses has a file yet. The exception is a handle
- * with an address on this host, if the host has a generation (see recall_cluster).
- *
- * Once the unplaced cluster has answered somewhere, its address is known, and the old file must be ignored. But the old
- * file cannot be deleted, because older programs still read it. So remember_cluster writes a marker file, whose key is
- * the cluster's id. If the marker exists, this function returns -ENOENT. */
-static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
+ * This reads the legacy cluster. It returns -ENOENT if there is none, or if it is retired. */
+static int read_legacy_cluster(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
 {
         char key[ID128_TEXT_BYTES];
         struct id128 id, marker;
@@ -108,10 +103,34 @@ static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES]
         return 0;
 }
 
-/* Finds the cluster that the user remembers for these servers. That may be the unplaced cluster. Returns 0, an error of
- * state_read, -ENOENT if no cluster is known for them, or -EXDEV if different clusters have answered at them. */
-static int recall_cluster(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
-                          char problem[STATE_ERROR_BYTES])
+static bool is_legacy_cluster(struct id128 id)
+{
+        char problem[STATE_ERROR_BYTES];
+        struct id128 legacy;
+
+        return read_legacy_cluster(&legacy, problem) == 0 && id128_equal(legacy, id);
+}
+
+/* Called when a node of the cluster "id" has refused the handle. The legacy cluster should not keep a user from trying
+ * the temporary cluster of "dlockd --dev". So a new handle with a single address switches from the former to the
+ * latter. Returns true if it has done so. */
+bool identity_accept_dev(struct dlock *dlock, struct id128 id)
+{
+        if (!dev_cluster_is_marked(id) || dlock->was_welcomed || dlock->servers.wanted_count != 1)
+                return false;
+        if (!dlock->cluster_kept || !is_legacy_cluster(dlock->cluster))
+                return false;
+        dlock->cluster = id;
+        dlock->cluster_kept = false;
+        return true;
+}
+
+/* --- reading and saving --- */
+
+/* Reads the cluster that is saved for these servers. Returns 0, -ENOENT if there is none, -EXDEV if their addresses
+ * have different clusters, or the error of a file. */
+static int read_saved_cluster(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
+                              char problem[STATE_ERROR_BYTES])
 {
         const struct address *known = NULL;
         char key[KEY_BYTES], other[KEY_BYTES];
@@ -135,48 +154,46 @@ static int recall_cluster(const struct servers *servers, struct id128 generation
                 known = address;
                 cluster = id;
         }
-        /* No address has a file. Fall back on the single file of older versions, unless root has moved this host to
-         * another cluster, which a generation shows. */
+        /* If no address has a file, the legacy cluster applies. But a host with a generation has moved since then. */
         if (!known)
-                return id128_is_null(generation) ? recall_unplaced(ret_id, problem) : -ENOENT;
+                return id128_is_null(generation) ? read_legacy_cluster(ret_id, problem) : -ENOENT;
         *ret_id = cluster;
         return 0;
 }
 
-/* Records that the cluster "id" has answered at the address to which the handle is connected. Returns the cluster that
- * the handle must expect. Normally that is "id", even if no file could be written. But another process of this user may
- * have recorded a different cluster for the address first. That cluster is then returned. */
-static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
+/* Saves the cluster "id" for the address to which the handle is connected. Returns the cluster that the handle must
+ * expect. Normally that is "id", even if no file could be written. But if another process of this user has saved a
+ * different cluster first, that one is returned. */
+static struct id128 save_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
-        struct id128 kept, unplaced, marker;
+        struct id128 saved, marker;
 
         dlock->generation = read_generation(&dlock->servers);
-        /* A cluster of "dlockd --dev" is temporary, so it is not recorded if the handle has only this one server. If
-         * the handle has several servers, the cluster must be recorded. Otherwise the client would move on to the next
+        /* A cluster of "dlockd --dev" is temporary, so it is not saved if the handle has only this one server. If
+         * the handle has several servers, the cluster must be saved. Otherwise the client would move on to the next
          * server when the temporary node ends, and another cluster would grant the same locks again. */
         if (dev_cluster_is_marked(id) && dlock->servers.wanted_count == 1)
                 return id;
         (void)make_key(&dlock->link.address, dlock->generation, key);
-        if (state_read_cluster(key, &kept, problem) < 0 && state_keep_cluster(key, id, &kept, problem) < 0)
+        if (state_read_cluster(key, &saved, problem) < 0 && state_keep_cluster(key, id, &saved, problem) < 0)
                 return id;
         dlock->cluster_kept = true;
-        /* If this was the unplaced cluster, write the marker file that recall_unplaced looks for. */
-        if (recall_unplaced(&unplaced, problem) == 0 && id128_equal(unplaced, kept))
-                (void)state_keep_cluster(id128_format(kept, key), kept, &marker, problem);
-        return kept;
+        /* The legacy cluster has an address now, so write the marker that retires the old file. */
+        if (is_legacy_cluster(saved))
+                (void)state_keep_cluster(id128_format(saved, key), saved, &marker, problem);
+        return saved;
 }
 
 /* --- the handle --- */
 
-/* Reads the user's files, and sets dlock->cluster to the cluster that the handle must expect. cluster_kept says that a
- * file names this cluster. If the files name different clusters for the handle's addresses, it sets mixes_clusters
- * instead. */
+/* Sets the cluster that the handle expects from the user's files. If they name different clusters for the handle's
+ * addresses, this sets mixes_clusters instead. */
 static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         dlock->generation = read_generation(&dlock->servers);
-        int r = recall_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
-        /* -EACCES is no error: a user who may not read the files just remembers nothing between programs. */
+        int r = read_saved_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
+        /* -EACCES is no error: for a user who lacks permission, the handle knows its cluster only in memory. */
         if (r < 0 && r != -ENOENT && r != -EACCES && r != -EXDEV)
                 return r;
         dlock->cluster_kept = r == 0;
@@ -202,26 +219,26 @@ bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES
         return dlock->mixes_clusters;
 }
 
-/* Called when a node has refused the handle, because the handle expects another cluster. Reads the user's files again,
- * because they may have changed. Returns true if the handle now expects a different cluster than before, or none. */
+/* Called when a node has refused the handle, because the handle expects another cluster. The cluster may have been
+ * changed on purpose, so this reads the files again. Returns true if the handle now expects a new cluster, or none. */
 bool identity_reread_cluster(struct dlock *dlock)
 {
         struct id128 generation = read_generation(&dlock->servers), id = { 0 };
+        const bool has_host_moved = !id128_equal(generation, dlock->generation);
         char problem[STATE_ERROR_BYTES];
 
-        /* If the handle's cluster was never saved, a missing file does not mean that the user ran "dlockctl
-         * forget-cluster". Only a new generation then shows that the cluster was changed on purpose. */
-        const bool may_have_changed = dlock->cluster_kept || !id128_equal(generation, dlock->generation);
-
         /* A handle that is renewing a lease or a session always stays with its cluster. */
-        if (holds_any(dlock) || !may_have_changed)
+        if (holds_any(dlock))
                 return false;
-        int r = recall_cluster(&dlock->servers, generation, &id, problem);
-        /* Some users may not read the files, so their handles never have cluster_kept. Such a handle gets here only if
-         * root has moved the host to another cluster, and it must follow. If no cluster is known, "id" stays null, and
-         * the handle accepts the next cluster that answers. */
-        bool knows_none = r == -ENOENT || (r == -EACCES && !dlock->cluster_kept);
-        if ((r < 0 && !knows_none) || id128_equal(id, dlock->cluster))
+        /* A cluster that is known only in memory has no file that the user could delete. Only a move changes it. */
+        if (!dlock->cluster_kept && !has_host_moved)
+                return false;
+
+        const int r = read_saved_cluster(&dlock->servers, generation, &id, problem);
+        /* Two errors just mean that no cluster is saved: there is no file, or the user has lacked permission all along.
+         * "id" then stays null, so the handle accepts the next cluster that answers. */
+        const bool is_conclusive = r == 0 || r == -ENOENT || (r == -EACCES && !dlock->cluster_kept);
+        if (!is_conclusive || id128_equal(id, dlock->cluster))
                 return false;
         dlock->cluster = id;
         dlock->generation = generation;
@@ -231,36 +248,16 @@ bool identity_reread_cluster(struct dlock *dlock)
         return true;
 }
 
-/* Called when a node of the cluster "id" has refused the handle. The handle may expect another cluster only because of
- * the old file, which names no address (see recall_unplaced). That file should not keep a user from trying "dlockd
- * --dev".
- *
- * So if "id" is such a temporary cluster, the handle expects it in the place of the unplaced one, and the result is
- * true. This is allowed only if the handle has a single address, and no node has accepted the handle yet. */
-bool identity_accept_dev(struct dlock *dlock, struct id128 id)
-{
-        char problem[STATE_ERROR_BYTES];
-        struct id128 unplaced;
-
-        if (!dev_cluster_is_marked(id) || dlock->was_welcomed || dlock->servers.wanted_count != 1)
-                return false;
-        if (!dlock->cluster_kept || recall_unplaced(&unplaced, problem) < 0 || !id128_equal(unplaced, dlock->cluster))
-                return false;
-        dlock->cluster = id;
-        dlock->cluster_kept = false;
-        return true;
-}
-
-/* True if "id" is the cluster that the handle expects. A handle that expects no cluster yet records "id", and expects
- * it from now on. */
+/* Called when a node of the cluster "id" has accepted the handle. A handle that expects no cluster yet adopts this
+ * one, and saves it. Returns true if "id" is then the expected cluster. */
 bool identity_is_cluster(struct dlock *dlock, struct id128 id)
 {
         /* If the handle expects a cluster already, only its first connection writes a file. A later connection may be
          * needed to renew a lease, and must not wait for the disk. */
         if (id128_is_null(dlock->cluster))
-                dlock->cluster = remember_cluster(dlock, id);
+                dlock->cluster = save_cluster(dlock, id);
         else if (!dlock->was_welcomed && id128_equal(dlock->cluster, id))
-                (void)remember_cluster(dlock, id);
+                (void)save_cluster(dlock, id);
         return id128_equal(dlock->cluster, id);
 }
 
@@ -274,9 +271,9 @@ int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
         if (size < ID128_TEXT_BYTES)
                 return set_error(dlock, -EINVAL, "buffer too small for a cluster id: expected %d bytes",
                                  ID128_TEXT_BYTES);
-        int r = recall_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
-        /* These two errors mean that the user knows no cluster at the handle's addresses, or several. If the handle has
-         * made no request yet, report the cluster that this user has recorded last, at any address. */
+        int r = read_saved_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
+        /* The user may have no cluster at the handle's addresses, or several. A handle that has made no request is
+         * not tied to a cluster yet. So, as dlock.h promises, it reports the one that was saved last at any address. */
         if ((r == -ENOENT || r == -EXDEV) && !dlock->submitted)
                 r = state_read_last_cluster(&id, problem);
         if (r < 0)
