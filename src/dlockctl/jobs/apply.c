@@ -34,22 +34,26 @@ static void warn_of_job(const struct tool *tool, const struct apply_step *step, 
         tool_set_place(NULL);
 }
 
+/* In the order of enum apply_change. */
+static const char *const change_names[] = { "unchanged", "added", "adopted", "changed", "removed" };
+
 static void report_change(const struct tool *tool, const struct apply_step *step, struct json_object *changes)
 {
-        const char *name = step->setup.name, *others;
+        const char *name = step->setup.name, *change = change_names[step->change];
+        const bool is_removal = step->change == APPLY_REMOVED;
         struct json_object *hosts = json_object_new_array();
         struct job job;
 
         tool_require(jobs_read_one(tool, name, /* consistent= */ false, &job));
         for (size_t i = 0; i < job.host_count; i++)
                 (void)json_object_array_add(hosts, json_object_new_string(job.hosts[i].name));
-        (void)json_object_array_add(changes, JSON_OBJECT(JSON_STRING("job", name), JSON_STRING("change", step->change),
-                                                         { "hosts", hosts }));
-        others = step->is_removal ? hosts_list_others(tool->dlock, &job) : "";
+        (void)json_object_array_add(
+                changes, JSON_OBJECT(JSON_STRING("job", name), JSON_STRING("change", change), { "hosts", hosts }));
+        const char *others = is_removal ? hosts_list_others(tool->dlock, &job, /* only_timers= */ false) : "";
         if (!tool->json)
-                tool_say("%s: %s%s%s%s", name, tool->changes_nothing ? "would be " : "", step->change,
+                tool_say("%s: %s%s%s%s", name, tool->changes_nothing ? "would be " : "", change,
                          *others ? ", but is still on " : "", others);
-        if (!step->is_removal)
+        if (!is_removal)
                 warn_of_job(tool, step, &job);
 }
 
@@ -95,7 +99,7 @@ static void record_host(const struct tool *tool, const struct job_setup *setup)
 static void set_up_jobs(const struct apply_plan *plan)
 {
         for (size_t i = 0; i < plan->wanted_count; i++)
-                if (plan->steps[i].change)
+                if (plan->steps[i].change != APPLY_UNCHANGED)
                         write_units(plan, &plan->steps[i]);
         for (size_t i = 0; i < plan->wanted_count; i++)
                 enable_job(&plan->steps[i].setup);
@@ -127,7 +131,7 @@ void job_apply(struct tool *tool, char **operands)
         if (!tool->changes_nothing)
                 set_up_jobs(&plan);
         for (size_t i = 0; i < plan.wanted_count; i++)
-                if (plan.steps[i].change)
+                if (plan.steps[i].change != APPLY_UNCHANGED)
                         report_change(tool, &plan.steps[i], changes);
         const bool has_changed = json_object_array_length(changes) > 0;
         if (tool->json)

@@ -7,13 +7,14 @@
 #include "declare.h"
 #include "units.h"
 
+enum apply_change { APPLY_UNCHANGED, APPLY_ADDED, APPLY_ADOPTED, APPLY_CHANGED, APPLY_REMOVED };
+
 struct apply_step {
         struct job_setup setup;
         const char *place;           /* "FILE, line N"; NULL for a removal */
         const char *timer, *service; /* the texts of its units */
         const char *env_path;        /* the file into which "job apply" writes its variables */
-        bool is_removal;             /* the job is on this host, but in none of the files */
-        const char *change;          /* for the report: "added", "adopted", "changed" or "removed"; NULL: none found */
+        enum apply_change change;
 };
 
 struct apply_plan {

@@ -27,7 +27,7 @@
 #define LOCK_FILE "/run/dlock-job-apply.lock"
 
 /* Prints a problem and goes on, so that the user sees all problems at once. */
-#define refuse(plan, ...) ((plan)->has_errors = tool_fail(EXIT_USAGE, __VA_ARGS__))
+#define refuse(plan, ...) (tool_warn(__VA_ARGS__), (plan)->has_errors = true)
 
 static void stop_after_errors(const struct apply_plan *plan)
 {
@@ -42,7 +42,8 @@ static void add_step(struct apply_plan *plan, const struct apply_step *step)
         plan->steps[plan->count++].env_path = units_env_path(step->setup.name);
 }
 
-/* Two names can lead to one file of variables, such as db/dump and dbx2fdump. So jobs are compared by that file. */
+/* Finds a wanted job by its file of variables, and not by its name. Two names can lead to the same file, such as
+ * db/dump and dbx2fdump, and such a clash must be found too. */
 static const struct apply_step *find_wanted_step(const struct apply_plan *plan, const char *env_path)
 {
         for (size_t i = 0; i < plan->wanted_count; i++)
@@ -114,81 +115,92 @@ static void check_job(struct apply_plan *plan, const struct job_setup *setup, st
                 plan->has_errors = true;
 }
 
-/* True if a line of a file spells the command of an installed job. "job export" prints one of two spellings:
- *
- *   old->exec_words, as in the unit      "/bin/sh" "-c" "dump | gzip"
- *   old->line                            dump | gzip
- *   exec_words, quoted for a shell       /bin/sh -c 'dump | gzip' */
-static bool is_same_line(const struct job_setup *old, const char *line)
+/* True if the line is one that "job export" may print for the installed job. That is either the plain line, such as
+ * dump | gzip, or the whole call of the shell, such as /bin/sh -c 'dump | gzip'. */
+static bool is_exported_line(const struct job_setup *installed, const char *line)
 {
-        return TEXT_IS_ONE_OF(line, old->line, units_quote_for_shell(old->exec_words));
+        return TEXT_IS_ONE_OF(line, installed->line, units_quote_for_shell(installed->exec_words));
 }
 
-/* True if an installed job has the same user and command as a wanted one. */
-static bool is_same_work(const struct job_setup *old, const struct job_setup *wanted)
+/* "job add" stores a program with its full path. So "gzip log" in a file matches an installed "/usr/bin/gzip log". */
+static bool matches_with_full_path(const struct job_setup *installed, const struct job_setup *wanted)
 {
-        const char *path = crontab_get(&wanted->variables, "PATH") ?: JOB_DEFAULT_PATH, *rest = wanted->line;
-        char found[PATH_MAX];
+        const char *arguments = wanted->line;
+        const char *program = crontab_take_word(&arguments);
+        char full_path[PATH_MAX];
 
-        if (strcmp(old->user, wanted->user) != 0)
+        if (search_program_in(crontab_get(&wanted->variables, "PATH") ?: JOB_DEFAULT_PATH, program, full_path) != 0)
                 return false;
-        if (strcmp(old->exec_words, wanted->exec_words) == 0 || is_same_line(old, wanted->line))
-                return true;
-        /* The file may say "gzip log", for which "job add" has stored "/usr/bin/gzip log". */
-        const char *program = crontab_take_word(&rest);
-        if (search_program_in(path, program, found) != 0)
-                return false;
-        return strcmp(units_quote_for_shell(old->exec_words), phrase("%s%s%s", found, *rest ? " " : "", rest)) == 0;
+        const char *full_line = phrase("%s%s%s", full_path, *arguments ? " " : "", arguments);
+        return strcmp(units_quote_for_shell(installed->exec_words), full_line) == 0;
 }
 
-static void plan_units(struct apply_plan *plan, struct apply_step *step)
+/* True if both jobs run the same command as the same user. exec_words is the command as a unit has it. It may differ
+ * only in spelling, because "job apply" always calls a shell, while "job add" may call the program directly. */
+static bool is_same_work(const struct job_setup *installed, const struct job_setup *wanted)
 {
-        struct job_setup *setup = &step->setup, old;
+        if (strcmp(installed->user, wanted->user) != 0)
+                return false;
+        return strcmp(installed->exec_words, wanted->exec_words) == 0 || is_exported_line(installed, wanted->line) ||
+               matches_with_full_path(installed, wanted);
+}
 
-        if (!job_has_units(setup->name)) {
-                step->change = "added";
-                plan->added_job = setup->name;
-        } else if (!units_read(job_unit_path(setup->name, "service"), &old) ||
-                   (!old.is_applied && !is_same_work(&old, setup))) {
+/* A job from a file normally runs as under cron: in a shell, and with SHELL=/bin/sh in its unit (sets_shell). A job
+ * that began with "job add" lacks that setting, and its adoption must not change how it runs. So it keeps its installed
+ * command, until the file gives it another command or its own SHELL. */
+static void keep_command_of_job_add(const struct job_setup *installed, struct job_setup *wanted)
+{
+        if (installed->sets_shell || !is_exported_line(installed, wanted->line) ||
+            crontab_get(&wanted->variables, "SHELL"))
+                return;
+        wanted->sets_shell = false;
+        wanted->exec_words = installed->exec_words;
+}
+
+/* Decides whether the job is added or adopted. compare_with_cluster() later finds the changes of the other jobs. */
+static void compare_with_installed(struct apply_plan *plan, struct apply_step *step)
+{
+        struct job_setup *wanted = &step->setup, installed;
+
+        if (!job_has_units(wanted->name)) {
+                step->change = APPLY_ADDED;
+                plan->added_job = wanted->name;
+        } else if (units_read(job_unit_path(wanted->name, "service"), &installed) &&
+                   (installed.is_applied || is_same_work(&installed, wanted))) {
+                step->change = installed.is_applied ? APPLY_UNCHANGED : APPLY_ADOPTED;
+                keep_command_of_job_add(&installed, wanted);
+        } else {
                 refuse(plan,
                        "job add has set up %s with another user or command, which dlockctl job export shows. "
                        "Write that, or first: dlockctl job remove %s",
-                       setup->name, jobs_quote(setup->name));
-        } else {
-                step->change = old.is_applied ? NULL : "adopted";
-                /* Adoption must not change how a job runs. A unit from "job add" does not set SHELL, as one from a
-                 * file does. It stays so, and keeps its ExecStart=, until the file changes the command or sets
-                 * SHELL. */
-                if (!old.sets_shell && is_same_line(&old, setup->line) && !crontab_get(&setup->variables, "SHELL")) {
-                        setup->sets_shell = false;
-                        setup->exec_words = old.exec_words;
-                }
+                       wanted->name, jobs_quote(wanted->name));
         }
-        step->timer = units_compose_timer(setup);
-        step->service = units_compose_service(setup);
+}
+
+static void plan_wanted_job(struct apply_plan *plan, struct apply_step *step)
+{
+        const struct apply_step *first = find_wanted_step(plan, step->env_path);
+        struct job_command command;
+
+        tool_set_place(step->place); /* each message now begins with the file and the line */
+        if (first != step) {
+                refuse(plan, "the name %s is taken, by %s", step->setup.name, first->place);
+                return;
+        }
+        inherit_options(plan, &step->setup.options);
+        apply_get_command(&step->setup, &command);
+        check_job(plan, &step->setup, &command);
+
+        step->setup.exec_words = units_compose_exec_words(&command);
+        compare_with_installed(plan, step);
+
+        step->timer = units_compose_timer(&step->setup);
+        step->service = units_compose_service(&step->setup);
         if (!step->service)
                 refuse(plan, JOB_COMMAND_TOO_LONG);
 }
 
-static void plan_step(struct apply_plan *plan, struct apply_step *step)
-{
-        const struct apply_step *first = find_wanted_step(plan, step->env_path);
-
-        tool_set_place(step->place);
-        if (first != step) {
-                refuse(plan, "the name %s is taken, by %s", step->setup.name, first->place);
-        } else {
-                struct job_command command;
-
-                inherit_options(plan, &step->setup.options);
-                apply_get_command(&step->setup, &command);
-                check_job(plan, &step->setup, &command);
-                step->setup.exec_words = units_compose_exec_words(&command);
-                plan_units(plan, step);
-        }
-        tool_set_place(NULL);
-}
-
+/* Is called for each job in this host's crontabs. A wanted job that cron has too would run twice. */
 static void refuse_if_in_cron(const struct job_setup *job, const char *place, void *data)
 {
         struct apply_plan *plan = data;
@@ -199,11 +211,11 @@ static void refuse_if_in_cron(const struct job_setup *job, const char *place, vo
                                step->place, place);
 }
 
-/* A job of "job add" stays, even if the file has its work under a new name. */
+/* A job from "job add" is never removed. So if an added or adopted job does the same work, both will run. */
 static void warn_of_same_work(const struct apply_plan *plan, const struct job_setup *old)
 {
         for (const struct apply_step *step = plan->steps; step < plan->steps + plan->wanted_count; step++)
-                if (step->change && is_same_work(old, &step->setup))
+                if (step->change != APPLY_UNCHANGED && is_same_work(old, &step->setup))
                         tool_warn_once(
                                 phrase("warning: %s of job add has the command of a new job, and runs too until "
                                        "dlockctl job remove %s",
@@ -213,7 +225,7 @@ static void warn_of_same_work(const struct apply_plan *plan, const struct job_se
 static void plan_removals(struct apply_plan *plan)
 {
         _cleanup_(globfree) glob_t found = { 0 };
-        struct apply_step step = { .is_removal = true, .change = "removed" };
+        struct apply_step step = { .change = APPLY_REMOVED };
 
         (void)glob(UNITS_ALL_SERVICES, 0, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++) {
@@ -260,7 +272,7 @@ static bool is_changed(const struct apply_plan *plan, const struct declaration *
 /* L22: a job that goes while another comes may be the same work under a new name, and so under another lock. */
 static void refuse_unsafe_rename(struct apply_plan *plan, const struct job *old)
 {
-        const char *others = hosts_list_others(plan->tool->dlock, old);
+        const char *others = hosts_list_others(plan->tool->dlock, old, /* only_timers= */ false);
 
         if (*others && !old->due.is_paused)
                 refuse(plan,
@@ -274,9 +286,8 @@ static void refuse_unsafe_rename(struct apply_plan *plan, const struct job *old)
 
 static void compare_with_cluster(struct apply_plan *plan)
 {
-        static const char *const list_stopped[] = {
-                "list-units", "-al", "--plain", "--state=inactive,failed", (JOB_UNIT_PREFIX "*.timer"), NULL
-        };
+        const char *timers = JOB_UNIT_PREFIX "*.timer";
+        const char *const list_stopped[] = { "list-units", "-al", "--plain", "--state=inactive,failed", timers, NULL };
         const char *stopped = "";
 
         if (systemd_runs())
@@ -286,9 +297,9 @@ static void compare_with_cluster(struct apply_plan *plan)
                 PHRASE_SCOPE;
                 const struct declaration declaration = apply_read_job(plan, step);
 
-                if (!step->change && is_changed(plan, &declaration, stopped))
-                        step->change = "changed";
-                if (step->is_removal && plan->added_job)
+                if (step->change == APPLY_UNCHANGED && is_changed(plan, &declaration, stopped))
+                        step->change = APPLY_CHANGED;
+                if (step->change == APPLY_REMOVED && plan->added_job)
                         refuse_unsafe_rename(plan, &declaration.job);
         }
 }
@@ -304,7 +315,8 @@ void apply_make_plan(struct apply_plan *plan, char **paths)
         if (!plan->options->print && flock(open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX) < 0)
                 tool_die(EXIT_USAGE, "cannot lock %s", LOCK_FILE);
         for (size_t i = 0; i < plan->wanted_count; i++)
-                plan_step(plan, &plan->steps[i]);
+                plan_wanted_job(plan, &plan->steps[i]);
+        tool_set_place(NULL);
         cron_visit(refuse_if_in_cron, plan);
         /* A line with an error may have no step, so its job would wrongly seem to be removed from the file. */
         if (!plan->has_errors)

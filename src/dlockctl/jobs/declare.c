@@ -1,12 +1,12 @@
 /* declare.c - sends the schedule of a job to the cluster.
  *
- * The cluster has one schedule for each job (job->schedule). It also keeps a record of each host that starts the
- * job, with the schedule that this host uses (job->hosts). A declaration replaces the job's schedule by the wanted
- * one (setup->calendar). If they differ, all earlier due times count as done.
+ * The cluster has one current schedule for each job. A declaration replaces it by the schedule that this host wants.
+ * If the two differ, all earlier due times count as done.
  *
  * That is dangerous while hosts disagree. Say that web1 has a new schedule, web2 has the old one, and configuration
- * management repeats "job add" on both. If each declared its schedule in turn, the job might never be due. So a host
- * that only repeats its own schedule "yields": it sends no declaration. */
+ * management repeats "job add" on both. If each declared its schedule in turn, the job might never be due. So web2,
+ * which only repeats its old setup, "yields" while web1 uses the current schedule: it sends no declaration. It
+ * learns of web1 from job->hosts, where the cluster records each host of the job with the schedule that it uses. */
 #include "declare.h"
 
 #include <pwd.h>
@@ -37,21 +37,25 @@ static bool yields_to_other_schedule(struct dlock *dlock, const struct declarati
 {
         const struct job *job = &declaration->job;
         const struct job_host *own = job_hosts_find(job, hosts_own_name(dlock, job));
-        const char *wanted = declaration->setup->calendar.text;
-        const bool replaces_schedule =
-                *job->schedule && !job->removed && !calendar_same_schedule(job->schedule, wanted);
-        const bool is_in_own_record = own && own->has_timer && calendar_same_schedule(own->schedule, wanted);
-        const bool is_new_here = !declaration->has_same_timer && !is_in_own_record;
+        const char *current = job->schedule, *wanted = declaration->setup->calendar.text;
 
-        /* A schedule that is new on this host is a deliberate change, so it wins. */
-        if (!replaces_schedule || is_new_here)
+        /* There is no conflict if the job has no schedule now, or has the wanted one. */
+        if (!*current || job->removed || calendar_same_schedule(current, wanted))
                 return false;
-        /* This host yields to any other host that uses the job's schedule. */
+
+        /* If this host has the wanted schedule neither in its timer nor in its record, the user is changing it on
+         * purpose. */
+        const bool is_recorded_here = own && own->has_timer && calendar_same_schedule(own->schedule, wanted);
+        if (!declaration->has_same_timer && !is_recorded_here)
+                return false;
+
+        /* This host only repeats its setup. It yields if another host uses the current schedule. */
         for (size_t i = 0; i < job->host_count; i++)
-                if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, job->schedule))
+                if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, current))
                         return true;
-        /* No such host is recorded, so it is probably gone, and this host may declare. There are two exceptions. A
-         * job without any records, as in an old cluster, proves nothing. And a job that is due would lose that run. */
+
+        /* Otherwise it yields in two cases. If no hosts are recorded, as in an old cluster, such a host may still
+         * exist. And if the job is due, a declaration would cancel that run. */
         return job->host_count == 0 || is_due(job);
 }
 
@@ -65,7 +69,8 @@ static bool revives_removed_job(struct dlock *dlock, const struct declaration *d
                 return false;
         if (declaration->has_same_service)
                 return true;
-        /* A job is moving if it was in use until now, and has run only on other hosts. */
+        /* A job is moving if it was in use until now, and has run only on other hosts. If a due time has passed
+         * without a run, the job was no longer in use. */
         const bool was_in_use = job->run_count > 0 && !job->due.is_paused && !is_due(job);
         return was_in_use && !job_hosts_last_run(job, hosts_own_name(dlock, job));
 }
@@ -75,11 +80,12 @@ bool declare_is_needed(struct dlock *dlock, const struct declaration *declaratio
         const struct schedule schedule = get_schedule(declaration->setup);
         const struct job *job = &declaration->job;
 
-        if (hosts_lack_record(dlock, job, &schedule.calendar))
+        if (hosts_need_record(dlock, job, &schedule.calendar))
                 return true;
-        return !yields_to_other_schedule(dlock, declaration) &&
-               (job->removed || !calendar_same_schedule(job->schedule, schedule.calendar.text) ||
-                job->grace_ms != schedule_get_grace_ms(&schedule));
+        if (yields_to_other_schedule(dlock, declaration))
+                return false;
+        return job->removed || !calendar_same_schedule(job->schedule, schedule.calendar.text) ||
+               job->grace_ms != schedule_get_grace_ms(&schedule);
 }
 
 /* Returns whether the cluster has said yes. A failure ends the command. */

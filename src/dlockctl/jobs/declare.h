@@ -8,12 +8,13 @@
 struct declaration {
         const struct job_setup *setup;
         bool has_same_timer, has_same_service; /* this host has these units already, with the wanted texts */
-        struct job job;                        /* as the cluster has it; all zero: not at all */
+        struct job job;                        /* as read from the cluster; all zero if the job is unknown there */
 };
 
 /* Reads the job with the leader's confirmation. Ends the command if the cluster cannot take this job. */
 void declare_read(const struct tool *tool, struct declaration *declaration);
-/* The cluster lacks the job's schedule, its grace, or the record of this host. */
+/* True if the cluster needs an update: of the job's schedule or grace, or of this host's record in the job. */
 bool declare_is_needed(struct dlock *dlock, const struct declaration *declaration);
-/* A refusal ends the command. */
+/* Sends the schedule and the grace, unless this host must yield to others (see declare.c). Exits after a refusal. It
+ * does not send this host's record. The caller does that afterwards, with hosts_record_command(). */
 void declare_job(const struct tool *tool, const struct declaration *declaration);
