@@ -164,11 +164,14 @@ static bool has_option(const struct command *command, const char *typed)
 
 /* --- a forgotten name --- */
 
-/* If the name stands after "--" and looks like a program, it is also stored in line->program. That is only a
- * suspicion, and the rest of the line decides:
- * - An unknown or incomplete option, or a wrong number of operands, is reported as a missing name (REFUSE).
- * - So is a wrong value, or a letter such as -c, unless a second "--" shows that it was meant for dlockctl.
- * - A line without an error is accepted. Its command can ask for the suspicion with options_doubt_name(). */
+/* A name is suspect if it follows "--" and looks like a program. note_name_or_program() stores it in line->program.
+ * The words after it were then probably meant for that program, so an error in them is reported as a missing name:
+ *
+ *   run -- ls --color      dlockctl has no such option
+ *   run -- sync            an operand is missing
+ *   run -- sh -c date      dlockctl has -c too, but it is more likely that of sh
+ *
+ * A line without an error is accepted, even with a suspect name. */
 
 /* Returns "dlockctl run NAME -- sync -j" for the line "run -- sync -j". */
 static const char *format_line_with_name(const struct command_line *line)
@@ -195,7 +198,8 @@ static int refuse_missing_name(const struct command_line *line)
 /* Prints a usage error. If the name seems to be forgotten, that is the likely cause, so it is reported instead. */
 #define REFUSE(line, ...) ((line)->program ? refuse_missing_name(line) : tool_fail(EXIT_USAGE, __VA_ARGS__))
 
-/* In "run -- sync -j -- true", the options before the second "--" are those of run. */
+/* True if an option that dlockctl knows was probably meant for the program. That is not so in a line with a second
+ * "--", such as "run -- sync -j -- true". There, the user has marked where the program begins. */
 static bool may_be_for_program(const struct command_line *line)
 {
         return line->program && count_word(line->words, "--") < 2;
@@ -290,7 +294,7 @@ int options_take_value(struct command_line *line, const struct command_option *o
 
         if (!text)
                 text = "yes";
-        /* A shell makes two words of 5 min. The second must not become the name of a lock. */
+        /* In "--ttl 5 min", the duration arrives as two words. "min" must not become the name of a lock. */
         if (is_duration && next && snprintf(both, sizeof(both), "%s %s", text, next) < (int)sizeof(both) &&
             parse_duration_ms(both, &(uint64_t){ 0 }) && !options_has_weeks(next))
                 return tool_fail(EXIT_USAGE,
@@ -316,7 +320,7 @@ static int take_option(struct command_line *line, const struct command_option *o
         /* All commands have these letters, but in "sh -c" or "df -h" they are meant for the program. */
         if (may_be_for_program(line) && option->letter && strchr("chVj", option->letter))
                 return refuse_missing_name(line);
-        line->tool.given |= given_bit_of(line->tool.command, option);
+        line->tool.given |= given_bit_of(line->tool.command ?: &status_command, option);
         return option->take ? option->take(line, option, text) : options_take_value(line, option, text);
 }
 
@@ -337,10 +341,6 @@ static int read_long_option(struct command_line *line, const char *word)
                 return refuse_long_option(line, name);
         if (equals && !option->word)
                 return REFUSE(line, "option --%s takes no value", option->value.name);
-        /* read_command() checks only one early option. If both are given, it checks --problems, because several
-         * commands have --verbose. */
-        if (option->may_precede && (!line->early_option || strcmp(option->value.name, "problems") == 0))
-                line->early_option = phrase("--%s", option->value.name);
         /* An option takes a value if it has a word for it in the help, such as TIME. */
         if (!equals && option->word && !option->may_lack_value)
                 return take_next_word(line, option);
@@ -381,6 +381,7 @@ static bool begins_with_dash(const char *word)
 
 static void set_defaults(struct command_line *line, const struct command *command)
 {
+        line->tool.given = 0;
         free(line->options);
         line->tool.options = line->options = alloc_zeroed(1, command->options_size + 1);
         if (command->defaults)
@@ -391,16 +392,21 @@ static void set_defaults(struct command_line *line, const struct command *comman
 
 static int read_command(struct command_line *line, const char *name)
 {
-        line->only_operands = false;
+        line->only_operands = false; /* options may follow the command, even if "--" stood before it */
         line->tool.command = command_find(name);
         if (!line->tool.command) {
-                /* Without a command, guess_command() would take a later word for it, and that could change the exit
-                 * status. */
+                /* The exit status of a usage error depends on the command. In "dlockctl typo run", guess_command()
+                 * must not find "run", which has its own status. So help, which has the usual one, stands in. */
                 line->tool.command = &help_command;
                 return command_refuse_unknown(name);
         }
-        if (line->early_option && !has_option(line->tool.command, line->early_option))
-                return refuse_option(line, line->early_option);
+        /* So far, tool.given has a bit for each early option. The real command must have these options too. */
+        for (size_t i = 0; i < status_command.option_count; i++) {
+                const char *option = phrase("--%s", status_command.options[i].value.name);
+
+                if ((line->tool.given >> i & 1) && !has_option(line->tool.command, option))
+                        return refuse_option(line, option);
+        }
         /* The defaults of status are set already, and an early option may have changed them. */
         if (line->tool.command != &status_command)
                 set_defaults(line, line->tool.command);
