@@ -69,12 +69,11 @@ void samples_read_histogram(const char *text, const char *name, struct samples_h
         struct sample sample;
 
         *ret_histogram = (struct samples_histogram){ .count = 0 };
-        while (ret_histogram->count < HISTOGRAM_LIMITS_MAX && samples_next(&text, &sample)) {
-                if (strcmp(sample.name, bucket) != 0)
-                        continue;
-                ret_histogram->limits[ret_histogram->count] = strtod(sample.kind, NULL); /* of "+Inf", too */
-                ret_histogram->totals[ret_histogram->count++] = sample.value;
-        }
+        while (ret_histogram->count < HISTOGRAM_LIMITS_MAX && samples_next(&text, &sample))
+                if (strcmp(sample.name, bucket) == 0) {
+                        ret_histogram->limits[ret_histogram->count] = strtod(sample.kind, NULL); /* of "+Inf", too */
+                        ret_histogram->totals[ret_histogram->count++] = sample.value;
+                }
 }
 
 void samples_subtract(struct samples_histogram *histogram, const struct samples_histogram *earlier)

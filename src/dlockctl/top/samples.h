@@ -3,7 +3,6 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 
 /* A sample of a metric. Its label "node" is left out, because all samples are of one node. */
 struct sample {

@@ -46,18 +46,20 @@ struct top_load { /* -1: not known */
         double answer_ms;
         double requests; /* per second */
         struct top_times sync, commit;
-        struct top_counts {                /* when it was asked last */
-                char node[TOP_TEXT_BYTES]; /* "": it did not tell */
-                double uptime, requests;
-                struct samples_histogram sync, commit;
-        } counts;
+};
+
+/* A node's totals when it was asked last. The next rates are computed from them. */
+struct top_counts {
+        char node[TOP_TEXT_BYTES]; /* "": it did not tell */
+        double uptime, requests;
+        struct samples_histogram sync, commit;
 };
 
 extern const struct top_load top_load_unknown;
 
-/* Updates the load from the node's metrics in "text", which is "" if the node sent none. own_requests is the number of
- * requests that this program has sent to it. They do not count as load. */
-void top_load_take(struct top_load *load, const char *text, uint64_t own_requests);
+/* Updates the load and the counts from the node's metrics in "text", which is "" if the node sent none. own_requests
+ * is the number of requests that this program has sent to it. They do not count as load. */
+void top_load_take(struct top_load *load, struct top_counts *counts, const char *text, uint64_t own_requests);
 
 /* --- top_poll.c: what the nodes say --- */
 
@@ -70,6 +72,7 @@ struct top_server {
         uint64_t metrics_id;       /* of the pending request for metrics, and so a count of requests; 0: none */
         unsigned too_old_round;    /* the round in which it said that it has no metrics; 0: none */
         struct top_load load;
+        struct top_counts counts;
 };
 
 struct top_node {
@@ -123,8 +126,8 @@ void top_close(struct top *top);
 
 /* --- top_show.c --- */
 
-/* columns, lines: of the terminal; 0: no limit. */
-void top_show(const struct top *top, int columns, int lines);
+/* width, lines: of the terminal; 0: no limit. */
+void top_show(const struct top *top, int width, int lines);
 void top_put_json(const struct top *top);
 
 /* --- top_screen.c: takes the terminal, and restores it --- */

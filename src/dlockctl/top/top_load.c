@@ -30,17 +30,17 @@ static struct top_times times_between(struct samples_histogram now, const struct
         return (struct top_times){ .median_ms = percentile_ms(&now, 50), .p99_ms = percentile_ms(&now, 99) };
 }
 
-void top_load_take(struct top_load *load, const char *text, uint64_t own_requests)
+void top_load_take(struct top_load *load, struct top_counts *counts, const char *text, uint64_t own_requests)
 {
         struct top_counts now = { .uptime = samples_value(text, "dlock_uptime_seconds"),
                                   .requests = samples_value(text, "dlock_requests_total") - (double)own_requests };
-        struct top_counts before = load->counts;
+        struct top_counts before = *counts;
         PHRASE_SCOPE;
 
         (void)snprintf(now.node, sizeof(now.node), "%s", samples_node(text));
         samples_read_histogram(text, "dlock_sync_seconds", &now.sync);
         samples_read_histogram(text, "dlock_commit_seconds", &now.commit);
-        load->counts = now;
+        *counts = now;
         load->requests = -1;
         load->sync = load->commit = top_load_unknown.sync;
         if (!is_same_process(&now, &before))

@@ -1,6 +1,6 @@
 /* top_show.c - prints what "dlockctl top" has read: a summary, the problems, the nodes and two tables of locks.
  *
- * "columns" and "lines" are the size of the terminal, or 0 if there is no limit, as in a pipe. If top->trouble is set,
+ * "width" and "lines" are the size of the terminal, or 0 if there is no limit, as in a pipe. If top->trouble is set,
  * the cluster has not answered, and the states of the nodes are left out because they are old. */
 #include <inttypes.h>
 #include <string.h>
@@ -17,8 +17,8 @@
 #define ROWS_MIN 2
 #define TWO_TABLES_LINES (HEAD_LINES + 2 * (FRAME_LINES + ROWS_MIN))
 /* A narrower terminal shows only the first columns of a table. */
-#define COLUMNS_OF_ALL 76
-#define COLUMNS_OF_MOST 48
+#define WIDTH_FOR_ALL 76
+#define WIDTH_FOR_MOST 48
 
 /* "-": not known. */
 static const char *format_number(double value)
@@ -28,16 +28,16 @@ static const char *format_number(double value)
         return phrase("%.*f", value < 10 ? 1 : 0, value);
 }
 
-static void print_leader(const struct top *top, int columns)
+static void print_leader(const struct top *top, int width)
 {
         tool_print(stdout, top->leader);
         for (const struct top_node *node = top->nodes; node < top->nodes + top->node_count; node++)
-                if (columns >= COLUMNS_OF_ALL && strcmp(node->name, top->leader) == 0 && *node->host_name &&
+                if (width >= WIDTH_FOR_ALL && strcmp(node->name, top->leader) == 0 && *node->host_name &&
                     strcmp(node->host_name, node->name) != 0)
                         tool_print(stdout, phrase(" on %s", node->host_name));
 }
 
-static void print_summary(const struct top *top, int columns)
+static void print_summary(const struct top *top, int width)
 {
         if (*top->trouble) {
                 color_print_bad("no answer: ");
@@ -45,7 +45,7 @@ static void print_summary(const struct top *top, int columns)
         } else if (!*top->leader) {
                 color_print_bad("no majority: no lock can be acquired or released now");
         } else {
-                print_leader(top, columns);
+                print_leader(top, width);
                 (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
                              top->locks == 1 ? "" : "s", format_number(top->changes));
         }
@@ -55,7 +55,7 @@ static void print_summary(const struct top *top, int columns)
 }
 
 /* One line says how many there are, and a table has the worst ones. Returns the number of lines after the first. */
-static int print_problems(const struct problems *problems, int columns, size_t rows_max)
+static int print_problems(const struct problems *problems, int width, size_t rows_max)
 {
         /* A narrow terminal leaves out the second column. */
         struct table table = { .titles = (const char *const[]){ "PROBLEM", "TRY", NULL }, .spare = { 2 } };
@@ -66,7 +66,7 @@ static int print_problems(const struct problems *problems, int columns, size_t r
         (void)printf("%s\n", problems && count == 0 ? "No problems." : "");
         for (size_t i = 0; i < shown; i++)
                 table_add(&table, (const char *const[]){ problems->all[i].sentence, problems->all[i].command });
-        table_print(&table, columns);
+        table_print(&table, width);
         (void)printf("%s", shown > 0 ? "\n" : "");
         return shown > 0 ? (int)shown + FRAME_LINES : 0;
 }
@@ -77,7 +77,7 @@ static const char *format_times(const struct top_times *times)
         return times->median_ms >= 0 ? phrase("%g/%g", times->median_ms, times->p99_ms) : "-";
 }
 
-static void print_hidden_count(const struct top *top, int columns, size_t shown)
+static void print_hidden_count(const struct top *top, int width, size_t shown)
 {
         char *line = phrase("%zu more nodes are not shown", top->node_count - shown);
         size_t lost = 0;
@@ -86,29 +86,30 @@ static void print_hidden_count(const struct top *top, int columns, size_t shown)
                 lost += !top->nodes[i].linked && !top->nodes[i].away;
         if (lost > 0 && !*top->trouble)
                 phrase_add(&line, ", %zu of them without a link", lost);
-        (void)printf("%.*s\n", columns > 0 ? columns : (int)strlen(line), line);
+        (void)printf("%.*s\n", width > 0 ? width : (int)strlen(line), line);
 }
 
 /* If not all nodes fit, the last row says so. On a terminal, the column HOST has the host's name. In a pipe it has the
  * address, which scripts expect there, and the name follows in a last column. */
-static void print_nodes(const struct top *top, int columns, size_t rows_max)
+static void print_nodes(const struct top *top, int width, size_t rows_max)
 {
         const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
                                  "REQ/S", "SYNC MS", "COMMIT MS", "HOST NAME", NULL };
         enum { NODE = 1, HOST, STATE, BEHIND, ANSWER, REQUESTS, SYNC, COMMIT };
+        /* A narrow terminal never cuts NODE and STATE. It leaves out the "spare" columns, in this order. */
         struct table table = { titles, .whole = NODE, .state = STATE,
                                .spare = { COMMIT, SYNC, REQUESTS, ANSWER, BEHIND } };
         size_t shown = top->node_count <= rows_max ? top->node_count : rows_max - 1;
 
         /* The enum counts from 1, so titles[X] = NULL makes X the last column. */
-        if (columns >= COLUMNS_OF_ALL)
+        if (width >= WIDTH_FOR_ALL)
                 titles[COMMIT] = NULL;
-        else if (columns > 0)
-                titles[columns < COLUMNS_OF_MOST ? STATE : ANSWER] = NULL;
+        else if (width > 0)
+                titles[width < WIDTH_FOR_MOST ? STATE : ANSWER] = NULL;
         for (size_t i = 0; i < shown; i++) {
                 const struct top_node *node = &top->nodes[i];
                 const char *state = node->linked || node->away ? node->state : "no link";
-                const char *host = columns > 0 && *node->host_text ? node->host_text : node->host;
+                const char *host = width > 0 && *node->host_text ? node->host_text : node->host;
                 const char *behind = node->behind_known && !*top->trouble ? phrase("%" PRIu64, node->behind) : "-";
 
                 table_add(&table,
@@ -119,21 +120,22 @@ static void print_nodes(const struct top *top, int columns, size_t rows_max)
                 if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, STATE);
         }
-        table_print(&table, columns);
+        table_print(&table, width);
         if (shown < top->node_count)
-                print_hidden_count(top, columns, shown);
+                print_hidden_count(top, width, shown);
 }
 
 /* The holds of a ranking, with the number that they are ranked by in front. */
-static void print_holds(const struct top_ranking *ranking, int columns, size_t rows_max, const char *if_empty)
+static void print_holds(const struct top_ranking *ranking, int width, size_t rows_max, const char *if_empty)
 {
         const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
                                  ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
         enum { RANKED_BY = 1, LOCK, HOLDER, OTHER_NUMBER, NOTE };
+        /* A narrow terminal never cuts RANKED_BY. It shortens NOTE, and then leaves out the "spare" columns. */
         struct table table = { .titles = titles, .whole = RANKED_BY, .prose = NOTE, .spare = { OTHER_NUMBER, NOTE } };
 
         (void)printf("\n");
-        if (columns > 0 && columns < COLUMNS_OF_MOST)
+        if (width > 0 && width < WIDTH_FOR_MOST)
                 titles[HOLDER] = NULL;
         for (size_t i = 0; i < ranking->count && i < rows_max; i++) {
                 const struct dlock_row *row = &ranking->holds[i]->row;
@@ -145,20 +147,20 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t r
         }
         if (ranking->count == 0)
                 (void)printf("%s\n", if_empty);
-        table_print(&table, columns);
+        table_print(&table, width);
 }
 
 /* Divides the lines of the terminal. The problems get up to a third of the lines that two minimal tables would leave.
  * Then follow as many of the three tables as fit. Each gets up to half of the remaining rows, and the last gets all the
  * rest. */
-void top_show(const struct top *top, int columns, int lines)
+void top_show(const struct top *top, int width, int lines)
 {
         PHRASE_SCOPE;
         const int height = lines > 0 ? lines : INT_MAX;
         const size_t problem_rows = (size_t)MAX(height - TWO_TABLES_LINES, 0) / 3;
 
-        print_summary(top, columns);
-        const int problem_lines = print_problems(*top->trouble ? NULL : top->problems, columns, problem_rows);
+        print_summary(top, width);
+        const int problem_lines = print_problems(*top->trouble ? NULL : top->problems, width, problem_rows);
         const int free_lines = height - HEAD_LINES - problem_lines;
         const int fitting_tables = MAX(free_lines / (FRAME_LINES + ROWS_MIN), 1);
         const int tables = MIN(fitting_tables, TABLES);
@@ -167,11 +169,11 @@ void top_show(const struct top *top, int columns, int lines)
         const size_t lock_rows = all_rows - node_rows;
         const size_t waited_rows = tables < TABLES ? lock_rows : MIN(top->waited.count, lock_rows / 2);
 
-        print_nodes(top, columns, node_rows);
+        print_nodes(top, width, node_rows);
         if (tables > 1)
-                print_holds(&top->waited, columns, waited_rows, "No client waits for a lock.");
+                print_holds(&top->waited, width, waited_rows, "No client waits for a lock.");
         if (tables == TABLES)
-                print_holds(&top->oldest, columns, lock_rows - waited_rows,
+                print_holds(&top->oldest, width, lock_rows - waited_rows,
                             top->holds_read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
 }
 
