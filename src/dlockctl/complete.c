@@ -118,10 +118,8 @@ static void offer_job(const struct job *job, void *line)
 
 void complete_jobs(struct completion *line)
 {
-        struct dlock_answer answer;
-
         if (tool_open(&line->tool) == 0)
-                (void)jobs_ask(line->tool.dlock, NULL, false, offer_job, line, &answer);
+                (void)jobs_ask(line->tool.dlock, NULL, false, offer_job, line, &(struct dlock_answer){ 0 });
 }
 
 void complete_nodes(struct completion *line)

@@ -44,39 +44,38 @@ int table_terminal_lines(void)
         return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 ? size.ws_row : 24;
 }
 
-/* Returns how many bytes of the text fit into that many columns. *ret_columns: the columns that they take. */
-static size_t fit_text(const char *text, int columns_max, int *ret_columns)
+/* Returns how many bytes of the text fit into that many columns. */
+static size_t fit_text(const char *text, int free_columns)
 {
         size_t bytes = 0;
-        int columns = 0;
 
         while (text[bytes]) {
                 int width;
                 size_t size = tool_measure_letter(text + bytes, &width);
 
-                if (columns + width > columns_max)
+                if (width > free_columns)
                         break;
-                columns += width;
+                free_columns -= width;
                 bytes += size;
         }
-        *ret_columns = columns;
         return bytes;
 }
 
 static int width_of(const char *text)
 {
-        int columns;
+        int columns = 0;
 
-        (void)fit_text(text, INT_MAX, &columns);
+        for (int width; *text; columns += width)
+                text += tool_measure_letter(text, &width);
         return columns;
 }
 
 void table_print_wrapped(const char *text)
 {
-        int width = MIN(table_terminal_columns(), TEXT_COLUMNS), columns;
+        int width = MIN(table_terminal_columns(), TEXT_COLUMNS);
 
         for (int indent = 0; *text; indent = 2) {
-                size_t bytes = fit_text(text, MAX(width - indent, NARROWEST), &columns);
+                size_t bytes = fit_text(text, MAX(width - indent, NARROWEST));
                 const char *space = text[bytes] ? memrchr(text + 1, ' ', bytes) : NULL;
 
                 if (space)
@@ -91,10 +90,9 @@ static int print_cell(const struct table_cell *cell, int width)
 {
         PHRASE_SCOPE;
         const char *text = cell->text;
-        int columns;
 
         if (width_of(text) > width)
-                text = phrase("%.*s" ELLIPSIS, (int)fit_text(text, width - (int)strlen(ELLIPSIS), &columns), text);
+                text = phrase("%.*s" ELLIPSIS, (int)fit_text(text, width - (int)strlen(ELLIPSIS)), text);
         if (cell->is_bad)
                 color_print_bad(text);
         else

@@ -8,8 +8,6 @@
 #include "base/text.h"
 
 #define USERS_CRONTABS "/var/spool/cron/crontabs/"
-/* cron ignores a file in /etc/cron.d with another letter in its name, such as site.dpkg-old. */
-#define FILE_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 
 const char *cron_load(const char *path)
 {
@@ -34,7 +32,7 @@ void cron_visit(void (*each)(const struct job_setup *job, const char *place, voi
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 const char *path = found.gl_pathv[i], *name = basename(path);
                 struct crontab crontab = { .user = text_after(path, USERS_CRONTABS) };
-                bool cron_reads_it = crontab.user || !name[strspn(name, FILE_LETTERS)];
+                bool cron_reads_it = crontab.user || !name[strspn(name, CRON_NAME_LETTERS)];
                 _cleanup_fclose_ FILE *file = cron_reads_it ? fopen(path, "re") : NULL;
                 _cleanup_free_ char *line = NULL;
                 size_t capacity = 0;

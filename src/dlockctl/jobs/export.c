@@ -9,7 +9,6 @@
 #include "cron.h"
 #include "units.h"
 
-#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 #define SUGGESTION_BYTES 40U
 
 /* --- the jobs of this host --- */
@@ -101,7 +100,8 @@ static const char *suggest_name(const char *line)
                         if (TEXT_IS_ONE_OF(name, "[", "cd", "command", "if", "sleep", "test", "."))
                                 break;
                         if (names_the_work(word))
-                                return phrase("%.*s", (int)MIN(strspn(name, NAME_LETTERS), SUGGESTION_BYTES), name);
+                                return phrase("%.*s", (int)MIN(strspn(name, CRON_NAME_LETTERS), SUGGESTION_BYTES),
+                                              name);
                 }
         return "job";
 }
