@@ -3,8 +3,9 @@
  *   MAILTO=ops@example.org
  *   backup: 30 2 * * * root --late-after=3h backup.sh $(date +\%F)
  *
- * A name and the value of an option may have quotes, as in a shell. "unset NAME" removes a variable, which only an
- * export of several files needs. This file knows nothing of the host but its time zones. */
+ * A name and the value of an option may have quotes, as in a shell. "unset NAME" removes a variable.
+ * "job export" needs that when it prints jobs that came from several files.
+ * This file knows nothing of the host but its time zones. */
 #pragma once
 
 #include "format/calendar.h"
@@ -36,7 +37,7 @@ struct crontab {
         const char *rest; /* the text behind the last line */
         const char *user; /* of all jobs; NULL: each line names its own */
         unsigned number;  /* of the last line */
-        const char *zone; /* of the last CRON_TZ=, as the start of a schedule */
+        const char *zone; /* "CRON_TZ=ZONE " from the last such line, to put before each schedule; or NULL */
         struct crontab_variables variables;
 };
 
@@ -48,7 +49,7 @@ bool crontab_set(struct crontab_variables *variables, const char *name, const ch
 /* The next line, without its end. NULL: there is none. */
 const char *crontab_next_line(struct crontab *file);
 /* Returns the problem of this line, or NULL. ret_job->name is NULL unless it is a job. exec_words is not set.
- * Its user and its line are also set if only the schedule is wrong. */
+ * If only the schedule is wrong, ret_job->user and ret_job->line are still set. */
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job);
 /* Takes the next word, and the blanks behind it. It removes quotes and backslashes as a shell does. */
 char *crontab_take_word(const char **text);
