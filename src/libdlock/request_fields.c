@@ -130,7 +130,7 @@ static int set_lease(struct dlock *dlock, const struct dlock_request *asked, str
         return 0;
 }
 
-static int set_slots_and_wait(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+static int set_slots_wait_and_keep(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
         request->wait = request->wait_ms > 0;
@@ -171,6 +171,7 @@ static int set_token(struct dlock *dlock, const struct dlock_request *asked, str
 /* Checks and copies the time of a fixed lease, and checks that the fields of the earlier steps fit such a lease. */
 static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
+        /* Only two requests have a fixed lease: an extend, and a preempt with fixed_ms. */
         if (asked->operation != DLOCK_OP_EXTEND && (asked->operation != DLOCK_OP_PREEMPT || asked->fixed_ms == 0))
                 return 0;
         if (asked->fixed_ms == 0 || (asked->fixed_ms > DLOCK_FIXED_MAX && asked->fixed_ms != DLOCK_FIXED_NEVER))
@@ -181,6 +182,7 @@ static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, str
          * ttl_ms. */
         request->keeps = false;
         request->ttl_ms = asked->fixed_ms == DLOCK_FIXED_NEVER ? FIXED_NEVER : (uint32_t)asked->fixed_ms;
+        /* request->fields is another view of the members that were set so far, such as slots and wait. */
         if (asked->ttl_ms != 0 || !lock_fields_agree(&request->fields))
                 return set_error(dlock, -EINVAL,
                                  "invalid fixed lease: expected no time to live, session, wait, slots or period");
@@ -281,8 +283,8 @@ static int set_row_selection(struct dlock *dlock, const struct dlock_request *as
 
 /* Each step may rely on the fields that the steps before it have set. */
 static int (*const steps[])(struct dlock *dlock, const struct dlock_request *asked, struct request *request) = {
-        set_operand,        set_lease, set_slots_and_wait, set_token,
-        request_set_period, set_fixed, set_extra_locks,    set_row_selection,
+        set_operand,        set_lease, set_slots_wait_and_keep, set_token,
+        request_set_period, set_fixed, set_extra_locks,         set_row_selection,
 };
 
 int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, struct request *request)

@@ -192,13 +192,12 @@ int tunnel_open(struct tunnel *tunnel, const struct address *address, bool may_s
         const char *words[WORDS_MAX];
         pid_t program = getpid(), pid;
         sigset_t all, before;
-        char ssh[PATH_MAX];
         int ends[2];
 
         /* In a setuid or otherwise privileged program, the user could run any program as "ssh" by setting PATH. */
         if (getauxval(AT_SECURE))
                 return -EPERM;
-        if (search_program("ssh", ssh) < 0)
+        if (search_program("ssh", (char[PATH_MAX]){ 0 }) < 0)
                 return -ENOENT;
         (void)split_address(address->host, &to);
         compose_command(&to, may_share, words);
