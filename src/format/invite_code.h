@@ -40,9 +40,14 @@ static inline struct invite_code invite_code_of_successor(const struct digest *a
         return code;
 }
 
-/* True if the secret is for the successor of the member with the key "own". Pass NULL to accept any member. */
+static inline bool invite_code_is_for_successor(const uint8_t secret[INVITE_SECRET_BYTES])
+{
+        return memcmp(secret, (const uint8_t[INVITE_ZEROS]){ 0 }, INVITE_ZEROS) == 0;
+}
+
+/* True if the secret is for the successor of the member with the key "own". */
 static inline bool invite_code_replaces(const uint8_t secret[INVITE_SECRET_BYTES], const struct digest *own)
 {
-        return memcmp(secret, (const uint8_t[INVITE_ZEROS]){ 0 }, INVITE_ZEROS) == 0 &&
-               (!own || memcmp(secret + INVITE_ZEROS, own->bytes, INVITE_SECRET_BYTES - INVITE_ZEROS) == 0);
+        return invite_code_is_for_successor(secret) &&
+               memcmp(secret + INVITE_ZEROS, own->bytes, INVITE_SECRET_BYTES - INVITE_ZEROS) == 0;
 }

@@ -31,23 +31,21 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
         return r;
 }
 
-/* No node has this id. The id 0 would not do, because it means a sound database that is in no cluster. */
-#define NODE_NOT_READ UINT64_MAX
-
-/* A callback of store_load. Only the identity is needed, so it returns an error text to stop the loading early. */
-static const char *keep_identity(void *context, const struct store_content *content)
+/* store_load calls this when it has read the node's identity, and before it reads the locks and the log. Those are not
+ * needed here. The callback returns NULL to go on, or else its reason to stop. */
+static const char *keep_identity_and_stop(void *context, const struct store_content *content)
 {
-        *(struct store_identity *)context = content->identity;
+        *(struct neighbour *)context = (struct neighbour){ .has_identity = true, .identity = content->identity };
         return "it was only looked at";
 }
 
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found)
 {
-        struct store_identity identity = { .node = NODE_NOT_READ };
-        const struct store_loader loader = { .context = &identity, .begin = keep_identity };
+        const struct store_loader loader = { .context = ret_found, .begin = keep_identity_and_stop };
         struct store_content content;
         struct store *store;
 
+        ret_found->has_identity = false;
         if (access(PATH_IN(config->directory, "dlock.db"), F_OK) < 0 && errno == ENOENT)
                 return NEIGHBOUR_NONE;
         int r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
@@ -57,12 +55,10 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
                 return r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
         r = store_load(store, &loader, &content, ret_found->error);
         (void)store_close(store);
-        if (r == -EIO)
-                return NEIGHBOUR_UNREADABLE;
-        ret_found->identity = identity;
-        if (identity.node == 0)
-                return NEIGHBOUR_NONE;
-        return identity.node == NODE_NOT_READ ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
+        if (!ret_found->has_identity)
+                return r == -EIO ? NEIGHBOUR_UNREADABLE : NEIGHBOUR_DAMAGED;
+        /* A node gets its id when it becomes a member. */
+        return ret_found->identity.node != 0 ? NEIGHBOUR_MEMBER : NEIGHBOUR_NONE;
 }
 
 /* Loads the settings of the node with this number into *ret_config, and inspects its database. */
@@ -92,18 +88,19 @@ bool neighbour_earlier_name(const struct join *join, struct id128 cluster, char 
         return false;
 }
 
-/* Returns true if a new node of the given cluster may not take this number. That is so if the node with this number is
- * running, has an unreadable database, or is a stopped member that does not give way (neighbour_gives_way). *ret_config
- * gets the settings of that node.
- *
- * "cluster" may be the null id. Then no member gives way, so the number of every stopped member counts as used. */
-static bool is_used(const struct join *join, struct id128 cluster, unsigned number, struct config *ret_config)
+/* Returns true if the node has no database that is worth keeping. */
+static bool lacks_data(enum neighbour_kind kind)
+{
+        return kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED;
+}
+
+/* Returns true if a new node of this cluster may take the number. *ret_config gets the settings for that number. */
+static bool may_take(const struct join *join, struct id128 cluster, unsigned number, struct config *ret_config)
 {
         struct neighbour found;
-        enum neighbour_kind kind = look_at(join, number, ret_config, &found);
+        const enum neighbour_kind kind = look_at(join, number, ret_config, &found);
 
-        return kind == NEIGHBOUR_MEMBER ? !neighbour_gives_way(&found, cluster)
-                                        : kind == NEIGHBOUR_RUNS || kind == NEIGHBOUR_UNREADABLE;
+        return lacks_data(kind) || (kind == NEIGHBOUR_MEMBER && neighbour_gives_way(&found, cluster));
 }
 
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES])
@@ -113,7 +110,7 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
 
         memset(ret_followers, 0, FOLLOWERS_BYTES);
         for (unsigned number = 1; number <= 8 * FOLLOWERS_BYTES; number++)
-                if (number > CONFIG_INSTANCE_MAX || is_used(join, cluster, number, &config))
+                if (number > CONFIG_INSTANCE_MAX || !may_take(join, cluster, number, &config))
                         ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
                 else
                         has_free_number = true;
@@ -126,18 +123,17 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
 
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code)
 {
-        bool is_successor_code = invite_code_replaces(code->secret, NULL);
+        bool is_successor_code = invite_code_is_for_successor(code->secret);
         struct neighbour found;
         struct config config;
         struct tls_key *key;
 
         for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
                 enum neighbour_kind kind = look_at(join, number, &config, &found);
-                bool has_lost_database = kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED;
 
                 if (tls_key_load(PATH_IN(config.directory, "node.key"), &key) < 0)
                         continue;
-                if (is_successor_code ? invite_code_replaces(code->secret, tls_key_digest(key)) : has_lost_database)
+                if (is_successor_code ? invite_code_replaces(code->secret, tls_key_digest(key)) : lacks_data(kind))
                         return key;
                 (void)tls_key_free(key);
         }
@@ -147,15 +143,14 @@ struct tls_key *neighbour_former_key(const struct join *join, const struct invit
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name)
 {
         struct config config;
+        struct neighbour found;
         unsigned lowest = 0;
 
         for (unsigned number = 1; number <= CONFIG_INSTANCE_MAX; number++) {
-                if (!is_used(join, cluster, number, &config) && strcmp(config.name, name) == 0)
+                if (may_take(join, cluster, number, &config) && strcmp(config.name, name) == 0)
                         return number;
-                /* Remember the second choice, which is the lowest number without a member. The null id makes is_used
-                 * count every stopped member. So a member with another name keeps its number, even if it would give
-                 * way. */
-                if (lowest == 0 && !is_used(join, (struct id128){ { 0 } }, number, &config))
+                /* This is the second choice. A member with another name keeps its number, even if it would give way. */
+                if (lowest == 0 && lacks_data(look_at(join, number, &config, &found)))
                         lowest = number;
         }
         return lowest;

@@ -24,6 +24,7 @@ enum neighbour_kind {
 };
 
 struct neighbour {
+        bool has_identity;              /* the database could be read as far as the identity */
         struct store_identity identity; /* set for NEIGHBOUR_MEMBER */
         char error[ERROR_BYTES];        /* set for NEIGHBOUR_DAMAGED and NEIGHBOUR_UNREADABLE: a message for people */
 };
