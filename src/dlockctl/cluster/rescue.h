@@ -37,13 +37,13 @@ struct rescue {
 
         const struct rescue_options *options;
         struct node_settings node;  /* the node that begins the new cluster */
-        bool has_old_node;          /* that node was on this host before the command */
-        bool is_new_host;           /* a restore has found neither such a node nor RESCUE_NOTE */
+        bool has_chosen_node;       /* "node" was chosen among the existing nodes of this host */
+        bool is_new_host;           /* a restore has found neither a node to choose nor RESCUE_NOTE */
         bool ends[UNITS_NODES];     /* the other nodes that have a database or can start */
         struct address peers;       /* where the chosen node will listen */
         struct rescue_facts source; /* about the data that the new cluster begins with */
         struct rescue_facts local;  /* about the present database of the node */
-        uint64_t tokens_above;      /* for a restore: all new tokens must be higher */
+        uint64_t token_floor;       /* for a restore: all new tokens must be higher */
         bool is_repeated;           /* an earlier attempt has made the new cluster */
         bool sets_new_wait;         /* that cluster still grants nothing, and gets the time of --grants-after */
 };
@@ -55,7 +55,7 @@ const char *rescue_name_backup(const struct rescue *rescue);
 int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *backup, const char *task,
                       const char **ret_output);
 
-/* Fills the fields from options on. A refusal ends the command. */
+/* Reads the fields "tool", "backup" and "address", and fills all others. A refusal ends the command. */
 void rescue_make_plan(struct rescue *rescue);
 /* The command gives the node another address. */
 bool rescue_moves_node(const struct rescue *rescue);

@@ -7,7 +7,9 @@
  * describes that node's database (rescue->local) and the source of the new cluster (rescue->source). The source is the
  * backup, or in a recovery the same database.
  *
- * The command may be repeated. If an earlier attempt has made the new cluster, it is kept (is_repeated). */
+ * The command may be repeated. If an earlier attempt has made the new cluster, it is kept (is_repeated).
+ * To make that possible for a restore, rescue.c writes a "note" before it replaces the database. That file names the
+ * backup, the number of the chosen node, and the token above which the new cluster begins. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -57,8 +59,8 @@ int rescue_run_dlockd(const struct rescue *rescue, unsigned number, const char *
 
         if (rescue->options->grants_after_ms >= 0)
                 words[count++] = phrase("--grants-after=%" PRId64 "ms", rescue->options->grants_after_ms);
-        if (backup && rescue->tokens_above > 0)
-                words[count] = phrase("--tokens-above=%" PRIu64, rescue->tokens_above);
+        if (backup && rescue->token_floor > 0)
+                words[count] = phrase("--tokens-above=%" PRIu64, rescue->token_floor);
         return node_run_dlockd(words, number, ret_output);
 }
 
@@ -83,45 +85,43 @@ static bool is_better_than_chosen(const struct rescue_facts *candidate, const st
 }
 
 /* The node with the best database wins. If no database can be read, the first node that serves clients is chosen,
- * because rules may refer to its name. */
+ * because rules may refer to its name. Its facts are empty. */
 static void choose_node_if_better(struct rescue *rescue, const struct node_settings *node)
 {
         const char *output;
         bool is_read = node->database && rescue_run_dlockd(rescue, node->number, NULL, "--facts", &output) == 0;
         const struct rescue_facts facts = read_facts(is_read ? output : "");
-        const bool serves_clients = *node->socket != '\0';
-        const bool has_better_data = is_read && is_better_than_chosen(&facts, rescue);
+        const bool is_fallback = !rescue->has_chosen_node && *node->socket;
 
-        if (has_better_data)
-                rescue->local = facts;
-        if (has_better_data || (!rescue->has_old_node && serves_clients)) {
+        if (is_fallback || (is_read && is_better_than_chosen(&facts, rescue))) {
                 rescue->node = *node;
-                rescue->has_old_node = true;
+                rescue->local = facts;
+                rescue->has_chosen_node = true;
         }
 }
 
-/* Sets rescue->peers to the address in the node's settings. Ends the command if other hosts cannot reach this one
- * there. A host name is not checked, and neither is a node that advertises another address. */
-static void take_address_from_settings(struct rescue *rescue)
+/* Returns the address in the node's settings. The other hosts will dial it, so the command ends if no interface has it.
+ * Three kinds of address need no interface: a host name, that of a node which advertises another one, and loopback
+ * where a node has used it before. On a new host, loopback is merely the default. */
+static struct address require_configured_address(const struct rescue *rescue)
 {
         const char *command = rescue->backup ? phrase("restore %s", words_quote(rescue->backup)) : "recover";
+        struct address peers = { 0 };
+        const bool is_numeric = address_parse(rescue->node.peers, NODE_PORT, &peers) && node_make_canonical(&peers);
+        const bool stays_on_loopback = !rescue->is_new_host && address_is_local(&peers);
+        const bool needs_interface = is_numeric && !node_is_advertised(&rescue->node) && !stays_on_loopback;
         char *choices = "";
 
-        /* node_make_canonical fails for a host name. */
-        if (!address_parse(rescue->node.peers, NODE_PORT, &rescue->peers) || !node_make_canonical(&rescue->peers) ||
-            node_is_advertised(&rescue->node))
-                return;
-        /* Loopback is accepted only if the host had a node. On a new host it is merely the default. */
-        if ((!rescue->is_new_host && address_is_local(&rescue->peers)) ||
-            node_has_interface_at(rescue->peers.host, &choices))
-                return;
-        tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s",
-                 command, *choices ? ", with an ADDRESS such as " : "", choices);
+        if (needs_interface && !node_has_interface_at(peers.host, &choices))
+                tool_die(EXIT_USAGE,
+                         "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s%s", command,
+                         *choices ? ", with an ADDRESS such as " : "", choices);
+        return peers;
 }
 
 /* --- the source --- */
 
-/* A rescue leaves such a node: it is the only member, and its data is sound. */
+/* Returns true if the node is the only member, and its data is sound. That is its state just after a rescue. */
 static bool works_alone(const struct rescue_facts *facts)
 {
         return facts->members == 1 && !facts->needs_rescue;
@@ -137,8 +137,11 @@ static void plan_recovery(struct rescue *rescue)
         rescue->is_repeated = rescue->local.was_rescued && works_alone(&rescue->local);
 }
 
-/* Returns true if the local database is the result of an earlier attempt at this same restore. Then it also has reached
- * the tokens that the note and the command line ask for. A token is the index of an entry, so the two compare. */
+/* Returns true if the local database is the result of an earlier attempt at this same restore.
+ *
+ * The note alone does not prove that, because the attempt may have been interrupted before it replaced the database.
+ * But a token is the index of an entry, so a restore with tokens above 5000 makes a log that has reached entry 5000.
+ * The log must also have reached --tokens-above, which the user may have raised since. */
 static bool is_restored_already(const struct rescue *rescue, const char *note)
 {
         const uint64_t entry = rescue->local.entry, noted = read_number(note, "tokens_above");
@@ -155,10 +158,10 @@ static void plan_restore(struct rescue *rescue)
          * database is higher than the index of its last entry. */
         const uint64_t highest_known_token = MAX(read_number(note, "tokens_above"), rescue->local.entry);
 
-        rescue->tokens_above = MAX(highest_known_token, rescue->options->tokens_above);
-        rescue->is_new_host = !rescue->has_old_node && !*note;
+        rescue->token_floor = MAX(highest_known_token, rescue->options->tokens_above);
+        rescue->is_new_host = !rescue->has_chosen_node && !*note;
         /* An interrupted restore may have ended its node already. Without a note, the number is 0, for dlock-leader. */
-        if (!rescue->has_old_node)
+        if (!rescue->has_chosen_node)
                 rescue->node = node_read_settings((unsigned)read_number(note, "number"));
         node_require_success(rescue_run_dlockd(rescue, rescue->node.number, rescue->backup, "--facts", &output));
         rescue->source = read_facts(output);
@@ -194,7 +197,8 @@ static void refuse_needless_rescue(const struct rescue *rescue)
         const struct rescue_facts *local = &rescue->local;
         /* A cluster of one node always has a majority. It may still need a rescue, for damage or repeated tokens. */
         const bool is_alone_and_unsound = local->members == 1 && local->needs_rescue;
-        /* A stopped node only has to be started if it can go on by itself, or gives the running voters a majority. */
+        /* If the node is merely stopped, starting it may bring the cluster back. That is so if it needs no rescue,
+         * because it is the only voter and is sound. It is also so if it makes a majority with the running voters. */
         const bool completes_majority = *local->running_member && local->enough_voters && !local->damaged;
         const bool is_start_enough = !local->node_runs && (!local->needs_rescue || completes_majority);
 
@@ -235,10 +239,7 @@ void rescue_make_plan(struct rescue *rescue)
                 refuse_needless_rescue(rescue);
         rescue->sets_new_wait =
                 rescue->is_repeated && rescue->options->grants_after_ms >= 0 && rescue->local.grants_wait;
-        if (rescue->address)
-                rescue->peers = node_read_address(rescue->address);
-        else
-                take_address_from_settings(rescue);
+        rescue->peers = rescue->address ? node_read_address(rescue->address) : require_configured_address(rescue);
 }
 
 /* --- what is shown --- */
@@ -259,7 +260,7 @@ static void show_source(const struct rescue *rescue)
                 tool_say("The data is damaged, so a lock may be missing or wrong. Prefer another node or backup.");
         if (facts->unchecked)
                 tool_say("The backup has no checksum that can be compared, so damage may go unnoticed.");
-        if (rescue->backup && rescue->tokens_above == 0 && now_ms < wall_ms)
+        if (rescue->backup && rescue->token_floor == 0 && now_ms < wall_ms)
                 tool_say(
                         "This host's clock is behind the backup, so the tokens of an earlier restore may repeat. "
                         "Set the clock, or add --tokens-above.");
