@@ -120,35 +120,32 @@ static int print_neighbour(const struct config *config, struct with_code_answer 
 /* Something on this host already listens on the address that the new node needs. If that is another node, the
  * "neighbour", this function asks the cluster whether the neighbour's key belongs to a member. If so, the host needs no
  * second node, and the function prints the neighbour's identity. */
-static int print_neighbour_if_member(const struct with_code *options, const struct with_code_answer *entered)
+static int print_neighbour_if_member(const struct with_code *options, const struct with_code_answer *blocked)
 {
         char command[DAEMON_REOPEN_BYTES];
         struct with_code_answer answer = { .address = "" };
-        struct with_code question = *options;
+        struct with_code question = { .address = options->address, .only_asks = true, .join = options->join };
         struct tls_key *key;
 
-        if (!entered->neighbour.name[0] || tls_key_load(PATH_IN(entered->neighbour.directory, "node.key"), &key) < 0)
-                return fail("%s", entered->problem);
+        if (!blocked->neighbour.name[0] || tls_key_load(PATH_IN(blocked->neighbour.directory, "node.key"), &key) < 0)
+                return fail("%s", blocked->problem);
         /* Ask with the neighbour's key. This is no join, so the secret of the code is not sent. */
         question.key = key;
-        question.only_asks = true;
-        question.former = NULL;
-        question.accepts = NULL;
-        memset(question.code.secret, 0, sizeof(question.code.secret));
+        memcpy(question.code.key, options->code.key, sizeof(question.code.key));
         const enum with_code_outcome outcome = with_code_join(&question, &answer);
         (void)tls_key_free(key);
         bytes_done(&answer.members);
         if (outcome != WITH_CODE_DONE)
                 return EXIT_FAILURE;
-        /* JOIN_COPY means that the key belongs to a member, but the database id in our question was not that member's.
-         * Here it counts as a yes, because we have only guessed the id: with_code_join derives it from the key. The
-         * guess is right only if the neighbour joined with a code. */
+        /* The cluster knows a member by its key and by the id of its database. JOIN_COPY means that only the key
+         * matches. That is enough here, because the database of a running node cannot be read, so with_code_join has
+         * only guessed the id. */
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
-                return print_neighbour(&entered->neighbour, &answer);
+                return print_neighbour(&blocked->neighbour, &answer);
         if (answer.reply.join == JOIN_REVOKED)
                 return fail("%s of this host was removed from the cluster: run \"%s\", and this command again",
-                            entered->neighbour.name, neighbour_end_command(&entered->neighbour, command));
-        return fail("%s", entered->problem);
+                            blocked->neighbour.name, neighbour_end_command(&blocked->neighbour, command));
+        return fail("%s", blocked->problem);
 }
 
 /* Chooses the number of the new node from the cluster's reply. A node that the cluster prefers as its leader gets 0,
@@ -170,22 +167,22 @@ static unsigned number_of(const struct join *join, const struct node_message *re
 
 /* Checks that the host's settings and the state directory fit the role and the address in the cluster's answer. The
  * parameter "name" is the name that the node will have. */
-static int check_node(const struct join *join, const struct with_code_answer *entered, const struct place *place,
+static int check_node(const struct join *join, const struct with_code_answer *answer, const struct place *place,
                       const char *name)
 {
         char peers[LIMIT_ADDRESS_BYTES + 16], error[ERROR_BYTES];
         const struct edit edit = {
                 .directory = join->config_directory,
                 .number = place->config.instance,
-                .peers = joined_address(entered, place->config.instance, peers),
-                .join = entered->join,
+                .peers = joined_address(answer, place->config.instance, peers),
+                .join = answer->join,
                 .name = name,
-                .witness = entered->reply.witness ? "yes" : "no",
+                .witness = answer->reply.witness ? "yes" : "no",
         };
 
         if (edit_check(&edit, error) < 0)
                 return fail("%s; then run this command again", error);
-        return state_dir_check(place, entered->reply.cluster, name);
+        return state_dir_check(place, answer->reply.cluster, name);
 }
 
 /* Before the code is used up, the cluster makes an offer, which says what name and role the node would get. This
@@ -210,29 +207,29 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
  * after it has run, and the new node has not run yet. So a vote shows that an earlier node had the same key. The new
  * node does not have that node's log. The caller must then make a new key, because a node with an empty disk must join
  * as a new member (P7). */
-static bool has_vote(const struct with_code_answer *entered)
+static bool has_vote(const struct with_code_answer *answer)
 {
-        _cleanup_free_ struct raft_configuration *members = raft_configuration_get(
-                entered->reply.configuration_index, entered->members.data, entered->members.size);
+        _cleanup_free_ struct raft_configuration *members =
+                raft_configuration_get(answer->reply.configuration_index, answer->members.data, answer->members.size);
 
-        return members && raft_configuration_votes(members, entered->reply.node);
+        return members && raft_configuration_votes(members, answer->reply.node);
 }
 
 /* Makes one attempt with options->key. A node with an empty disk must join as a new member (P7), so the key of an
  * earlier node gives WITH_CODE_NEW_KEY. An earlier join may have left such a key in the directory "joining". */
-static enum with_code_outcome try_key(const struct with_code *options, struct with_code_answer *entered)
+static enum with_code_outcome try_key(const struct with_code *options, struct with_code_answer *answer)
 {
         if (options->former && digest_equal(tls_key_digest(options->key), tls_key_digest(options->former)))
                 return WITH_CODE_NEW_KEY;
 
-        const enum with_code_outcome outcome = with_code_join(options, entered);
-        return outcome == WITH_CODE_DONE && has_vote(entered) ? WITH_CODE_NEW_KEY : outcome;
+        const enum with_code_outcome outcome = with_code_join(options, answer);
+        return outcome == WITH_CODE_DONE && has_vote(answer) ? WITH_CODE_NEW_KEY : outcome;
 }
 
-/* Asks the cluster to admit the new node, and stores the answer in *entered. If the node's key cannot be used, it makes
+/* Asks the cluster to admit the new node, and stores the answer in *answer. If the node's key cannot be used, it makes
  * a new key and asks once more. "former" is the key of the node that the new one replaces, or NULL. Returns an exit
  * status, or EXIT_ALREADY_MEMBER. */
-static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
+static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *answer)
 {
         struct with_code options = {
                 .code = work->code, .join = work->join, .former = former, .accepts = accept_offer
@@ -245,11 +242,11 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 options.key = key;
-                const enum with_code_outcome outcome = try_key(&options, entered);
+                const enum with_code_outcome outcome = try_key(&options, answer);
                 (void)tls_key_free(key);
 
-                if (outcome == WITH_CODE_NO_ADDRESS)
-                        return print_neighbour_if_member(&options, entered);
+                if (outcome == WITH_CODE_ADDRESS_IN_USE)
+                        return print_neighbour_if_member(&options, answer);
                 if (outcome != WITH_CODE_NEW_KEY)
                         return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
                 (void)unlink(PATH_IN(work->directory, "node.key"));
@@ -259,15 +256,15 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
 
 /* Creates the new node's database in the directory "joining". It has only the node's identity. The node gets the log
  * from the leader when it runs. */
-static int write_database(const struct work *work, const struct with_code_answer *entered)
+static int write_database(const struct work *work, const struct with_code_answer *answer)
 {
-        struct store_identity identity = { .cluster = entered->reply.cluster,
-                                           .node = entered->reply.node,
-                                           .incarnation = entered->incarnation };
+        struct store_identity identity = { .cluster = answer->reply.cluster,
+                                           .node = answer->reply.node,
+                                           .incarnation = answer->incarnation };
         struct store *store;
         char error[ERROR_BYTES];
 
-        memcpy(identity.name, entered->reply.name, sizeof(identity.name));
+        memcpy(identity.name, answer->reply.name, sizeof(identity.name));
         (void)unlink(PATH_IN(work->directory, "dlock.db"));
         (void)unlink(PATH_IN(work->directory, "dlock.db-wal"));
         (void)unlink(PATH_IN(work->directory, "dlock.db-shm"));
@@ -286,19 +283,19 @@ static int write_database(const struct work *work, const struct with_code_answer
 static int join_cluster(struct work *work)
 {
         struct tls_key *former = neighbour_former_key(work->join, &work->code);
-        struct with_code_answer entered = { .address = "" };
-        int r = enter_cluster(work, former, &entered);
+        struct with_code_answer answer = { .address = "" };
+        int r = enter_cluster(work, former, &answer);
 
         if (r == EXIT_SUCCESS)
-                r = state_dir_find(work->join, number_of(work->join, &entered.reply), &work->place);
+                r = state_dir_find(work->join, number_of(work->join, &answer.reply), &work->place);
         if (r == EXIT_SUCCESS)
-                r = check_node(work->join, &entered, &work->place, entered.reply.name);
+                r = check_node(work->join, &answer, &work->place, answer.reply.name);
         if (r == EXIT_SUCCESS)
-                r = write_database(work, &entered);
+                r = write_database(work, &answer);
         if (r == EXIT_SUCCESS &&
-            (r = joined_write(work->directory, &work->secret, work->place.config.instance, &entered)) < 0)
+            (r = joined_write(work->directory, &work->secret, work->place.config.instance, &answer)) < 0)
                 r = fail("cannot write to %s: %s", work->directory, strerror(-r));
-        bytes_done(&entered.members);
+        bytes_done(&answer.members);
         (void)tls_key_free(former);
         return r;
 }

@@ -85,8 +85,6 @@ bool joining_read(struct joining *joining, const void *data, size_t size, struct
         if (!node_message_get(data, size, ret_reply) ||
             (ret_reply->kind != NODE_JOIN_REPLY && ret_reply->kind != NODE_ENTER_REPLY))
                 joining_fail(joining, "this version does not know the answer; upgrade dlock-server on this host", true);
-        else if (ret_reply->join == JOIN_ELSEWHERE)
-                joining_go_to(joining, ret_reply->address, &ret_reply->key);
         else if (ret_reply->join == JOIN_LATER)
                 joining_fail(joining,
                              "the cluster has no leader, is changing another member, "

@@ -46,9 +46,9 @@ void joining_go_to(struct joining *joining, const char *address, const struct di
 bool joining_accept_welcome(struct joining *joining, const struct peer_hello *welcome);
 /* Sends the request to the dialled node. */
 void joining_ask(struct peer_hub *hub, const struct node_message *request);
-/* Call it from the hub's callback join_message. Returns true if the message is the leader's decision, and stores the
- * decision in *ret_reply. The pointers in *ret_reply point into the buffer "data". For any other message, this function
- * ends the attempt and returns false. */
+/* Call it from the hub's callback join_message. Returns true if the message is the leader's decision, or a redirect to
+ * the leader (JOIN_ELSEWHERE), which the caller follows with joining_go_to. The pointers in *ret_reply point into the
+ * buffer "data". For any other message, this function ends the attempt and returns false. */
 bool joining_read(struct joining *joining, const void *data, size_t size, struct node_message *ret_reply);
 /* Calls joining_fail with a message that explains the leader's refusal. has_code says whether the request had an invite
  * code, because the advice depends on that. */

@@ -114,9 +114,10 @@ static bool is_named_by_code(const struct node *node)
                 raft_configuration_get(answer->reply.configuration_index, answer->members.data, answer->members.size);
         const struct raft_invite *invite =
                 configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
+        const bool is_connected = node->runs && answer->reply.address[0];
 
         if (invite_code_replaces(node->code.secret, tls_key_digest(node->key)))
-                return !node->runs || !answer->reply.address[0];
+                return !is_connected;
         return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
 }
 
@@ -140,12 +141,11 @@ static bool ask_for_original(const struct node *node, const struct address *addr
 
 /* Returns true if this host is a clone of another host, and the original node still runs there.
  *
- * Normally the function looks for the original at the address that the cluster has for the member. The listen address
- * in the local settings (config.peers) is less reliable, because somebody may have changed it to the clone's address.
- * The listen address is used only in two cases:
- * - The cluster has sent no address.
+ * It looks for the original at the address that the cluster has for the member, because the local settings may have
+ * been changed to the clone's address. It falls back to those settings in two cases:
  * - This node is running and has the setting "advertise". The cluster then has the advertised address, which may be
- *   forwarded to this host. This node would answer there, and be mistaken for the original. */
+ *   forwarded to this host. This node would answer there, and be mistaken for the original.
+ * - The cluster has sent no address. */
 static bool is_copy(const struct node *node)
 {
         struct address address;

@@ -7,9 +7,9 @@
  * 2. on_join_up sends the request, when the dialled node has answered.
  * 3. on_join_message gets the reply: a redirect to the leader, an offer, the admission or a refusal.
  *
- * A join normally sends its request twice. The first one has wants_offer, so the leader only says which name and role
- * the node would get. If this host accepts that offer, the second request uses the code. Either request may ask for a
- * name: the first for the one that this host had before a rescue, and the second for the one that it has accepted.
+ * A join has two stages, so that a host which cannot run the node does not use the code up. First it asks for an offer,
+ * in which the leader only says which name and role the node would get. If this host accepts that, it sends the request
+ * again, and asks for admission. An older leader makes no offers, and admits the node at once.
  *
  * If a step fails, on_failed decides whether to give up. end_exchange ends the loop. */
 #include "dlockd/join/with_code.h"
@@ -37,6 +37,8 @@
 /* If attempts keep failing, the reason is printed only after this time. So a short delay prints nothing. */
 #define QUIET_MS 1000
 
+enum stage { ASK_FOR_OFFER, ASK_FOR_ADMISSION };
+
 /* The state of one call of with_code_join, through all its connections and retries. */
 struct exchange {
         const struct with_code *options;
@@ -45,9 +47,10 @@ struct exchange {
         struct loop_source *timer;
         struct peer_hub *hub;
         struct joining joining;
-        struct node_message request;
+        struct node_message request; /* the last one that was sent */
         uint64_t began_at;
         bool has_reached_node;
+        bool is_redirected; /* this attempt goes to the leader, and not to the first member */
         char printed_reason[ERROR_BYTES];
         enum with_code_outcome outcome;
 };
@@ -70,12 +73,14 @@ static bool choose_first_member(void *context)
         struct exchange *exchange = context;
 
         (void)address_format(&exchange->options->address, exchange->joining.at);
+        exchange->is_redirected = false;
         exchange->joining.pin.size = INVITE_KEY_BYTES;
         memcpy(exchange->joining.pin.bytes, exchange->options->code.key, INVITE_KEY_BYTES);
         return true;
 }
 
-static struct address dialled_address(const struct exchange *exchange)
+/* Returns the address of the running attempt, or of the next one after joining_go_to. */
+static struct address target_address(const struct exchange *exchange)
 {
         struct address address = exchange->options->address;
 
@@ -97,9 +102,7 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
         struct exchange *exchange = context;
         uint64_t spent_ms = exchange->joining.now - exchange->began_at;
         uint64_t patience_ms = exchange->has_reached_node ? PATIENCE_MS : SILENCE_MS;
-        const struct address at = dialled_address(exchange);
-        /* The first member's pin comes from the code, and is short. The leader's pin is a whole hash. */
-        bool is_first_member = exchange->joining.pin.size == INVITE_KEY_BYTES;
+        const struct address at = target_address(exchange);
         char text[sizeof(exchange->printed_reason)];
 
         if (is_silence(peer_hub_join_error(exchange->hub), reason))
@@ -110,7 +113,7 @@ static void on_failed(void *context, const char *reason, bool is_permanent)
         else
                 (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
         /* A wrong key ends the join at once only if the first member has it, and not if the leader has it. */
-        if (is_first_member && strcmp(reason, PEER_REASON_OTHER_KEY) == 0) {
+        if (!exchange->is_redirected && strcmp(reason, PEER_REASON_OTHER_KEY) == 0) {
                 fail(exchange,
                      "%s is not the node that made this code; use the address that \"dlockctl invite\" printed",
                      at.host);
@@ -151,7 +154,7 @@ static bool choose_own_address(struct exchange *exchange, const char *local_host
                 return true;
         if (neighbour_is_there(exchange->options->join->config_directory, &address, &answer->neighbour,
                                answer->problem)) {
-                end_exchange(exchange, WITH_CODE_NO_ADDRESS);
+                end_exchange(exchange, WITH_CODE_ADDRESS_IN_USE);
                 return false;
         }
         (void)address_format(&address, answer->address);
@@ -187,7 +190,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         exchange->has_reached_node = true;
         if (welcome->level < LEVEL_KEYS) {
                 fail(exchange, "%s runs an older dlock, which has no invites; upgrade it",
-                     dialled_address(exchange).host);
+                     target_address(exchange).host);
                 return;
         }
         if (!joining_accept_welcome(&exchange->joining, welcome) || !choose_own_address(exchange, local_host, proof))
@@ -217,15 +220,17 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         joining_ask(exchange->hub, request);
 }
 
-/* The member has redirected this node to the leader, and joining_read has stored the leader's address and pin for the
- * next attempt. This function checks them before they are used. */
-static void check_redirect(struct exchange *exchange, const struct address *member)
+/* The dialled member is not the leader, and has sent the leader's address and key. The next attempt goes there. */
+static void follow_redirect(struct exchange *exchange, const struct node_message *redirect)
 {
-        const struct address leader = dialled_address(exchange);
-        const bool knows_leader_key = exchange->joining.pin.size > 0;
-        const bool joins_other_host = exchange->answer->address[0] != 0; /* see choose_own_address */
+        const struct address member = target_address(exchange);
 
-        if (!knows_leader_key) {
+        joining_go_to(&exchange->joining, redirect->address, &redirect->key);
+        exchange->is_redirected = true;
+
+        const struct address leader = target_address(exchange);
+        const bool joins_other_host = exchange->answer->address[0] != 0; /* see choose_own_address */
+        if (digest_is_null(&redirect->key)) {
                 /* Only a node that proves its key may learn the secret. So drop the redirect, and ask the
                  * member again. */
                 exchange->joining.is_chosen = false;
@@ -233,7 +238,7 @@ static void check_redirect(struct exchange *exchange, const struct address *memb
         } else if (joins_other_host && address_is_local(&leader)) {
                 fail(exchange,
                      "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets",
-                     leader.host, member->host);
+                     leader.host, member.host);
         }
 }
 
@@ -250,51 +255,58 @@ static void copy_answer(struct exchange *exchange, const struct node_message *re
         memcpy(answer->join, exchange->joining.at, sizeof(answer->join));
 }
 
-/* Handles the leader's offer (with_code.h). If the callback accepts() agrees, the request is sent again, this time to
- * be admitted. */
-static void take_offer(struct exchange *exchange)
+/* Sends the request again on the same connection. With the name "", the leader chooses one. */
+static void ask_again(struct exchange *exchange, enum stage stage, const char *name)
 {
-        struct node_message *request = &exchange->request;
+        exchange->request.wants_offer = stage == ASK_FOR_OFFER;
+        exchange->request.wants_name = *name != 0;
+        (void)strcpy(exchange->request.name, name);
+        joining_ask(exchange->hub, &exchange->request);
+}
 
-        /* If the offer has another name than this host has asked for, stop asking for that name. */
-        if (strcmp(request->name, exchange->answer->reply.name) != 0)
-                request->name[0] = 0;
-        if (!request->wants_offer) {
+/* Asks for admission, if the callback accepts() agrees to the leader's offer. */
+static void take_offer(struct exchange *exchange, const struct node_message *offer)
+{
+        char name[LIMIT_NODE_NAME_BYTES + 1] = "";
+
+        copy_answer(exchange, offer);
+        /* If this host has asked for its old name and is offered it, it keeps asking for that name. */
+        if (strcmp(exchange->request.name, offer->name) == 0)
+                (void)strcpy(name, offer->name);
+        if (!exchange->request.wants_offer)
                 joining_fail(&exchange->joining, "it has made an offer that was not asked for", false);
-        } else if (!exchange->options->accepts(exchange->options->join, exchange->answer, request->name)) {
+        else if (exchange->options->accepts(exchange->options->join, exchange->answer, name))
+                ask_again(exchange, ASK_FOR_ADMISSION, name);
+        else
                 end_exchange(exchange, WITH_CODE_FAILED);
-        } else {
-                request->wants_offer = false;
-                request->wants_name = request->name[0] != 0; /* accepts() may have written a name */
-                joining_ask(exchange->hub, request);
-        }
+}
+
+/* Another member has the name that this host has asked for. Before the offer, any other name will do. After it, the
+ * join fails, because accepts() has checked this host only for that name. */
+static void handle_taken_name(struct exchange *exchange)
+{
+        if (exchange->request.wants_offer)
+                ask_again(exchange, ASK_FOR_OFFER, "");
+        else
+                fail(exchange, "a member is called %s already; set another [node] name", exchange->request.name);
 }
 
 static void on_join_message(void *context, const void *data, size_t size)
 {
         struct exchange *exchange = context;
-        const struct address member = dialled_address(exchange);
         struct node_message reply;
 
-        if (!joining_read(&exchange->joining, data, size, &reply)) {
-                /* joining_read sets is_chosen if the reply is a redirect to the leader. */
-                if (exchange->joining.is_chosen)
-                        check_redirect(exchange, &member);
+        if (!joining_read(&exchange->joining, data, size, &reply))
+                return;
+        if (reply.join == JOIN_ELSEWHERE) {
+                follow_redirect(exchange, &reply);
         } else if (reply.join == JOIN_WELCOME || exchange->options->only_asks) {
                 copy_answer(exchange, &reply);
                 end_exchange(exchange, WITH_CODE_DONE);
         } else if (reply.join == JOIN_OFFER) {
-                copy_answer(exchange, &reply);
-                take_offer(exchange);
-        } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0] && exchange->request.wants_offer) {
-                /* The first request has asked for this host's old name, which is taken by now. Ask for any name. */
-                exchange->request.wants_name = false;
-                exchange->request.name[0] = 0;
-                joining_ask(exchange->hub, &exchange->request);
-        } else if (reply.join == JOIN_NAME_TAKEN && exchange->request.name[0]) {
-                /* Another node has taken the name between the offer and the second request. The callback accepts() has
-                 * checked this host only for that name, so do not ask for another one. */
-                fail(exchange, "a member is called %s already; set another [node] name", exchange->request.name);
+                take_offer(exchange, &reply);
+        } else if (reply.join == JOIN_NAME_TAKEN && *exchange->request.name) {
+                handle_taken_name(exchange);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
                 end_exchange(exchange, WITH_CODE_NEW_KEY);
         } else {

@@ -35,8 +35,8 @@ struct with_code {
          * node would get. This callback returns true to accept the offer. To refuse it, the callback prints the reason
          * and returns false.
          *
-         * If this host has asked for a name, and the leader offers that name, the buffer "name" has it. Otherwise the
-         * buffer is "", and the callback may write a name to ask for into it.
+         * "name" is the name that the node will ask for when it uses the code. If it is "", the leader chooses, unless
+         * the callback fills it in.
          *
          * The callback may be NULL. It is not called if the leader has an earlier version, which makes no offer. */
         bool (*accepts)(const struct join *join, const struct with_code_answer *offer,
@@ -51,9 +51,9 @@ struct with_code_answer {
         char local_host[LIMIT_HOST_BYTES + 1];  /* the address of this host that reaches the cluster */
         char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that has answered */
         char join[LIMIT_ADDRESS_BYTES + 16];    /* the address of that node */
-        /* These two are set for WITH_CODE_NO_ADDRESS, when the new node's address is in use. If another node of this
-         * host listens there, "neighbour" has the settings of that node. If some other program does, neighbour.name is
-         * empty. "problem" is a message for people. */
+        /* These two are set for WITH_CODE_ADDRESS_IN_USE. If another node of this host listens on the address,
+         * "neighbour" has the settings of that node. If some other program does, neighbour.name is empty. "problem" is
+         * a message for people. */
         struct config neighbour;
         char problem[ERROR_BYTES];
 };
@@ -63,7 +63,7 @@ enum with_code_outcome {
         WITH_CODE_FAILED, /* the reason has been printed on stderr */
         /* The node needs a new key, because this one belongs to a removed member or to another member. */
         WITH_CODE_NEW_KEY,
-        WITH_CODE_NO_ADDRESS, /* another process of this host listens on the new node's address */
+        WITH_CODE_ADDRESS_IN_USE, /* another process of this host listens on the new node's address */
 };
 
 /* Asks the cluster, and blocks until it has decided or the time is up. ret_answer->members must be initialized, and the
