@@ -6,7 +6,8 @@
  * There are two kinds of call. One "asks" for the cluster and the key of the other node. The other only "tells" that
  * node of this cluster. A rival refuses it, so it brings no answer.
  *
- * If two voters are recovered at the same time, each new cluster replaces the other. They are called "twins". */
+ * If two voters are recovered at the same time, each new cluster replaces the other. They are called "twins".
+ * A rescued cluster grants no lock until the old leases have expired. Twins use that wait to settle which one ends. */
 #include "dlockd/rival/rival.h"
 
 #include <stdio.h>
@@ -141,7 +142,7 @@ static bool is_address_of_member(const struct daemon *daemon, const char *addres
         return false;
 }
 
-/* A rescued cluster grants no lock until the earlier leases are over. True if that wait lasts for more than "ms". */
+/* Returns true if this rescued cluster will grant no lock for more than "ms" from now. */
 static bool waits_to_grant(const struct daemon *daemon, uint64_t ms)
 {
         return lock_table_quiet_until(replica_table(daemon->replica)) > replica_cluster_ms(daemon->replica) + ms;
@@ -159,51 +160,40 @@ static void record_whether_twin(struct daemon *daemon, size_t voter)
         rival->twins[voter] = is_twin && waits_to_grant(daemon, 0) ? call->cluster : (struct id128){};
 }
 
-/* This former voter is a twin, and only one of two twins may grant locks (B7). Both apply the same rule:
- * - The twin with the lower cluster id ends at once.
- * - The twin with the higher id waits for that. If the other one still answers just before the wait for grants is
- *   over, it may have begun to grant before the two met, and will not end. Then the higher one ends instead. */
-static void end_if_twin_wins(struct daemon *daemon, size_t voter)
+/* Evaluates a call that has asked a former voter. If the voter is in a rival cluster, a second call tells it of this
+ * cluster, so that both sides list the problem. */
+static void take_answer_of_voter(struct daemon *daemon, size_t voter)
 {
-        const struct rival *rival = &daemon->rival;
-        struct successor twin = { .old_cluster = daemon->identity.cluster, .key = rival->former.keys[voter] };
-        bool has_higher_id = memcmp(&daemon->identity.cluster, &rival->twins[voter], sizeof(struct id128)) > 0;
-        struct address address = { 0 };
+        struct call *call = &daemon->rival.former_calls[voter];
 
-        if (has_higher_id && waits_to_grant(daemon, LAST_MOMENT_MS))
-                return;
-        (void)strcpy(twin.address, rival->former.addresses[voter]);
-        (void)address_parse(twin.address, 0, &address);
-        (void)text_add(twin.host, sizeof(twin.host), "%s", address.host);
-        ended_end_node(daemon, &twin);
+        record_whether_twin(daemon, voter);
+        if (is_rival(daemon, call->cluster)) {
+                report_rival(daemon, call->cluster, daemon->rival.former.addresses[voter]);
+                start_call(daemon, call, CALL_TELLS, daemon->rival.former.addresses[voter]);
+        }
 }
 
-/* Asks a voter of the old cluster, about once a second, which cluster it is in. If it answers as a rival, one more
- * call tells it of this cluster, so that both sides list the problem.
- *
- * An address is skipped if it now belongs to a member of this cluster. That member may have been stopped on purpose,
- * and a connection to its socket would make systemd start it. */
+/* Asks a voter of the old cluster, about once a second, which cluster it is in. */
 static void call_former_voter(struct daemon *daemon, size_t voter)
 {
         struct call *call = &daemon->rival.former_calls[voter];
         const char *address = daemon->rival.former.addresses[voter];
-        bool has_ended = call_tick(call, daemon->now);
-        bool is_due = !call->is_open && daemon->now >= call->started_at + CALL_AGAIN_MS;
+        const bool has_ended = call_tick(call, daemon->now);
 
+        if (has_ended && !call->only_tells)
+                take_answer_of_voter(daemon, voter);
         /* Once other nodes have joined this cluster, it no longer ends in favour of a twin. */
         if (replica_members(daemon->replica)->count > 1)
                 daemon->rival.twins[voter] = (struct id128){};
-        else if (has_ended && !call->only_tells)
-                record_whether_twin(daemon, voter);
-        if (has_ended && is_rival(daemon, call->cluster)) {
-                report_rival(daemon, call->cluster, address);
-                start_call(daemon, call, CALL_TELLS, address);
-        } else if (is_due && !is_address_of_member(daemon, address)) {
+
+        /* The address may belong to a member of this cluster by now. That member may have been stopped on purpose, and
+         * a call to its socket would make systemd start it. */
+        const bool is_due = !call->is_open && daemon->now >= call->started_at + CALL_AGAIN_MS;
+        if (is_due && !is_address_of_member(daemon, address))
                 start_call(daemon, call, CALL_ASKS, address);
-        }
 }
 
-/* --- a node of the old cluster asks for the proof, and ends if it gets one (B5) --- */
+/* --- a node of the old cluster asks for the proof (B5) --- */
 
 /* Returns the member with this id. Returns NULL if the node is no longer a member, or is a guest, which is not trusted
  * (K4). */
@@ -214,9 +204,9 @@ static const struct raft_member *find_trusted(const struct daemon *daemon, uint6
         return member && !member->guest ? member : NULL;
 }
 
-/* A member has refused this node's link. The refusal has only a text for people, and proves nothing. So this node opens
- * a separate connection to the member, to find out whether it is in another cluster now. */
-void rival_on_refused(void *context, uint64_t node)
+/* Calls a member that may have been recovered, to find out whether it is in a new cluster now. take_proof evaluates the
+ * answer. */
+void rival_ask_for_proof(void *context, uint64_t node)
 {
         struct daemon *daemon = context;
         struct rival *rival = &daemon->rival;
@@ -239,22 +229,22 @@ void rival_on_refused(void *context, uint64_t node)
  *
  * If the node has the key of any other member, "dlockctl recover" may have turned that member into a new cluster. So
  * the function then also asks that member for the proof (rival.h). */
-void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof)
+void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *caller)
 {
         struct daemon *daemon = context;
         /* A node that has dialled without TLS has proved no key, and so is not recognized as a member. */
-        bool has_key = !digest_is_null(&proof->key);
+        bool has_key = !digest_is_null(&caller->key);
         const struct raft_member *member =
-                has_key ? raft_configuration_find_key(replica_members(daemon->replica), &proof->key) : NULL;
+                has_key ? raft_configuration_find_key(replica_members(daemon->replica), &caller->key) : NULL;
 
-        if (!is_rival(daemon, cluster) || !daemon_heeds_caller(daemon, proof) || (member && member->guest))
+        if (!is_rival(daemon, cluster) || !daemon_heeds_caller(daemon, caller) || (member && member->guest))
                 return;
         report_rival(daemon, cluster, host);
         if (member)
-                rival_on_refused(daemon, member->id);
+                rival_ask_for_proof(daemon, member->id);
 }
 
-/* Evaluates the connection that rival_on_refused has started. The answer is the proof if it comes from a cluster that
+/* Evaluates the call that rival_ask_for_proof has started. The answer is the proof if it comes from a cluster that
  * replaces this one, and from a node that owns the member's key. */
 static void take_proof(struct daemon *daemon)
 {
@@ -267,6 +257,28 @@ static void take_proof(struct daemon *daemon)
         if (lineage_replaces(call->cluster, daemon->identity.cluster) &&
             digest_equal(&call->key, &rival->successor.key))
                 rival->proved_at = daemon->now;
+}
+
+/* --- the node ends (B5, B7) --- */
+
+/* This former voter was a twin at its last answer, and only one of two twins may grant locks (B7). So the twin with the
+ * lower cluster id ends at once. It then answers no more calls, and the higher one forgets it.
+ *
+ * But the lower twin does not end if it was granting locks already when the two met. So if the higher twin has not
+ * forgotten it by the last moment of its own wait, the higher one ends instead. */
+static void end_if_twin_wins(struct daemon *daemon, size_t voter)
+{
+        const struct rival *rival = &daemon->rival;
+        struct successor twin = { .old_cluster = daemon->identity.cluster, .key = rival->former.keys[voter] };
+        bool has_higher_id = memcmp(&daemon->identity.cluster, &rival->twins[voter], sizeof(struct id128)) > 0;
+        struct address address = { 0 };
+
+        if (has_higher_id && waits_to_grant(daemon, LAST_MOMENT_MS))
+                return;
+        (void)strcpy(twin.address, rival->former.addresses[voter]);
+        (void)address_parse(twin.address, 0, &address);
+        (void)text_add(twin.host, sizeof(twin.host), "%s", address.host);
+        ended_end_node(daemon, &twin);
 }
 
 /* Stops a rescued node if it loses against a twin. Stops an old node if a member has proved that its new cluster

@@ -42,7 +42,7 @@ struct rival {
         /* For the rescued node: the old voters, and one connection to each of them. */
         struct former_voters former;
         struct call former_calls[FORMER_VOTERS_MAX];
-        /* The cluster of each voter that has answered its last call as a twin while this node waited; else null. */
+        /* For each old voter, the id of its new cluster if its last answer showed it to be a twin; else null. */
         struct id128 twins[FORMER_VOTERS_MAX];
 
         /* For an old node: the connection that asks a member for the proof. */
@@ -56,7 +56,7 @@ struct rival {
 };
 
 /* Saves the addresses of the old cluster's voters, during a rescue. "old" is the replica of the old cluster. "own" is
- * the id of the rescued member, which is left out. Returns 0 or -errno. */
+ * the id of the recovered member, which is left out, or 0 for a restore. Returns 0 or -errno. */
 int rival_save_voters(const char *directory, struct replica *old, uint64_t own, struct id128 new_cluster);
 
 /* Loads the file "former-voters", if a rescue has written one. */
@@ -69,6 +69,7 @@ void rival_tick(struct daemon *daemon);
 void rival_end_if_replaced(struct daemon *daemon);
 void rival_done(struct rival *rival);
 
-/* Callbacks for the hub: a node of another cluster has dialled this one, or a member has refused this node's link. */
-void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *proof);
-void rival_on_refused(void *context, uint64_t node);
+/* The hub calls this when a node of another cluster has dialled this one. */
+void rival_on_foreign(void *context, struct id128 cluster, const char *host, const struct link_proof *caller);
+/* Asks a member for the proof. The hub calls this when that member has refused this node's link. */
+void rival_ask_for_proof(void *context, uint64_t node);
