@@ -73,8 +73,8 @@ static bool next_needs_share(const struct connection *connection)
  * connection may have one waiting request, so that every client can renew its lease.
  *
  * Whatever the share, the node takes nothing in these cases:
- * - The connection was refused, or its hello waits for a client id.
- * - connection_hold has paused all reading.
+ * - The connection was refused (closing), or its hello waits for a client id (assigning).
+ * - connection_hold has paused all reading (held).
  * - The connection's waiting LIST and HISTORY requests together already ask for a full page of rows.
  * - The client has too many unread answers. */
 static bool may_take(const struct connection *connection)
@@ -234,11 +234,11 @@ static void send_and_enforce_limits(struct connection *connection)
                 connection_close(connection);
                 return;
         }
-        /* has_stalled measures from blocked_at_ms. That time starts again if some bytes were sent now, or if the
-         * previous call left nothing unsent. */
-        if (after < before || connection->output_memory == 0)
+        const bool was_blocked = connection->output_memory > 0; /* the previous call left bytes unsent */
+        /* has_stalled measures from blocked_at_ms. */
+        if (after < before || !was_blocked)
                 connection->blocked_at_ms = table->now;
-        if (after < before && connection->output_memory > 0)
+        if (after < before && was_blocked)
                 connection->read_at_ms = table->now; /* the socket was full, so the client must have read */
         stream_shrink(&connection->stream);
         /* The limits are about memory, so the whole buffer counts, and not just the unsent bytes in it. */
