@@ -2,26 +2,20 @@
 #include "dlockd/exposition.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "format/line.h"
 
-/* The upper bound of each bucket: in nanoseconds, and as the text for the label "le". */
-static const struct {
-        uint64_t ns;
-        const char *seconds;
-} buckets[HISTOGRAM_BUCKETS] = {
-        { 100000, "0.0001" },  { 250000, "0.00025" }, { 500000, "0.0005" },  { 1000000, "0.001" },
-        { 2500000, "0.0025" }, { 5000000, "0.005" },  { 10000000, "0.01" },  { 25000000, "0.025" },
-        { 50000000, "0.05" },  { 100000000, "0.1" },  { 250000000, "0.25" }, { 500000000, "0.5" },
-        { 1000000000, "1" },   { 2500000000, "2.5" }, { 5000000000, "5" },   { 10000000000, "10" },
+/* The upper bound of each bucket, from 0.1 ms to 10 s. */
+static const uint64_t bounds_ns[HISTOGRAM_BUCKETS] = {
+        100000,   250000,    500000,    1000000,   2500000,    5000000,    10000000,   25000000,
+        50000000, 100000000, 250000000, 500000000, 1000000000, 2500000000, 5000000000, 10000000000,
 };
 
 void histogram_add(struct histogram *histogram, uint64_t ns, uint64_t count)
 {
         size_t at = 0;
 
-        while (at < HISTOGRAM_BUCKETS && ns > buckets[at].ns)
+        while (at < HISTOGRAM_BUCKETS && ns > bounds_ns[at])
                 at++;
         histogram->counts[at] += count;
         histogram->sum_ns += ns * count;
@@ -45,16 +39,16 @@ void exposition_put_seconds(struct exposition *text, double seconds)
 }
 
 /* Buckets are cumulative in Prometheus, so count must include the samples of all shorter buckets. */
-static void print_bucket(struct exposition *text, const char *seconds, uint64_t count)
+static void print_bucket(struct exposition *text, double seconds, uint64_t count)
 {
-        line_printf(text->out, "%s_bucket{node=\"%s\",le=\"%s\"} %" PRIu64 "\n", text->name, text->node, seconds,
+        line_printf(text->out, "%s_bucket{node=\"%s\",le=\"%.9g\"} %" PRIu64 "\n", text->name, text->node, seconds,
                     count);
 }
 
 /* Ends a histogram with the bucket for all samples, their sum and their number. */
 static void print_total(struct exposition *text, double seconds, uint64_t count)
 {
-        print_bucket(text, "+Inf", count);
+        line_printf(text->out, "%s_bucket{node=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", text->name, text->node, count);
         line_printf(text->out, "%s_sum{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
         line_printf(text->out, "%s_count{node=\"%s\"} %" PRIu64 "\n", text->name, text->node, count);
 }
@@ -65,7 +59,7 @@ void exposition_put_histogram(struct exposition *text, const struct histogram *h
 
         for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
                 count += histogram->counts[i];
-                print_bucket(text, buckets[i].seconds, count);
+                print_bucket(text, (double)bounds_ns[i] / 1e9, count);
         }
         print_total(text, (double)histogram->sum_ns / 1e9, count + histogram->counts[HISTOGRAM_BUCKETS]);
 }
@@ -73,12 +67,10 @@ void exposition_put_histogram(struct exposition *text, const struct histogram *h
 void exposition_put_spans(struct exposition *text, const struct lock_spans *spans)
 {
         uint64_t count = 0;
-        char seconds[24];
 
         for (size_t i = 0; i < LOCK_SPANS; i++) {
                 count += spans->counts[i];
-                (void)snprintf(seconds, sizeof(seconds), "%.9g", (double)lock_span_bounds_ms[i] / 1e3);
-                print_bucket(text, seconds, count);
+                print_bucket(text, (double)lock_span_bounds_ms[i] / 1e3, count);
         }
         print_total(text, (double)spans->sum_ms / 1e3, count + spans->counts[LOCK_SPANS]);
 }

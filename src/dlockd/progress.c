@@ -115,12 +115,11 @@ static void report_hung_disks(struct daemon *daemon)
 
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
-                const char *host;
 
                 if ((member->id != raft_id(raft) && member->standing != RAFT_VOTER) ||
                     !progress_is_disk_hung(daemon, member->id))
                         continue;
-                host = replica_host_name(daemon->replica, member->id);
+                const char *host = replica_host_name(daemon->replica, member->id);
                 (void)text_add(hung, sizeof(hung), "%sthe disk of %s%s%s hangs", *hung ? ", and " : "", member->name,
                                *host ? " on " : "", host);
         }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/os/retire_state.h"
 #include "base/path.h"
 #include "dlockd/daemon.h"
@@ -96,24 +97,20 @@ static int serve_requests(const struct replaced *replaced, int fd)
 
 int replaced_begin(struct replaced *replaced)
 {
-        int fds[2], r;
-        pid_t child;
+        int fds[2];
 
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
                 return -errno;
-        child = fork();
+        _cleanup_close_ int parent_fd = fds[0], child_fd = fds[1];
+        const pid_t child = fork();
         if (child == 0) {
-                (void)close(fds[0]);
-                _exit(serve_requests(replaced, fds[1]));
+                (void)close(parent_fd);
+                _exit(serve_requests(replaced, child_fd));
         }
-        r = child < 0 ? -errno : 0;
-        (void)close(fds[1]);
-        if (r < 0) {
-                (void)close(fds[0]);
-                return r;
-        }
+        if (child < 0)
+                return -errno;
         replaced->child = child;
-        replaced->fd = fds[0];
+        replaced->fd = TAKE_FD(parent_fd);
         return 0;
 }
 

@@ -76,7 +76,6 @@ int salvage_database(struct daemon *daemon, char error[ERROR_BYTES])
         const struct config *config = &daemon->config;
         struct store_content content;
         char why[ERROR_BYTES], kept[RETIRE_STATE_PATH_BYTES];
-        int r;
 
         daemon->store = store_close(daemon->store);
         /* If the salvage fails, the node waits for a person to repair the database. Meanwhile it tries to open the
@@ -85,7 +84,7 @@ int salvage_database(struct daemon *daemon, char error[ERROR_BYTES])
                 return -EBADMSG;
         has_tried = true;
         retire_state_name(config->directory, "/", "dlock.db.damaged", kept);
-        r = replace_database(daemon, &content, kept, why);
+        const int r = replace_database(daemon, &content, kept, why);
         /* If the salvage has failed, the caller should report the original damage. So it always gets -EBADMSG, and the
          * buffer "error" still has the message that the caller passed in. Any other reason for the failure, such as a
          * full disk, would be lost that way, and is therefore logged here. */

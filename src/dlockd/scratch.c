@@ -27,11 +27,10 @@ int scratch_make(const char *owner, char ret_path[SCRATCH_BYTES])
 void scratch_remove(const char *scratch)
 {
         DIR *stream = fdopendir(open(scratch, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-        const struct dirent *entry;
 
         if (!stream)
                 return;
-        while ((entry = readdir(stream)))
+        for (const struct dirent *entry; (entry = readdir(stream));)
                 (void)unlinkat(dirfd(stream), entry->d_name, 0);
         (void)closedir(stream);
         (void)rmdir(scratch);

@@ -28,8 +28,7 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
         struct ifaddrs *all = NULL;
 
         (void)strcpy(buffer, "10.0.0.1");
-        if (getifaddrs(&all) < 0)
-                return buffer;
+        (void)getifaddrs(&all); /* a failure leaves the list empty */
         for (const struct ifaddrs *one = all; one; one = one->ifa_next)
                 if (one->ifa_addr && one->ifa_addr->sa_family == AF_INET && (one->ifa_flags & IFF_UP) &&
                     !(one->ifa_flags & IFF_LOOPBACK)) {
