@@ -119,7 +119,7 @@ static int trim_displaced(struct writer *writer, uint64_t rows_max)
 }
 
 /* Call it before the log is trimmed. The log will lose the entries whose index is below the parameter "to". rows_max
- * limits the work: one call deletes at most twice that many surplus rows from the table displaced.
+ * limits the work of one call.
  *
  * If the log has an entry for a Redis key, the function copies the entries below "to" into the table displaced. The
  * entries for Redis keys are not copied. If the log has no entry for a Redis key, no keys are pushing other entries
@@ -183,9 +183,9 @@ int history_follow_base(struct store *store)
                                        SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
         writer->audited = writer->base_index;
         if (rc == SQLITE_OK && count > 0)
-                rc = trim_audit(writer, false);
+                rc = trim_audit(writer, /*evictions=*/false);
         if (rc == SQLITE_OK && count > 0)
-                rc = trim_audit(writer, true);
+                rc = trim_audit(writer, /*evictions=*/true);
         return rc == SQLITE_OK ? trim_grants(writer) : rc;
 }
 

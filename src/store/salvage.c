@@ -49,20 +49,23 @@ static bool is_damage(int rc)
 static int begin_table(struct salvage *salvage, struct database *target, const char *table, const char *condition,
                        struct table_copy *copy)
 {
-        char sql[SQL_BYTES];
+        char select_sql[SQL_BYTES], insert_sql[SQL_BYTES] = "";
         sqlite3_stmt *probe = NULL;
 
-        (void)snprintf(sql, sizeof(sql), "SELECT * FROM %s %s", table, condition);
-        const int rc = sqlite3_prepare_v2(target->handle, sql, -1, &probe, NULL);
-        const int columns = sqlite3_column_count(probe);
+        (void)snprintf(select_sql, SQL_BYTES, "SELECT * FROM %s %s", table, condition);
+        const int rc = sqlite3_prepare_v2(target->handle, select_sql, -1, &probe, NULL);
+        if (rc != SQLITE_OK)
+                return rc;
+
+        text_add(insert_sql, SQL_BYTES, "INSERT INTO %s VALUES (?", table);
+        for (int i = 1; i < sqlite3_column_count(probe); i++)
+                text_add(insert_sql, SQL_BYTES, ", ?");
+        text_add(insert_sql, SQL_BYTES, ")");
         (void)sqlite3_finalize(probe);
-        if (rc == SQLITE_OK && sqlite3_prepare_v2(salvage->source.handle, sql, -1, &copy->row, NULL) != SQLITE_OK)
+
+        if (sqlite3_prepare_v2(salvage->source.handle, select_sql, -1, &copy->row, NULL) != SQLITE_OK)
                 return SQLITE_CORRUPT;
-        (void)snprintf(sql, sizeof(sql), "INSERT INTO %s VALUES (?", table);
-        for (int i = 1; i < columns; i++)
-                text_add(sql, sizeof(sql), ", ?");
-        text_add(sql, sizeof(sql), ")");
-        return rc == SQLITE_OK ? sqlite3_prepare_v2(target->handle, sql, -1, &copy->insert, NULL) : rc;
+        return sqlite3_prepare_v2(target->handle, insert_sql, -1, &copy->insert, NULL);
 }
 
 /* Inserts the current row of copy->row into the target. A row that violates the target's schema counts as damage. */
@@ -92,84 +95,88 @@ static int copy_table(struct salvage *salvage, struct database *target, const ch
  * returns false if the table does not exist. */
 static bool has_sound_pages(struct salvage *salvage, const char *table)
 {
-        sqlite3_stmt *check = NULL;
+        _cleanup_(table_copy_done) struct table_copy check = { 0 }; /* it only reads, and so has no "insert" */
         char sql[SQL_BYTES];
 
         (void)snprintf(sql, sizeof(sql), "PRAGMA quick_check(%s)", table);
-        const bool is_sound = sqlite3_prepare_v2(salvage->source.handle, sql, -1, &check, NULL) == SQLITE_OK &&
-                              sqlite3_step(check) == SQLITE_ROW && column_text(check, 0) &&
-                              strcmp(column_text(check, 0), "ok") == 0;
-        (void)sqlite3_finalize(check);
-        return is_sound;
+        return sqlite3_prepare_v2(salvage->source.handle, sql, -1, &check.row, NULL) == SQLITE_OK &&
+               sqlite3_step(check.row) == SQLITE_ROW && strcmp(column_text(check.row, 0) ?: "", "ok") == 0;
 }
 
 /* --- the log --- */
 
-/* Reads the next row of the log, and checks it without comparing it with its neighbours. *ret_chain gets the row's
- * index and its column next_term (verify.h). *ret_term gets the term of the row's own entry. Returns SQLITE_DONE if no
- * row is left. */
-static int read_log_row(struct salvage *salvage, sqlite3_stmt *row, struct log_chain *ret_chain, uint64_t *ret_term)
+/* Each row of the log has a checksum, and the column next_term (U2). That is the term of the following row, or 0 in the
+ * last row, so it reveals an outdated row or a lost end. Rows from an older dlockd have neither column. A struct
+ * log_chain describes one row: its index, term and next_term, and whether it has a checksum.
+ *
+ * A log must have no gaps, so only its "tail" is kept: the sound rows after the last damage. If the base snapshot is at
+ * index 100, the tail 90 to 120 is enough, and so is 101 to 120. The tail 105 to 120 is not. */
+struct log_tail {
+        struct log_chain oldest, newest; /* both are all zeros while the tail is empty */
+        bool is_oldest_in_doubt; /* the row before the oldest has another next_term, so either may be outdated */
+};
+
+/* Steps to the next row of the log, verifies it, and describes it in *ret_row. Returns SQLITE_DONE at the end. */
+static int read_log_row(struct salvage *salvage, sqlite3_stmt *statement, struct log_chain *ret_row)
 {
-        _cleanup_free_ struct raft_entry *entry = NULL;
         char reason[ROW_REASON_BYTES];
-        int rc = sqlite3_step(row);
+        const int rc = sqlite3_step(statement);
 
         if (rc != SQLITE_ROW)
                 return rc;
-        *ret_chain = (struct log_chain){ 0 };
-        entry = row_read_entry(row, salvage->describe, reason);
-        if (!entry || !verify_next_row(ret_chain, row, entry, reason))
-                return SQLITE_CORRUPT;
-        *ret_term = entry->term;
-        return SQLITE_OK;
+
+        _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, salvage->describe, reason);
+
+        /* Zeros mean that there is no previous row to compare with, so only the checksum is verified. */
+        *ret_row = (struct log_chain){ 0 };
+        return entry && verify_next_row(ret_row, statement, entry, reason) ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
-/* Copies the log from its last entry backwards, and stops at the first damage, because a log must have no gaps. Returns
- * SQLITE_CORRUPT if that damage is after the base snapshot, or if it is not certain where the log ends.
- *
- * "oldest" and "newest" are the ends of what has been copied so far. At the start, "oldest" is an imaginary row past
- * the end of the log, with the term 0. So the loop also checks that the newest row has the next_term 0, as the last row
- * of a log must. "base" is the index of the base snapshot. */
-static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
+/* Copies the tail, from the last row backwards. Returns SQLITE_DONE if that was the whole log, and SQLITE_CORRUPT if it
+ * has stopped at damage. */
+static int copy_tail(struct salvage *salvage, struct database *target, struct log_tail *tail)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
         int rc = begin_table(salvage, target, "log", "ORDER BY idx DESC", &copy);
-        struct log_chain current = { 0 }, oldest = { .has_checksum = true }, newest = { 0 };
-        uint64_t term = 0, oldest_term = 0;
+        struct log_chain row = { 0 };
 
-        while (rc == SQLITE_OK && (rc = read_log_row(salvage, copy.row, &current, &term)) == SQLITE_OK) {
-                bool breaks_chain = current.has_checksum && oldest.has_checksum && current.next_term != oldest_term;
-                bool is_newest = oldest.index == 0;
+        while (rc == SQLITE_OK && (rc = read_log_row(salvage, copy.row, &row)) == SQLITE_OK) {
+                const bool is_last_row = tail->oldest.index == 0;
 
-                if (!is_newest && current.index != oldest.index - 1)
-                        break;
-                /* Each row stores the term of the next one (U2). If that does not fit, either row may be wrong, or the
-                 * end of the log is lost. That is fatal if the later row comes after the base snapshot. */
-                if (breaks_chain && current.index >= base)
+                /* Stop if rows are missing after this one. */
+                if (is_last_row ? row.next_term != 0 : row.index + 1 != tail->oldest.index)
                         return SQLITE_CORRUPT;
-                if (breaks_chain)
-                        break;
+                if (row.has_checksum && tail->oldest.has_checksum && row.next_term != tail->oldest.term) {
+                        tail->is_oldest_in_doubt = true;
+                        return SQLITE_CORRUPT;
+                }
                 rc = insert_row(&copy);
-                if (rc != SQLITE_OK)
-                        break;
-                if (is_newest)
-                        newest = current;
-                oldest = current;
-                oldest_term = term;
+                if (rc == SQLITE_OK)
+                        *tail = (struct log_tail){ .oldest = row, .newest = is_last_row ? row : tail->newest };
         }
-        if (rc != SQLITE_OK && rc != SQLITE_DONE && !is_damage(rc))
+        return rc;
+}
+
+/* Copies the tail, and judges it. Returns SQLITE_CORRUPT unless it is certain to have all entries after the base
+ * snapshot, whose index is "base". */
+static int copy_log_backwards(struct salvage *salvage, struct database *target, uint64_t base)
+{
+        struct log_tail tail = { 0 };
+        const int rc = copy_tail(salvage, target, &tail);
+        const uint64_t first_trusted = tail.oldest.index + (tail.is_oldest_in_doubt ? 1 : 0);
+
+        if (rc != SQLITE_DONE && !is_damage(rc))
                 return rc;
-        salvage->log_last = MAX(newest.index, base);
-        /* No row was copied. That is fine only if the log really is empty. */
-        if (oldest.index == 0)
+        salvage->log_last = MAX(tail.newest.index, base);
+        /* An empty tail is fine only if the log really is empty. */
+        if (tail.oldest.index == 0)
                 return rc == SQLITE_DONE && has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
-        /* The copied rows must join the base snapshot: no entry may be missing after it, and the log must not end
-         * before it. */
-        if (oldest.index > base + 1 || newest.index < base)
+        /* No entry may be missing after the base snapshot, and the log must not end before it. */
+        if (first_trusted > base + 1 || tail.newest.index < base)
                 return SQLITE_CORRUPT;
         /* If the newest row has a checksum, its next_term of 0 has proved that the log ends there. A row from an older
          * dlockd has no such proof, so SQLite must check that no damaged page hides later rows. */
-        return newest.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
+        return tail.newest.has_checksum || has_sound_pages(salvage, "log") ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
 /* Copies the entries after the base snapshot, forwards, up to the first damage. It is used with salvage->rescues, when
@@ -179,7 +186,6 @@ static int copy_log_after_base(struct salvage *salvage, struct database *target,
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
         int rc = database_run(target, STATEMENT_LOG_CLEAR);
         struct log_chain current = { 0 };
-        uint64_t term;
 
         salvage->is_end_lost = true;
         if (rc == SQLITE_OK)
@@ -187,7 +193,7 @@ static int copy_log_after_base(struct salvage *salvage, struct database *target,
         if (rc == SQLITE_OK)
                 rc = sqlite3_bind_int64(copy.row, 1, (sqlite3_int64)base);
         for (uint64_t index = base + 1; rc == SQLITE_OK; index++) {
-                rc = read_log_row(salvage, copy.row, &current, &term);
+                rc = read_log_row(salvage, copy.row, &current);
                 if (rc == SQLITE_OK)
                         rc = current.index == index ? insert_row(&copy) : SQLITE_CORRUPT;
         }

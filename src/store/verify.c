@@ -89,7 +89,7 @@ bool verify_next_row(struct log_chain *chain, sqlite3_stmt *statement, const str
 {
         struct log_chain previous = *chain;
 
-        *chain = (struct log_chain){ .index = entry->index, .has_checksum = has_value(statement, LOG_CHECKSUM) };
+        *chain = (struct log_chain){ entry->index, entry->term, .has_checksum = has_value(statement, LOG_CHECKSUM) };
         if (chain->has_checksum)
                 chain->next_term = column_u64(statement, LOG_NEXT_TERM);
         if (previous.index != 0 && entry->index != previous.index + 1)

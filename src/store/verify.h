@@ -37,7 +37,7 @@ bool verify_row(sqlite3_stmt *statement, const struct raft_entry *entry, char re
 
 /* What verify_next_row remembers of the previous row. Set it to zeros before the first row. */
 struct log_chain {
-        uint64_t index, next_term;
+        uint64_t index, term, next_term;
         bool has_checksum;
 };
 
