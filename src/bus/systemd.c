@@ -143,7 +143,7 @@ static enum unit_phase parse_phase(const char *active, const char *sub)
                 return UNIT_STOPPING;
         if (strcmp(active, "activating") != 0)
                 return UNIT_ACTIVE;
-        return strncmp(sub, AUTO_RESTART, strlen(AUTO_RESTART)) == 0 ? UNIT_CRASHED : UNIT_STARTING;
+        return strncmp(sub, AUTO_RESTART, strlen(AUTO_RESTART)) == 0 ? UNIT_RESTARTS : UNIT_STARTING;
 }
 
 /* Handles a PropertiesChanged signal. For each change of a service, systemd first sends a signal with its result, and
@@ -171,6 +171,7 @@ static int on_properties_changed(sd_bus_message *signal, void *data, _unused_ sd
                 r = libsystemd.sd_bus_message_enter_container(signal, 'a', "{sv}");
         while (r >= 0 && libsystemd.sd_bus_message_enter_container(signal, 'e', "sv") > 0 &&
                libsystemd.sd_bus_message_read(signal, "s", &property) > 0) {
+                /* Only the type "(uo)" uses the final NULL, which discards the path of the job. */
                 for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
                         if (strcmp(property, wanted[i].name) == 0)
                                 (void)libsystemd.sd_bus_message_read(signal, "v", wanted[i].type, wanted[i].value,
@@ -293,9 +294,10 @@ static int print_value(sd_bus_message *reply, const char *type, FILE *file)
                 return print_commands(reply, file);
         if (strchr("tuib", *type)) {
                 r = libsystemd.sd_bus_message_read(reply, type, *type == 't' ? (void *)&large : &small);
-                (void)fprintf(file, "%" PRIu64, large + small);
+                (void)fprintf(file, "%" PRIu64, *type == 't' ? large : small);
                 return r;
         }
+        /* A single string is read like a list with one item. */
         if (*type == 'a')
                 r = libsystemd.sd_bus_message_enter_container(reply, 'a', "s");
         for (size_t i = 0; r >= 0 && (*type == 'a' || i == 0); i++) {
@@ -312,8 +314,7 @@ char *systemd_get(struct systemd *systemd, const char *unit, const char *propert
         _cleanup_message_ sd_bus_message *call = NULL, *reply = NULL;
         const char *dot = strchr(property, '.'), *type;
         char *text = NULL, interface[64] = BUS_SYSTEMD ".Unit";
-        size_t size;
-        FILE *file = open_memstream(&text, &size);
+        FILE *file = open_memstream(&text, &(size_t){ 0 });
         int r = file ? new_call(systemd, unit, "Get", &call) : -ENOMEM;
 
         if (dot)

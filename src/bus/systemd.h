@@ -29,7 +29,7 @@ struct systemd {
 enum unit_phase {
         UNIT_INACTIVE,
         UNIT_FAILED,
-        UNIT_CRASHED, /* it has exited, perhaps cleanly, and systemd restarts it after RestartSec= */
+        UNIT_RESTARTS, /* it has exited, perhaps cleanly, and systemd restarts it after RestartSec= */
         UNIT_STARTING,
         UNIT_ACTIVE,
         UNIT_STOPPING,
@@ -115,6 +115,8 @@ uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *
 bool unit_is_kind(const char *unit, const char *suffix);
 /* Returns true if the unit is inactive or failed. */
 bool unit_is_off(const struct unit *unit);
+/* Asks systemd whether the named unit is off. Returns false if there is no answer. */
+bool unit_is_off_now(struct systemd *systemd, const char *name);
 /* Returns true if the unit is a service with this Type=, such as "oneshot". */
 bool unit_has_type(struct systemd *systemd, const char *unit, const char *type);
 /* Returns true for a oneshot service without RemainAfterExit=, such as a backup. It is normal for such a unit to be

@@ -36,6 +36,15 @@ bool unit_is_off(const struct unit *unit)
         return unit->phase == UNIT_INACTIVE || unit->phase == UNIT_FAILED;
 }
 
+bool unit_is_off_now(struct systemd *systemd, const char *name)
+{
+        struct unit unit = { .phase = UNIT_ACTIVE };
+
+        (void)snprintf(unit.name, sizeof(unit.name), "%s", name);
+        systemd_get_units(systemd, &unit, 1);
+        return unit_is_off(&unit);
+}
+
 bool unit_has_type(struct systemd *systemd, const char *unit, const char *type)
 {
         return unit_is_kind(unit, ".service") && unit_has(systemd, unit, "Service.Type", type);
@@ -96,8 +105,10 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
  * 1. A start clears them.
  * 2. When the unit ceases to be active, this judges whether somebody has asked for the end. It cannot wait, because a
  *    later job or timeout is only an effect of the end.
- * 3. When the unit has failed, or waits for its restart (UNIT_CRASHED, also after a clean exit), the end is complete.
- *    It is copied to signals->last, which systemd_follow returns. */
+ * 3. When the unit has failed, or waits for its restart (also after a clean exit), the end is complete.
+ *    It is copied to signals->last, which systemd_follow returns.
+ *
+ * "phase" is the new phase, and signals->phase still has the previous one. */
 void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
 {
         struct unit_end *end = &signals->coming;
@@ -109,14 +120,14 @@ void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
         if (phase == UNIT_STARTING || phase == UNIT_ACTIVE) {
                 *end = (struct unit_end){ 0 };
         } else if (signals->phase == UNIT_ACTIVE) {
-                const bool was_stopped_by_command = signals->job != 0 && strcmp(signals->result, "success") == 0;
+                const bool was_stopped_by_job = signals->job != 0 && strcmp(signals->result, "success") == 0;
                 const bool has_reached_runtime_max = signals->job == 0 && strcmp(signals->result, "timeout") == 0;
 
-                end->is_expected = was_stopped_by_command || has_reached_runtime_max;
+                end->is_expected = was_stopped_by_job || has_reached_runtime_max;
                 end->run_ms = (signals->changed_us - signals->active_us) / 1000;
         }
         signals->phase = phase;
-        if (phase != UNIT_CRASHED && phase != UNIT_FAILED)
+        if (phase != UNIT_RESTARTS && phase != UNIT_FAILED)
                 return;
         end->is_expected = end->is_expected || strcmp(signals->result, "success") == 0;
         end->ended_ms = signals->changed_us / 1000;

@@ -60,11 +60,13 @@ static char *list_mounts(pid_t pid, dev_t wanted)
         return ids;
 }
 
-/* Sets system->number and system->mounts from the mounts that this process sees.
+/* Like list_mounts, for a device whose file system may be a btrfs. Most file systems have the device number of their
+ * disk. But the kernel gives a btrfs a number of the form 0:N, which only its mounts show. If the process sees such a
+ * mount of the device, this function first replaces *wanted with that number.
  *
- * Most file systems have the device number of their disk. But the kernel gives a btrfs a number of the form 0:N, which
- * only its mounts show. The list *seen_btrfs has the number of each btrfs that was compared with the disk already. */
-static void learn_number_and_mounts(struct file_system *system, pid_t pid, char **seen_btrfs)
+ * The number and the ids must come from one read of mountinfo. Between two reads, the btrfs could be unmounted, and an
+ * unrelated mount could get its number. The list *seen_btrfs saves comparing the same btrfs with the device twice. */
+static char *find_number_and_mounts(pid_t pid, const char *device, dev_t *wanted, char **seen_btrfs)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
         _cleanup_free_ char *line = NULL;
@@ -76,20 +78,19 @@ static void learn_number_and_mounts(struct file_system *system, pid_t pid, char 
                 if (sscanf(line, "%15s %*s %31s", id, number) != 2)
                         continue;
                 if (btrfs && !list_has(*seen_btrfs, number)) {
-                        if (disk_is_same(system->device, decode_field(btrfs + strlen(" - btrfs "))))
-                                system->number = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
+                        if (disk_is_same(device, decode_field(btrfs + strlen(" - btrfs "))))
+                                *wanted = makedev(0, (unsigned)strtoul(number + strlen("0:"), NULL, 10));
                         phrase_add(seen_btrfs, " %s ", number);
                 }
-                if (strcmp(number, phrase("%u:%u", major(system->number), minor(system->number))) == 0)
+                if (strcmp(number, phrase("%u:%u", major(*wanted), minor(*wanted))) == 0)
                         phrase_add(&ids, " %s ", id);
         }
-        system->mounts = ids;
+        return ids;
 }
 
-/* Returns the ids of the other mounts that the process sees below those in the list "ids", at any depth. A file that
- * was opened through one of them keeps it busy, and with it the disk. A mount can be listed before its parent, so
- * the search is repeated until it finds no more. */
-static char *list_mounts_below(pid_t pid, const char *ids)
+/* Returns the ids of the mounts that the process sees below those in the list "ids", at any depth. A mount can be
+ * listed before its parent, so the search is repeated until it finds no more. */
+static char *list_submounts(pid_t pid, const char *ids)
 {
         _cleanup_fclose_ FILE *file = fopen(phrase("/proc/%d/mountinfo", pid), "re");
         char *all = phrase("%s", ids), id[16], parent[16];
@@ -191,20 +192,20 @@ static bool has_mapping(const struct file_system *system, const char *thread)
         return false;
 }
 
-/* Returns the ids of the mounts in which any file of this process keeps the disk busy, whatever its device number. That
- * is needed for the subvolumes of a btrfs, and for mounts below the disk. Otherwise the list is empty. */
+/* On a btrfs or in a submount, a file is recognized by the mount through which it was opened. This returns the ids of
+ * those mounts. A process in a sandbox has its own copies of them, so these are added to the ids in "system". The
+ * latter are still needed, because after chroot(2) a process does not see the mount of its root. */
 static const char *list_mounts_that_count(const struct file_system *system, pid_t pid)
 {
         const bool is_btrfs = major(system->number) == 0;
 
-        if (!is_btrfs && !system->below)
+        if (!is_btrfs && !*system->submounts)
                 return "";
 
-        /* The process may have its own copies of the mounts, in a sandbox. But the known ids are needed too: after
-         * chroot(2), a process does not see the mount of its root. */
-        const char *of_disk = phrase("%s%s", system->mounts, list_mounts(pid, system->number));
+        const char *disk_mounts = phrase("%s%s", system->mounts, list_mounts(pid, system->number));
+        const char *own_submounts = *system->submounts ? list_submounts(pid, disk_mounts) : "";
 
-        return system->below ? phrase("%s%s%s", of_disk, system->below, list_mounts_below(pid, of_disk)) : of_disk;
+        return phrase("%s%s%s", disk_mounts, system->submounts, own_submounts);
 }
 
 /* Each thread can have its own working directory and root, so these are checked for all threads. Open and mapped files
@@ -229,8 +230,8 @@ bool file_system_is_used_by(const struct file_system *system, pid_t pid)
 
 /* --- the search --- */
 
-/* Returns the next pid from an open /proc, which lists them in ascending order. Returns 0 at the end. It also returns 0
- * as soon as the disk is free, because the rest of the search would only delay the move of the service. */
+/* Returns the next pid from an open /proc, which lists them in ascending order, or 0 at the end. The search also ends
+ * when disk_probe returns 0, which means that the disk is free. Going on would only delay the move of the service. */
 static pid_t next_pid_while_busy(DIR *processes, const char *device)
 {
         for (const struct dirent *entry; processes && disk_probe(device) != 0 && (entry = readdir(processes));)
@@ -245,13 +246,11 @@ static void close_directory(DIR **directory)
                 (void)closedir(*directory);
 }
 
-/* Mounts below the disk are taken only from process 1, which has the mounts of the host. A container may have its root
- * on the disk, and everything that it has bound from the host would then count as below the disk. */
+/* The submounts are taken only from process 1, which has the mounts of the host. A container may have its root on the
+ * disk, and each directory that it shares with the host would then look like a submount. */
 static void learn_submounts_and_sockets(struct file_system *system)
 {
-        const char *below = list_mounts_below(1, system->mounts);
-
-        system->below = *below ? below : NULL;
+        system->submounts = list_submounts(1, system->mounts);
         system->sockets = list_sockets(system->number);
 }
 
@@ -265,8 +264,11 @@ bool file_system_find(const char *device, struct file_system *ret_system)
                 return false;
         *ret_system = (struct file_system){ .device = device, .number = status.st_rdev, .mounts = "" };
         /* Find the first process that sees a mount of the file system. */
-        while (!*ret_system->mounts && (ret_system->mounter = next_pid_while_busy(processes, device)) != 0)
-                learn_number_and_mounts(ret_system, ret_system->mounter, &seen_btrfs);
+        for (pid_t pid; ret_system->viewer == 0 && (pid = next_pid_while_busy(processes, device)) != 0;) {
+                ret_system->mounts = find_number_and_mounts(pid, device, &ret_system->number, &seen_btrfs);
+                if (*ret_system->mounts)
+                        ret_system->viewer = pid;
+        }
         learn_submounts_and_sockets(ret_system);
         /* Return false if process 1 runs from this file system, because the caller would then end the processes of the
          * whole host. Normally the root disk never gets here, because disk_of_mount excludes it. But disk_of_mount does
@@ -282,18 +284,12 @@ bool file_system_confirm_user(const struct file_system *system, pid_t pid)
         char *seen_btrfs = "";
 
         /* The number of a block device stays valid. */
-        if (!is_btrfs && !system->below)
+        if (!is_btrfs && !*system->submounts)
                 return file_system_is_used_by(system, pid);
-        learn_number_and_mounts(&fresh, system->mounter, &seen_btrfs);
-        /* The mounter may have ended. If pid does not see the file system either, nothing confirms that it uses it. */
-        if (!*fresh.mounts) {
-                learn_number_and_mounts(&fresh, pid, &seen_btrfs);
-                if (!*fresh.mounts)
-                        return false;
-                /* Keep only the device number. file_system_is_used_by reads the mounts of pid itself. Mounts below the
-                 * disk are derived only from those of the mounter, so none counts in this case. */
-                fresh.mounts = "";
-        }
+        fresh.mounts = find_number_and_mounts(system->viewer, fresh.device, &fresh.number, &seen_btrfs);
+        /* The viewer may have ended. Then the process itself must see the file system, and so confirm its number. */
+        if (!*fresh.mounts && !*find_number_and_mounts(pid, fresh.device, &fresh.number, &seen_btrfs))
+                return false;
         learn_submounts_and_sockets(&fresh);
         return file_system_is_used_by(&fresh, pid);
 }

@@ -7,8 +7,9 @@
  * path can lead to different files in different mount namespaces. But btrfs gives each subvolume a different device
  * number. So on btrfs, a file also counts if it was opened through a mount of that file system.
  *
- * A file also counts if it was opened through a mount below the disk. That mount may be bound from the host, so its
- * device number proves nothing.
+ * A file also counts if it was opened through a "submount". Suppose that the disk is on /srv/data, and that /var/log is
+ * bind-mounted on /srv/data/log. An open file /srv/data/log/a then keeps the disk busy. The same file does not if it
+ * was opened as /var/log/a, so only the mount can tell the two apart.
  *
  * The caller needs CAP_SYS_PTRACE, which also shows the processes that hidepid= hides. All texts are phrases
  * (base/phrase.h). */
@@ -22,10 +23,10 @@ struct file_system {
         dev_t number; /* its device number, as /proc/PID/mountinfo and /proc/PID/maps show it */
         /* The process with the lowest pid that sees a mount of the file system. If it is 1, the host itself has the
          * file system mounted. It is 0 if no such process was found. */
-        pid_t mounter;
-        const char *mounts;  /* the ids of its mounts that the mounter sees, such as " 31  58 " */
-        const char *below;   /* the same for the other mounts that the host has below them; NULL: none */
-        const char *sockets; /* the Unix sockets that are bound on it (see list_sockets); NULL or "": none */
+        pid_t viewer;
+        const char *mounts;    /* the ids of its mounts that the viewer sees, such as " 31  58 " */
+        const char *submounts; /* the ids of the submounts that the host has */
+        const char *sockets;   /* the Unix sockets that are bound on it (see list_sockets); NULL or "": none */
 };
 
 /* Finds the file system of this device. Returns false if the device is gone, or if the host itself runs from that file
@@ -40,5 +41,5 @@ pid_t file_system_visit_users(const struct file_system *system, void (*visit)(pi
 bool file_system_is_used_by(const struct file_system *system, pid_t pid);
 /* Checks again, just before a signal is sent, that a process uses the file system. If a btrfs has been unmounted in the
  * meantime, the kernel may have given its device number and its mount ids to an unrelated mount. The same goes for the
- * id of a mount below the disk. In both cases, this function first reads those numbers anew. */
+ * id of a submount. In both cases, this function first reads those numbers anew. */
 bool file_system_confirm_user(const struct file_system *system, pid_t pid);

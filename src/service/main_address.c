@@ -61,9 +61,9 @@ static uint32_t lifetime_until(uint64_t deadline_ms)
  * is somewhat late. */
 static bool is_last_lifetime_due(uint64_t deadline_ms)
 {
-        uint64_t end_ms = clock_boottime_ms() + 1000 + KERNEL_MS + LOOK_MS / 4;
+        const uint64_t now_ms = clock_boottime_ms(), least_left_ms = 1000 + KERNEL_MS + LOOK_MS / 4;
 
-        return end_ms < deadline_ms && deadline_ms - end_ms < 2 * (uint64_t)LOOK_MS;
+        return deadline_ms > now_ms + least_left_ms && deadline_ms < now_ms + least_left_ms + 2 * (uint64_t)LOOK_MS;
 }
 
 /* Gives the address the longest lifetime that ends before the deadline, and announces the address. If that lifetime is
@@ -129,8 +129,8 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
                  * addresses if the deadline has passed. */
                 if (deadline_ms <= clock_boottime_ms())
                         deadline_ms = 0;
-                /* The addresses are set again in three cases: an address of this host was deleted, the deadline has
-                 * changed, or the last lifetime is due. */
+                /* There is nothing to do if no address was deleted, all were set for this deadline, and the last
+                 * lifetime is not due. */
                 if (!interface_lost_address(watch) && is_ready && deadline_ms == followed_ms &&
                     !is_last_lifetime_due(deadline_ms))
                         continue;

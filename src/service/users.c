@@ -24,7 +24,7 @@
 #define CONFIRM_MS 50
 /* Any program can call itself dlockctl, and could put off its own end for ever by starting new processes. So new
  * processes put it off only this many times. */
-#define ATTEMPTS_MAX 10
+#define EXTENSIONS_MAX 10
 
 const char *user_find_unit(pid_t pid)
 {
@@ -87,6 +87,7 @@ struct kill_attempt {
         bool has_survivor; /* a process still exists although it has had SIGKILL before */
 };
 
+/* "dlockctl run" consists of several processes, and the one that holds the lock is a child. All of them are spared. */
 static void kill_unless_dlockctl(pid_t pid, int pidfd, void *data)
 {
         struct kill_attempt *attempt = data;
@@ -100,24 +101,25 @@ static void kill_unless_dlockctl(pid_t pid, int pidfd, void *data)
 }
 
 /* Kills the whole command of a dlockctl, also the processes that do not use the disk. dlockctl adopts the command's
- * orphans, so they are all below it. Returns the milliseconds since the command was last seen. */
-static uint64_t kill_command(struct users *users, pid_t dlockctl)
+ * orphans, so they are all below it. Returns true if dlockctl has had its time, and may now be killed too. */
+static bool kill_command(struct users *users, pid_t dlockctl)
 {
         struct kill_attempt attempt = { .users = users };
-        bool is_complete = tree_visit_below(dlockctl, kill_unless_dlockctl, &attempt);
+        const bool has_searched_all = tree_visit_below(dlockctl, kill_unless_dlockctl, &attempt);
         struct user *user = find_or_add_user(users, dlockctl);
-        uint64_t now_ms = clock_monotonic_ms();
+        const uint64_t now_ms = clock_monotonic_ms();
 
-        /* A process that has survived SIGKILL is waited for without a limit. New processes, or a failed search, count
-         * against ATTEMPTS_MAX. */
-        const bool uses_attempt =
-                !attempt.has_survivor && (attempt.has_found_process || !is_complete) && user->attempts < ATTEMPTS_MAX;
-
-        if (uses_attempt)
-                user->attempts++;
-        if (uses_attempt || attempt.has_survivor || user->command_seen_ms == 0)
-                user->command_seen_ms = now_ms;
-        return now_ms - user->command_seen_ms;
+        if (user->wait_began_ms == 0)
+                user->wait_began_ms = now_ms;
+        if (attempt.has_survivor) {
+                /* A process that outlasts SIGKILL restarts the wait any number of times. */
+                user->wait_began_ms = now_ms;
+        } else if ((attempt.has_found_process || !has_searched_all) && user->extensions < EXTENSIONS_MAX) {
+                /* The command has a new process, or the search may have missed one. */
+                user->wait_began_ms = now_ms;
+                user->extensions++;
+        }
+        return now_ms - user->wait_began_ms >= (users->must_hurry ? CONFIRM_MS : RELEASE_MS);
 }
 
 /* The pid may belong to another process by now. So this opens a pidfd first, and then checks again that the process
@@ -131,20 +133,13 @@ void users_signal_one(pid_t pid, void *data)
 
         if (pid == 1 || !file_system_confirm_user(users->system, pid) || group_has(users->group, user_find_unit(pid)))
                 return;
-
-        const bool command_goes_first =
-                process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal;
-
-        if (command_goes_first && users->signal == SIGKILL) {
-                uint64_t gone_for_ms = kill_command(users, pid);
-
-                if (gone_for_ms < (users->must_hurry ? CONFIRM_MS : RELEASE_MS))
+        /* Before a dlockctl gets a signal for the first time, all processes below it get that signal. */
+        if (process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal) {
+                /* SIGKILL goes to the command alone, until a later call finds that it has ended. */
+                if (users->signal == SIGKILL && !kill_command(users, pid))
                         return;
-        }
-        /* With SIGTERM, this signals the command. With SIGKILL, it reaches the processes that kill_command spares:
-         * those of dlockctl itself, such as the guardian. */
-        if (command_goes_first)
                 (void)tree_visit_below(pid, signal_descendant, users);
+        }
         send_signal(users, pid, pidfd, "kept the disk");
 }
 

@@ -6,9 +6,10 @@
 
 struct user {
         pid_t pid;
-        int last_signal;            /* 0: it has got none */
-        uint64_t command_seen_ms;   /* of a dlockctl that must be killed: when its command last ran; else 0 */
-        unsigned attempts;          /* to kill that command */
+        int last_signal; /* 0: it has got none */
+        /* A dlockctl is killed only after a wait (users.c). This says when the wait began, or is 0 before that. */
+        uint64_t wait_began_ms;
+        unsigned extensions;        /* how often that wait has begun anew, as counted against EXTENSIONS_MAX */
         char unit[UNIT_NAME_BYTES]; /* "": it is in none */
 };
 

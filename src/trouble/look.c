@@ -57,12 +57,11 @@ static void read_report(const char *path, struct bytes *list)
         struct flock lock = { .l_type = F_RDLCK };
         char text[3 * sizeof(struct trouble) + 64] = "", *end;
         struct trouble trouble;
-        const char *rest;
 
         if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) < 0 || lock.l_type != F_WRLCK ||
             read(fd, text, sizeof(text) - 1) <= 0 || strtoull(text, &end, 10) > clock_monotonic_ms())
                 return;
-        rest = end + (*end == ' ');
+        const char *rest = end + (*end == ' ');
         if (trouble_next(&rest, &trouble))
                 trouble_put(list, &trouble);
 }
@@ -185,7 +184,7 @@ static void judge_restarts(struct trouble_units *units, const struct unit *unit,
         for (size_t i = 0; i < units->seen_count; i++) {
                 const struct restarts *last = &units->seen[i];
 
-                if (strcmp(last->unit, unit->name) == 0 && (now->count > last->count || unit->phase == UNIT_CRASHED))
+                if (strcmp(last->unit, unit->name) == 0 && (now->count > last->count || unit->phase == UNIT_RESTARTS))
                         now->rises = last->rises + (now->count > last->count);
         }
         if (now->rises >= LOOP_LOOKS)
@@ -226,9 +225,7 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
                                                 .text = "systemd does not answer" };
         struct systemd *systemd = &units->systemd;
         _cleanup_free_ struct unit *all = NULL;
-        _cleanup_free_ struct restarts *seen = NULL;
         struct bytes list = {};
-        size_t count;
 
         /* Tests set this variable. They must not see the real units of the machine. */
         if (getenv("DLOCK_TROUBLE_DIRECTORY"))
@@ -236,14 +233,14 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
         systemd_retry(systemd);
         systemd->patience_ms = patience_ms;
         systemd->end_us = bus_now_us() + patience_ms * UINT64_C(1000);
-        count = systemd_list_units(systemd, "dlock-*", &all);
+        const size_t count = systemd_list_units(systemd, "dlock-*", &all);
         /* systemd counts as alive if it has listed its units, even if it is too slow for the rest of the look. If
          * systemd has never answered, SILENT_MS counts from the first timeout. */
         if (!systemd->error || (units->answered_ms == 0 && systemd->error == -ETIMEDOUT))
                 units->answered_ms = clock_monotonic_ms();
         /* In the loop, "job" is a job of systemd, and not of dlock. If it is not 0, systemd is about to start or stop
          * the unit, so the unit's present state says little. */
-        seen = alloc_zeroed(count + 1, sizeof(*seen));
+        _cleanup_free_ struct restarts *seen = alloc_zeroed(count + 1, sizeof(*seen));
         for (size_t i = 0; i < count; i++)
                 if (unit_is_off(&all[i]) && all[i].job == 0)
                         judge_off(systemd, &all[i], &list);

@@ -31,9 +31,7 @@ static char directory[PATH_MAX / 2]; /* "": reports are only in memory */
 
 const char *trouble_directory(void)
 {
-        const char *other = getenv("DLOCK_TROUBLE_DIRECTORY");
-
-        return other ? other : "/run/dlock-trouble";
+        return getenv("DLOCK_TROUBLE_DIRECTORY") ?: "/run/dlock-trouble";
 }
 
 void trouble_open(const char *subdirectory)
@@ -59,7 +57,6 @@ static void write_file(struct entry *entry)
 {
         char path[PATH_MAX], unfinished[PATH_MAX];
         struct bytes text = {};
-        int fd;
 
         /* The chmod undoes a strict umask, because the node reads the reports as another user. */
         if (mkdir(directory, 0755) == 0)
@@ -72,7 +69,7 @@ static void write_file(struct entry *entry)
         line_printf(&text, "%" PRIu64 " ", entry->due_ms);
         trouble_put(&text, &entry->trouble);
         (void)snprintf(unfinished, sizeof(unfinished), "%s/.XXXXXX", directory);
-        fd = mkostemp(unfinished, O_CLOEXEC);
+        int fd = mkostemp(unfinished, O_CLOEXEC);
         if (fd >= 0 &&
             (fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK }) < 0 || file_write(fd, text.data, text.size) < 0 ||
              fchmod(fd, 0644) < 0 || rename(unfinished, path) < 0)) {

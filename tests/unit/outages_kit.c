@@ -90,7 +90,7 @@ static void end_stop(struct host *host)
         if (world.behaviour->ending == ENDS_BY_RESTART)
                 systemd_start(&host->systemd, APP);
         else if (!was_commanded && world.behaviour->pause_ms > 0)
-                enter_phase(host, UNIT_CRASHED);
+                enter_phase(host, UNIT_RESTARTS);
 }
 
 static bool has_lasted(const struct host *host, enum unit_phase phase, uint64_t ms)
@@ -104,11 +104,11 @@ static void step_systemd(struct host *host)
                 end_run(host, world.behaviour->ending);
         if (has_lasted(host, UNIT_STOPPING, world.behaviour->stop_ms))
                 end_stop(host);
-        if (has_lasted(host, UNIT_CRASHED, world.behaviour->pause_ms)) {
+        if (has_lasted(host, UNIT_RESTARTS, world.behaviour->pause_ms)) {
                 host->restarts++;
                 /* As in the state "auto-restart-queued" of systemd 257. */
                 (void)strcpy(host->app.result, "success");
-                enter_phase(host, UNIT_CRASHED);
+                enter_phase(host, UNIT_RESTARTS);
                 enter_phase(host, UNIT_ACTIVE);
         }
 }
@@ -162,7 +162,7 @@ void systemd_stop(struct systemd *systemd, _unused_ const char *unit)
 
         if (host->app.phase == UNIT_ACTIVE)
                 end_run(host, ENDS_BY_STOP);
-        if (host->app.phase == UNIT_CRASHED)
+        if (host->app.phase == UNIT_RESTARTS)
                 enter_phase(host, UNIT_INACTIVE);
 }
 

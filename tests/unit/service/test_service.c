@@ -139,7 +139,7 @@ TEST(a_standby_reports_a_late_or_failed_stop_but_resets_a_failed_start_and_its_a
         ck_assert_str_eq(look_after(100), "starting");
         ck_assert_str_eq(fake_actions(), "reset " APP ", reset dlock-address@app.service");
         change(APP, UNIT_INACTIVE);
-        change(supervisor.address, UNIT_CRASHED);
+        change(supervisor.address, UNIT_RESTARTS);
         (void)look_after(100);
         ck_assert_str_eq(fake_actions(), "stop dlock-address@app.service");
 }
@@ -363,7 +363,7 @@ TEST(clean_exits_are_no_failures_unless_they_loop)
         start_workers("success");
         while (restarts < 20)
                 ck_assert(!restart_workers(4000, ++restarts));
-        change(APP, UNIT_CRASHED);
+        change(APP, UNIT_RESTARTS);
         ck_assert_str_eq(look_after(0), "starting; unit=" APP "; reason=it waits for " APP);
         change(APP, UNIT_ACTIVE);
         while (restarts < 26)

@@ -42,8 +42,8 @@ TEST(a_loop_of_restarts_shows_even_if_each_pause_is_longer_than_a_look)
         struct trouble_units units = {};
 
         for (unsigned i = 0; i < 8; i++)
-                ck_assert_str_eq(look(&units, UNIT_CRASHED, i / 2), "");
-        ck_assert_str_eq(look(&units, UNIT_CRASHED, 4), UNIT " restarts again and again");
+                ck_assert_str_eq(look(&units, UNIT_RESTARTS, i / 2), "");
+        ck_assert_str_eq(look(&units, UNIT_RESTARTS, 4), UNIT " restarts again and again");
         ck_assert_str_eq(look(&units, UNIT_ACTIVE, 4), "");
         trouble_units_done(&units);
 }
