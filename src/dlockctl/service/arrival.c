@@ -1,53 +1,63 @@
 /* arrival.c - follows a service that is drained or moved: its stop on the old host, and its start on the new one.
  *
- * drain.c and move.c poll the cluster, and call these functions with the state that the holder reports. */
+ * A command polls the cluster, and passes the holder from each reading to these functions. They note when they first
+ * saw a phase, and so know how long it has lasted. Each such time is 0 until then. */
 #include "base/os/clock.h"
 #include "service.h"
 
-/* So long a failing service is waited for. Its host passes it on after the third failure, and the next may succeed. */
-#define TROUBLE_MS 30000
-/* So long a holder without a state (SERVICE_NOT_WATCHED) is waited for. If it joined the queue before the cluster kept
- * states, it sends its first one just after the grant. */
-#define FIRST_STATE_MS 500
+/* If a stop takes this long, the user is told what it waits for. */
 #define SLOW_STOP_MS 5000
+/* How long to wait for a new holder to report any state. If it joined the queue before the cluster kept states, it
+ * sends its first one just after the grant. */
+#define FIRST_STATE_MS 500
+/* How long to keep waiting once the service has failed on its new host. After the third failure it moves to yet another
+ * host, where it may run. */
+#define FAILING_MS 30000
 
-/* The first call starts the timer. Returns true once it has run for duration_ms. */
-static bool has_lasted(uint64_t *since_ms, uint64_t duration_ms)
-{
-        uint64_t now_ms = clock_boottime_ms();
-
-        if (*since_ms == 0)
-                *since_ms = now_ms;
-        return now_ms - *since_ms >= duration_ms;
-}
-
-const char *departure_find_failure(struct departure *departure, const struct service *service,
-                                   const struct service_host *holder)
+/* Follows the stop on the old holder, and warns once if it is slow. Returns a message if the stop has failed, and
+ * otherwise NULL. */
+const char *departure_follow(struct departure *departure, const struct service *service,
+                             const struct service_host *holder)
 {
         if (holder->state.phase != SERVICE_STOPPING)
                 return NULL;
         if (*holder->state.faults[FAULT_STOP_FAILED])
                 return phrase("%s Until then, %s keeps the lock.",
                               service_describe_fault(service->name, holder, FAULT_STOP_FAILED).text, holder->name);
-        if (departure->is_told || !has_lasted(&departure->since_ms, SLOW_STOP_MS))
-                return NULL;
-        tool_warn("%s is still stopping on %s: %s", service->name, holder->name, holder->state.reason);
-        departure->is_told = true;
+        departure->stopping_since_ms = departure->stopping_since_ms ?: clock_boottime_ms();
+        if (!departure->has_warned && clock_boottime_ms() - departure->stopping_since_ms >= SLOW_STOP_MS) {
+                tool_warn("%s is still stopping on %s: %s", service->name, holder->name, holder->state.reason);
+                departure->has_warned = true;
+        }
         return NULL;
 }
 
-bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
+/* The wait ends in one of four ways:
+ * - The holder has reported no state for FIRST_STATE_MS, so there is nothing to wait for.
+ * - The service runs.
+ * - It still does not run after SERVICE_START_MS.
+ * - It fails, and its first failure was FAILING_MS ago. */
+bool arrival_ends_wait(struct arrival *arrival, const struct service_host *holder)
 {
-        enum service_phase phase = holder->state.phase;
+        const uint64_t now_ms = clock_boottime_ms();
 
-        if (phase == SERVICE_NOT_WATCHED)
-                return has_lasted(&arrival->unwatched_ms, FIRST_STATE_MS);
-        arrival->unwatched_ms = 0;
-        if (phase == SERVICE_RUNNING || has_lasted(&arrival->since_ms, SERVICE_START_MS))
+        if (holder->state.phase == SERVICE_NOT_WATCHED) {
+                arrival->silent_since_ms = arrival->silent_since_ms ?: now_ms;
+                return now_ms - arrival->silent_since_ms >= FIRST_STATE_MS;
+        }
+        arrival->silent_since_ms = 0;
+        arrival->first_state_ms = arrival->first_state_ms ?: now_ms;
+        if (holder->state.phase == SERVICE_RUNNING || now_ms - arrival->first_state_ms >= SERVICE_START_MS)
                 return true;
-        return phase != SERVICE_STARTING && has_lasted(&arrival->trouble_ms, TROUBLE_MS);
+        if (holder->state.phase == SERVICE_STARTING)
+                return false;
+        /* Any other phase, such as "stopped", is a failure. */
+        arrival->first_failure_ms = arrival->first_failure_ms ?: now_ms;
+        return now_ms - arrival->first_failure_ms >= FAILING_MS;
 }
 
+/* Prints the result of a move, and returns the exit status. Only the JSON of "drain" has the member "changed", so other
+ * commands pass NULL for it. */
 int arrival_tell(const struct tool *tool, const char *name, const struct service_host *holder, uint64_t begin_ms,
                  const char *problem, const bool *changed)
 {

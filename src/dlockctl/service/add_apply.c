@@ -1,0 +1,179 @@
+/* add_apply.c - compares the drop-ins that "service add" has planned with those on this host, and writes them. add.h
+ * explains the hold, the supervisor, the guard and the gates.
+ *
+ * A plain "add" always enables and starts the supervisor, which pulls the hold in. --again leaves a service off if the
+ * administrator has turned it off.
+ *
+ * Version 1.1.0 enabled the hold instead of the supervisor, which shows as a link to dlock-hold-boot@. --again converts
+ * such a setup, and enables nothing else. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "add.h"
+#include "dlockctl/host/marks.h"
+
+/* This mark exists from the first changed drop-in until the supervisor has restarted. If the command is interrupted,
+ * the next one finds it, and makes that restart. */
+#define CHANGING_MARK ".changing"
+/* An enabled unit has a link in this directory, and so starts at boot. */
+#define BOOT_LINKS "multi-user.target.wants"
+
+/* --- comparing --- */
+
+bool add_part_differs(const struct add *add, enum part part)
+{
+        return strcmp(drop_in_read(add->setup->units[part]), add->texts[part]) != 0;
+}
+
+/* Returns the units that have a gate, but have left the group.
+ *
+ * A unit can also be missing from the group just because systemd has not loaded it, and such a unit must keep its gate.
+ * systemd lists each loaded unit with a gate in the hold's PropagatesStopTo, so only these count. */
+static struct drop_ins find_former_members(struct add *add)
+{
+        struct drop_ins gated = { .count = 0 }, former = { .count = 0 };
+
+        drop_ins_find_gated(&gated, add->setup);
+        for (size_t i = 0; i < gated.count; i++)
+                if (!group_has(&add->group, gated.units[i]) &&
+                    unit_has(&add->systemd, add->setup->units[PART_HOLD], "PropagatesStopTo", gated.units[i]))
+                        drop_ins_add(&former, gated.units[i]);
+        return former;
+}
+
+/* Returns true if this command has something to change. That may be a drop-in. Without --again, it may also be the gate
+ * of a former member, the rest of an interrupted command, or a supervisor or hold that is off. */
+bool add_plan_differs(struct add *add)
+{
+        const struct setup *setup = add->setup;
+        const char *hold = setup->units[PART_HOLD];
+
+        for (enum part part = PART_HOLD; part < PARTS; part++)
+                if (add_part_differs(add, part))
+                        return true;
+        for (size_t i = 0; i < add->gated.count; i++)
+                if (strcmp(drop_in_read(add->gated.units[i]), add->gates[i]) != 0)
+                        return true;
+        if (add->options->again || !systemd_runs())
+                return false;
+        return find_former_members(add).count > 0 || access(mark_path(setup->name, CHANGING_MARK), F_OK) == 0 ||
+               !systemctl_is_on(setup->units[PART_CHECK]) ||
+               !(systemctl_is(hold, "activating") || systemctl_is(hold, "active"));
+}
+
+/* --- writing --- */
+
+/* Upgrades run --again, which must not start a supervisor that the administrator has turned off. Returns true if the
+ * supervisor is meant to run. */
+static bool is_supervisor_wanted(const struct add *add, bool hold_runs)
+{
+        /* A running hold without its supervisor is a maintenance, which must go on. But if the hold's drop-in is out of
+         * date, an older version has set the service up, and may have run it without a supervisor. */
+        if (hold_runs)
+                return add_part_differs(add, PART_HOLD);
+        /* Otherwise it is meant to run if it is enabled, in the old way or in the new one. */
+        return setup_has_link(add->setup, BOOT_LINKS, "dlock-hold-boot@") ||
+               setup_has_link(add->setup, BOOT_LINKS, "dlock-check@");
+}
+
+/* The gates test a link that the hold makes. A running hold of version 1.1.0 does not, so it would get the lock and
+ * start nothing. The link is safe on a standby, because its target is missing while the hold waits. */
+static void make_gate_link(const struct setup *setup)
+{
+        const char *gate = phrase(GROUP_GATE, setup->name);
+
+        if (symlink(phrase(HOLD_RECORD_FILE, setup->name), gate) < 0 && errno != EEXIST)
+                service_die(EXIT_USAGE, "cannot make %s: %s", gate, strerror(errno));
+}
+
+/* Stops the address unit while systemd still has the old addresses. The supervisor is stopped with it, because it would
+ * start that unit again. */
+static int stop_old_address(const struct setup *setup)
+{
+        const char *unit = setup->units[PART_ADDRESS];
+        const int code = SYSTEMCTL("stop", setup->units[PART_CHECK], unit);
+
+        /* A unit that stops too slowly is left "failed". The next supervisor would blame that on the new address. */
+        return code == EXIT_YES && systemctl_is(unit, "failed") ? SYSTEMCTL("reset-failed", unit) : code;
+}
+
+/* Replaces the drop-in of the supervisor or of the address unit. "options" names the options that it stores. */
+static void replace_settings(const struct add *add, enum part part, const char *options)
+{
+        const int code = part == PART_ADDRESS ? stop_old_address(add->setup) : EXIT_YES;
+
+        /* The mark is about the old settings, so it is deleted even if that stop has failed. */
+        (void)unlink(mark_path(add->setup->name, UNHEALTHY_MARK));
+        service_require(code);
+        service_require(drop_in_write(add->setup->units[part], add->texts[part]));
+        if (!*add->texts[part])
+                tool_warn("deleted %s, because this command has no %s", drop_in_path(add->setup->units[part]), options);
+}
+
+static void ungate_former_members(struct add *add)
+{
+        systemd_retry(&add->systemd);
+
+        const struct drop_ins former = find_former_members(add);
+
+        for (size_t i = 0; i < former.count; i++) {
+                service_require(drop_in_write(former.units[i], ""));
+                tool_warn("%s is no longer in the group of %s, and may start on any host", former.units[i],
+                          add->setup->name);
+        }
+}
+
+/* Starts the guard if a mount or a helper whose gate names it is active already.
+ * On a standby, the gate skips this start. */
+static void start_guard(const struct add *add)
+{
+        for (size_t i = 0; i < add->gated.count; i++)
+                if (strstr(add->gates[i], DISK_UNIT_PREFIX) && systemctl_is(add->gated.units[i], "active"))
+                        (void)SYSTEMCTL("start", "--no-block", "--job-mode=fail",
+                                        phrase(DISK_UNIT_PREFIX "%s.service", add->setup->name));
+}
+
+/* Writes the drop-ins, and makes the supervisor use them. */
+void add_apply_plan(struct add *add)
+{
+        const struct setup *setup = add->setup;
+        const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
+        bool hold_runs = systemctl_is(hold, "activating") || systemctl_is(hold, "active");
+        /* These two look at the old links and drop-ins, so they come before the writes. */
+        const bool must_enable = !add->options->again || setup_has_link(setup, BOOT_LINKS, "dlock-hold-boot@");
+        const bool must_start = !add->options->again || is_supervisor_wanted(add, hold_runs);
+
+        if (hold_runs)
+                make_gate_link(setup);
+        if (add->has_changed)
+                (void)mknod(mark_path(setup->name, CHANGING_MARK), S_IFREG | 0644, 0);
+
+        /* Write the files. Version 1.1.0 kept a list of links in the old gate, so those are restored first. */
+        upgrade_restore_links(setup);
+        for (size_t i = 0; i < add->gated.count; i++)
+                service_require(drop_in_write(add->gated.units[i], add->gates[i]));
+        if (add_part_differs(add, PART_HOLD))
+                service_require(drop_in_write(hold, add->texts[PART_HOLD]));
+        if (add_part_differs(add, PART_CHECK))
+                replace_settings(add, PART_CHECK, "--check or --prefer");
+        if (add_part_differs(add, PART_ADDRESS))
+                replace_settings(add, PART_ADDRESS, "--address");
+        if (!add->options->again)
+                ungate_former_members(add);
+
+        /* Make systemd and the running units use the new files. */
+        if (must_enable) {
+                service_require(SYSTEMCTL("enable", "--no-reload", supervisor));
+                service_require(SYSTEMCTL("disable", "--no-reload", hold));
+        }
+        systemctl_sync();
+        tool_require(SYSTEMCTL("daemon-reload"));
+        start_guard(add);
+        /* "try-restart" leaves a stopped supervisor off. */
+        if (add->has_changed || add->options->again)
+                tool_require(SYSTEMCTL(must_start ? "restart" : "try-restart", supervisor));
+        (void)unlink(mark_path(setup->name, CHANGING_MARK));
+        upgrade_replace_hold(hold);
+}
