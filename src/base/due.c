@@ -13,6 +13,9 @@
 #include "base/cleanup.h"
 #include "base/limits.h"
 
+/* A generous estimate of the time from reading a host's clock to applying its request. */
+#define REQUEST_DELAY_MS UINT64_C(30000)
+
 static bool is_new_due_time(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
         const uint64_t due_wall_ms = start->due_wall_ms, since_due_ms = start->now_wall_ms - due_wall_ms;
@@ -50,24 +53,24 @@ enum due_verdict due_judge(const struct due_record *record, const struct due_sta
 }
 
 /* The first due time that can have been missed is the one that the record expects next. But another host has computed
- * it, and the two clocks may differ. If that host was a year behind, this one must not report a year of missed runs. */
+ * it. If the clock of that host was a year behind, this one must not report a year of missed runs. */
 uint64_t due_missed_from(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
         if (record->next_wall_ms == 0)
                 return UINT64_MAX;
 
-        /* This is the expected moment on this host's clock, found through the age of the cluster. */
-        const uint64_t here_wall_ms = start->now_wall_ms + record->next_age_ms - age_ms;
-        const uint64_t skew_ms = MAX(here_wall_ms, record->next_wall_ms) - MIN(here_wall_ms, record->next_wall_ms);
+        /* Convert that due time to this host's clock, by way of the cluster's age. For example, if it was 3 hours
+         * ago by the age, and it is 05:00 here, then it was at 02:00 here. */
+        const uint64_t own_wall_ms = start->now_wall_ms - (age_ms - record->next_age_ms);
 
-        /* Within half an interval, both clocks are nearest to the same due time, so the recorded one is right. A skew
-         * of up to LIMIT_DUE_SKEW_MS is tolerated however short the interval is. */
-        const uint64_t recorded_interval_ms = record->next_wall_ms - record->done_wall_ms;
-        if (skew_ms <= MAX((uint64_t)LIMIT_DUE_SKEW_MS, recorded_interval_ms / 2))
+        /* From here on, all times are wall times. If the two clocks differ only a little, or by at most half an
+         * interval, both hosts mean the same due time. The recorded one is then exact. */
+        const uint64_t skew_ms = MAX(own_wall_ms, record->next_wall_ms) - MIN(own_wall_ms, record->next_wall_ms);
+        if (skew_ms <= LIMIT_DUE_SKEW_MS || skew_ms <= (record->next_wall_ms - record->done_wall_ms) / 2)
                 return record->next_wall_ms;
 
-        /* Only this host's clock is of use. here_wall_ms includes the delays of requests, so it may be 02:00:01 for the
-         * due time 02:00. Go back a little to include that due time, but at most half the way to the one before. */
+        /* The converted time includes the delays of requests, so it may be 02:00:01 for the due time 02:00. Go back a
+         * little to include that due time, but at most half the way to the one before. */
         const uint64_t own_interval_ms = start->due_wall_ms - start->before_wall_ms;
-        return here_wall_ms - MIN((uint64_t)LIMIT_DUE_HEAD_START_MS, own_interval_ms / 2);
+        return own_wall_ms - MIN(REQUEST_DELAY_MS, own_interval_ms / 2);
 }

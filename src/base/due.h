@@ -32,8 +32,8 @@ struct due_record {
         uint64_t done_wall_ms;      /* the last due time that was begun, or the time of the declaration */
         uint64_t next_wall_ms;      /* the due time after it; 0: the job has no schedule */
         uint64_t next_age_ms;       /* the same moment as an age */
-        uint64_t tries;             /* runs for done without a success, also one that has not ended */
-        uint64_t period_end_age_ms; /* of the job's period; 0: it has none */
+        uint64_t tries;             /* how many runs have begun for done_wall_ms; a success sets it to 0 */
+        uint64_t period_end_age_ms; /* the last run forbids another one until this age; 0: it does not */
         bool may_repeat;            /* reset-period has allowed one more run */
         bool is_running;
         bool is_paused;
@@ -50,5 +50,6 @@ enum due_verdict {
 
 enum due_verdict due_judge(const struct due_record *record, const struct due_start *start, uint64_t age_ms);
 
-/* Before a DUE_FIRST, the due times from this wall time up to the start's own were missed. UINT64_MAX: none. */
+/* Call this before a run with the verdict DUE_FIRST. The due times from the returned wall time until just before
+ * start->due_wall_ms were missed. Returns UINT64_MAX if the job has no schedule yet, and so has missed nothing. */
 uint64_t due_missed_from(const struct due_record *record, const struct due_start *start, uint64_t age_ms);

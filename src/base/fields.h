@@ -1,18 +1,26 @@
-/* fields.h - what clients say about a lock or a session.
+/* fields.h - the fields of a request about a lock or a session.
  *
- * The client library, the client protocol, messages between nodes, decisions and log entries embed these fields. They
- * do so twice, in a union: without a name, so that "request->name" works (-fms-extensions), and as "fields", to copy
- * them all.
+ * A request passes through the client library, the protocols, the leader's decision and the log. Each of these has a
+ * struct of its own, which embeds the fields like this (-fms-extensions):
  *
- * Words in capitals are types of requests. PREEMPT acquires a lock, RELEASE releases it, and EXTEND moves the end of a
- * fixed lease. The holder of a job's lock begins a run with DUE if the job has a schedule, and otherwise with BEGIN.
- * Other kinds of DUE manage such a job. A run begins a "period", in which the job must not run again. */
+ *     union {
+ *             struct lock_fields;           so that request->name gives one field
+ *             struct lock_fields fields;    so that request->fields gives them all
+ *     };
+ *
+ * Words in capitals are types of requests:
+ * - PREEMPT acquires a lock, and RELEASE releases it.
+ * - EXTEND moves the end of a fixed lease.
+ * - BEGIN begins a run of a job without a schedule. The sender already holds the job's lock.
+ * - DUE does the same for a job with a schedule. Other kinds of DUE manage such a job.
+ *
+ * A "period" is the time after a grant or a run in which there must not be another one. */
 #pragma once
 
 #include "base/codec.h"
 #include "base/due.h"
 
-/* A bit of the period of a request for a lock: the grant does not use the period up, but the holder's BEGIN does. */
+/* A flag in the period_ms of a PREEMPT. With it, the period starts at the holder's BEGIN instead of at the grant. */
 #define PERIOD_AT_BEGIN (UINT64_C(1) << 63)
 
 /* The numbers are those of enum dlock_due_kind. */
@@ -52,75 +60,48 @@ struct lock_due {
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */
 struct lock_fields {
-        struct id128 handle; /* with seq the request id, under which the result is remembered for retries */
+        /* Together, handle and seq identify the request, so that a retry gets the same result. */
+        struct id128 handle;
         uint64_t seq;
         struct client_id client;
         struct lock_name name;
-        uint64_t token;    /* of a hold, or the id of a waiter */
-        uint64_t session;  /* in which the lock is wanted, or which is to end; 0: none */
-        uint32_t ttl_ms;   /* of a new session or lease; 0: none */
-        uint32_t delay_ms; /* lock-delay of that session or lease; 0: none */
-        /* The lock is granted at most once in this time; 0: no limit. It may have the bit PERIOD_AT_BEGIN. In a BEGIN,
-         * run_period_ms computes the period of the run from this field. */
-        uint64_t period_ms;
-        /* Only a request for a lock has slots, and only a BEGIN or a RELEASE has "run". */
+        uint64_t token;     /* the token of a hold, or the id of a waiter */
+        uint64_t session;   /* the session that will hold the lock, or the session to close; 0: none */
+        uint32_t ttl_ms;    /* the time to live of a new session or lease; 0: none */
+        uint32_t delay_ms;  /* the lock-delay of that session or lease; 0: none */
+        uint64_t period_ms; /* the length of the period; 0: none. For a BEGIN, see run_period_ms() */
         union {
-                /* 0: exclusive; else SLOTS_SHARED, or the most holders. All holders must agree on it */
-                uint16_t slots;
-                uint16_t run; /* the options of a BEGIN, or the result in a RELEASE: see the RUN_ constants */
+                uint16_t slots; /* PREEMPT: how many may hold the lock at once; 0: one; SLOTS_SHARED: any number */
+                uint16_t run;   /* BEGIN: the options of the run. RELEASE: its result. Both are listed below */
         };
-        /* more locks that are wanted, all or none. They are exclusive and have no period. Borrowed */
-        struct names_view further;
-        bool wait;                 /* in the queue, if need be. Only in a session or with a ttl */
-        bool now;                  /* a lease is broken at once, although its holder may rely on it */
+        /* Extra locks to acquire together with "name". All of them are then exclusive, and have no period. */
+        struct names_view further; /* borrowed */
+        bool wait;                 /* wait in the queue if the lock is held; needs a session or a ttl */
+        bool now;                  /* break a lease at once, although its holder may still rely on it */
         bool fixed;                /* PREEMPT, EXTEND: the lease has a fixed end (X1). ttl_ms may be FIXED_NEVER */
-        bool only_longer;          /* EXTEND: a later end stays (X2) */
-        struct holder_view holder; /* who wants it, or who breaks it and why. Borrowed */
+        bool only_longer;          /* EXTEND: never shorten the lease (X2) */
+        struct holder_view holder; /* describes the process that asks, and has a free text, the "note"; borrowed */
         struct lock_due due;
 };
 
-/* The bits of run in a BEGIN. Others are ignored. */
+/* --- the options of a run --- */
+
+/* In a BEGIN, the field "run" is a set of these flags. Unknown flags are ignored. */
 enum {
-        RUN_EVERY = 1,         /* period_ms is the time in which a success is expected */
-        RUN_UNTIL_SUCCESS = 2, /* it may begin within the period if no run has succeeded */
+        RUN_EVERY = 1,         /* --every: a success is expected once in each period_ms */
+        RUN_UNTIL_SUCCESS = 2, /* the run may begin within the period if no run has succeeded */
         RUN_ONCE_FOR = 4,      /* the period counts only for runs with the same note */
-        RUN_UNRECORDED = 8,    /* the client wants no job, or the leader has no capacity for one */
+        RUN_UNRECORDED = 8,    /* begin a period, but do not record the run */
 };
 
-/* The values of run in a RELEASE. 0 says nothing, and others are ignored. */
-enum {
-        RUN_EXITED = 256,        /* plus the exit status of the command */
-        RUN_STOPPED = 512,       /* the holder stopped the command */
-        RUN_UNUSED = UINT16_MAX, /* the holder began nothing, so its BEGIN does not count */
-};
-
-/* From LEVEL_RUN_DETAILS on, RUN_EXITED may have these bits. */
-enum {
-        RUN_SIGNALED = 1024,         /* the status is 128 plus the signal that ended the command */
-        RUN_KILLED_PROCESSES = 2048, /* the holder killed processes that the command left behind */
-};
-
-/* For older nodes, which would take an end with these bits for a lost run. */
-static inline uint16_t run_without_details(uint16_t run)
-{
-        uint16_t plain = (uint16_t)(run & ~(RUN_SIGNALED | RUN_KILLED_PROCESSES));
-
-        return plain >= RUN_EXITED && plain < RUN_STOPPED ? plain : run;
-}
-
-/* True if the command has exited or was stopped. Strip the details first, with run_without_details. */
-static inline bool run_is_end(uint64_t run)
-{
-        return run >= RUN_EXITED && run <= RUN_STOPPED;
-}
-
-/* How long a job with --every may go without a success. */
+/* Returns how long a job with --every may go without a success. */
 static inline uint64_t run_late_ms(uint64_t expect_ms)
 {
         return expect_ms + expect_ms / 8;
 }
 
-/* The period of a BEGIN. A daily job gets 20 hours, so that a run may begin earlier than on the day before. */
+/* Returns the length of the period that a BEGIN starts. With --every, a daily job gets only 20 hours, so that a run may
+ * begin earlier than on the day before. With RUN_ONCE_FOR, the period lasts as long as the job is remembered. */
 static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
 {
         uint64_t shorter_ms = period_ms * 5 / 6;
@@ -132,17 +113,51 @@ static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
         return shorter_ms > LIMIT_PERIOD_MIN_MS ? shorter_ms : LIMIT_PERIOD_MIN_MS;
 }
 
-/* The fields from session to further, which say how a lock is wanted. The names in further must be in order after
- * name. */
+/* --- the result of a run --- */
+
+/* In a RELEASE, the field "run" is one of these numbers, or 0 if there is no result. Unknown numbers are ignored. */
+enum {
+        RUN_EXITED = 256,        /* 256 to 511: the command has exited, with the status 0 to 255 */
+        RUN_STOPPED = 512,       /* the holder stopped the command */
+        RUN_UNUSED = UINT16_MAX, /* the command never started, so the run does not count */
+};
+
+/* From LEVEL_RUN_DETAILS on, these flags can add details to an exit. For example, a command that died of signal 9 has
+ * the result (RUN_EXITED + 137) | RUN_SIGNALED. */
+enum {
+        RUN_SIGNALED = 1024,         /* the status is 128 plus the signal that ended the command */
+        RUN_KILLED_PROCESSES = 2048, /* the holder killed processes that the command left behind */
+};
+
+/* Removes these flags from an exit. Returns any other result unchanged. */
+static inline uint16_t run_without_details(uint16_t run)
+{
+        uint16_t plain = (uint16_t)(run & ~(RUN_SIGNALED | RUN_KILLED_PROCESSES));
+
+        return plain >= RUN_EXITED && plain <= RUN_EXITED + 255 ? plain : run;
+}
+
+/* True if the command has exited or was stopped. Strip the details first, with run_without_details. */
+static inline bool run_is_end(uint64_t run)
+{
+        return run >= RUN_EXITED && run <= RUN_STOPPED;
+}
+
+/* --- encoding and validation ---
+ *
+ * To "code" fields is to write them or to read them, depending on the codec (base/codec.h). */
+
+/* Codes the names and the options of a PREEMPT. The names must be sorted, with fields->name as the first. */
 void lock_fields_code(struct codec codec, struct lock_fields *fields);
-/* The fields of a BEGIN, and the field run of a RELEASE. A RELEASE leaves it out if it is 0. */
+/* Codes the period and the options of a BEGIN. */
 void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);
+/* Codes the result of the run in a RELEASE. */
 void lock_fields_code_end(struct codec codec, struct lock_fields *fields);
-/* The field due. It must fit the token and the holder, so these come first. */
+/* Codes and validates fields->due. Code the token and the holder first, because the validation reads them. */
 void lock_fields_code_due(struct codec codec, struct lock_fields *fields);
 void lock_fields_code_zone(struct codec codec, struct due_zone *zone);
 bool lock_fields_due_is_valid(const struct lock_fields *fields);
-/* The new time of an EXTEND, and only_longer. */
+/* Codes the ttl_ms and only_longer of an EXTEND. */
 void lock_fields_code_extend(struct codec codec, struct lock_fields *fields);
-/* Can a lock be wanted like this? */
+/* True if the options of a PREEMPT are within their limits, and may be combined. */
 bool lock_fields_agree(const struct lock_fields *fields);
