@@ -9,7 +9,7 @@ static bool is_late(const struct lock_table *table, const struct lock_job_state 
         return lock_job_late_age_ms(state) != 0 && age_now_ms(table) >= lock_job_late_age_ms(state);
 }
 
-void lock_job_note_unwatched(const struct lock_table *table, struct lock_job_state *state)
+void lock_job_prevent_false_recovery(const struct lock_table *table, struct lock_job_state *state)
 {
         if (is_late(table, state))
                 state->unwatched_ms = age_now_ms(table);

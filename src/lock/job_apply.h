@@ -1,8 +1,8 @@
 /* job_apply.h - for the files that apply entries to periods and jobs (L3 to L15). Internal to lock/.
  *
- * job_begin.c begins runs, job_end.c ends runs and periods, and job_manage.c declares, pauses and removes jobs. The
- * entry for a job with a schedule is called DUE. It begins a run, "declares" the schedule, or "amends" the job, as a
- * pause does.
+ * job_begin.c begins runs, job_end.c ends them, job_reset.c ends periods early, and job_manage.c declares, pauses and
+ * removes jobs. The entry for a job with a schedule is called DUE. It begins a run, "declares" the schedule, or
+ * "amends" the job, as a pause does.
  *
  * A run begins a "period", in which the job must not run again. The period lasts from period->age_ms to period->end_ms,
  * which are both ages of the cluster. A job with a schedule or --every is "watched": if no run succeeds in time, the
@@ -26,7 +26,7 @@ static inline uint64_t age_now_ms(const struct lock_table *table)
 /* A late job can stop being late although it never succeeded, for example because it is paused or removed. Call this
  * function before such a change. It stores the current age in unwatched_ms, which keeps the alarm from reporting that
  * the job has recovered (L8). */
-void lock_job_note_unwatched(const struct lock_table *table, struct lock_job_state *state);
+void lock_job_prevent_false_recovery(const struct lock_table *table, struct lock_job_state *state);
 /* Moves the period, and its job if it has one, to the account of this user, where they count for the user's limits. */
 void lock_period_charge(struct lock_table *table, struct period_record *period, const struct principal *user);
 /* Gives the job the schedule and the grace of this request. "user" becomes the owner of the job in three cases: the

@@ -1,17 +1,16 @@
 /* job_begin.c - applies the entries that begin a run: DUE if the run is for a due time, and otherwise BEGIN.
  *
- * A job must not run again during its "period", which lasts from period->age_ms to period->end_ms. The leader has
- * already accepted the run, as one of three kinds:
- * - A first run begins a new period.
+ * A job must not run again during its "period", which starts at period->age_ms and ends at period->end_ms. The leader
+ * has already accepted the run, as one of three kinds:
+ * - A first run starts a new period.
  * - A "retry" follows a failed run, and leaves the period as it is.
- * - A "repeat" is the one extra run after a person has "reset" the period. It continues the period that was reset.
+ * - An "extra run" follows a "reset", with which a person has ended the period early (state.may_repeat). It continues
+ *   the period that was reset.
  *
- * A job with a schedule or --every is "watched": the alarm reports it as late if no run succeeds in time.
- * state.expect_ms is the time given with --every.
- *
- * Both entries work on a decoded copy of the job, which is all zero for a new job. If there is an old state, they
- * save it in job->undo, because the run is "taken back" if its command never starts (job_end.c). Then they add the run,
- * and update the period and what the alarm expects. */
+ * Both entries change a decoded copy of the job, which is all zero for a new job. They take the same steps:
+ * 1. Save the old state in job->undo. The run is "taken back" if its command never starts (job_end.c).
+ * 2. Add the run, and record with lock_period_use that its hold has used the period.
+ * 3. Update when the next success is expected. Without one by then, the alarm reports the job as late. */
 #include <assert.h>
 #include <string.h>
 
@@ -30,8 +29,7 @@ static void prepare_undo(const struct period_record *period, struct lock_job *jo
 
 /* Adds a run for the hold as job->runs[0]. If the list is full, the oldest run is dropped.
  *
- * If root repeats the job of another user, the run is marked with is_for_other_user, so that root does not become the
- * owner (L14). That depends on the reset and on the schedule, so call this function before either changes. */
+ * If root makes the extra run of another user's job, a mark keeps root from becoming the owner (L14). */
 static void add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *hold)
 {
         const bool is_for_other_user = lock_job_repeats_for_other_user(table, job, &hold->account->principal);
@@ -47,55 +45,53 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
         (void)lock_job_user_of(&hold->account->principal, job->runs[0].user);
 }
 
-/* The first run after a reset is a repeat. It does not begin a new period, but continues the period that was reset
- * (L10). So a repeat by hand does not delay the next regular run.
+/* Moves the period of an extra run back to the start of the period that was reset (L10). So an extra run by hand does
+ * not delay the next regular one. period_ms is the length that the period gets.
  *
- * For example, a period of 20 hours began at 01:00, and is reset and repeated at 09:00. It then still ends at 21:00. If
- * the old period would be over by now, the repeat begins a new period like any other run.
+ * For example, a period of 20 hours starts at 01:00. After a reset and an extra run at 09:00, it still ends at 21:00.
  *
- * period_ms is the length of the period that the repeat asks for. reset_age_ms and reset_end_ms are the start and the
- * end of the old period. Without a reset both are 0, and nothing happens. */
+ * Nothing happens if the old period would be over by now, or if there was no reset, so that reset_end_ms is 0. */
 static void continue_if_reset(const struct lock_table *table, struct period_record *period,
                               const struct lock_job_state *state, uint64_t period_ms)
 {
-        if (age_now_ms(table) < MIN(state->reset_end_ms, state->reset_age_ms + period_ms)) {
-                period->age_ms = state->reset_age_ms;
-                period->end_ms = state->reset_age_ms + period_ms;
+        if (age_now_ms(table) < MIN(state->reset_end_ms, state->reset_start_ms + period_ms)) {
+                period->age_ms = state->reset_start_ms;
+                period->end_ms = state->reset_start_ms + period_ms;
         }
 }
 
 /* A reset allows only one extra run, so that run uses it up. */
 static void use_up_reset(struct lock_job_state *state)
 {
-        state->reset_age_ms = state->reset_end_ms = 0;
+        state->reset_start_ms = state->reset_end_ms = 0;
         state->may_repeat = false;
 }
 
 /* --- BEGIN: a run without a due time --- */
 
-/* Updates what the alarm expects, after the run was added.
- * - Any user's --every sets the time in which a success is expected.
- * - Only the owner or root can take an expectation away. Their command line replaces the old schedule or --every. */
+/* With --every, a success is expected within expect_ms after expected_since_ms. Any user can set that expectation, but
+ * only the owner or root can take one away. */
 static void update_expectation(const struct lock_table *table, struct lock_job *job, const struct lock_fields *begin,
                                bool is_by_owner)
 {
-        struct lock_job_state *state = &job->state;
         const bool has_every = begin->run & RUN_EVERY;
-        /* A reset may have cleared expect_ms, but it has then set may_repeat. The job still counts as watched (L10). */
-        const bool was_watched = state->expect_ms != 0 || state->may_repeat;
+        /* A reset can clear expect_ms too, so the --every of an extra run does not count as new (L10). */
+        const bool is_every_new = has_every && job->state.expect_ms == 0 && !job->state.may_repeat;
 
         if (is_by_owner && table->level >= LEVEL_DUE) {
-                if (lock_job_is_scheduled(state) || !has_every)
-                        lock_job_note_unwatched(table, state);
-                state->schedule = (struct lock_schedule){ .tries = 0 };
-                state->expect_ms = 0;
-                state->is_removed = false;
+                /* The owner's command line replaces the old schedule or --every. A late job stays late only if one
+                 * --every replaces another. Otherwise its lateness ends here, although no run has succeeded. */
+                if (lock_job_is_scheduled(&job->state) || !has_every)
+                        lock_job_prevent_false_recovery(table, &job->state);
+                job->state.schedule = (struct lock_schedule){ .tries = 0 };
+                job->state.expect_ms = 0;
+                job->state.is_removed = false;
         }
         if (has_every)
-                state->expect_ms = begin->period_ms;
-        /* Lateness is normally measured from the last success. For a new or newly watched job, it counts from now. */
-        if (job->run_count == 1 || (has_every && !was_watched))
-                state->expected_since_ms = age_now_ms(table);
+                job->state.expect_ms = begin->period_ms;
+        /* Lateness normally counts from the last success. For a new job or a new --every, it counts from now. */
+        if (job->run_count == 1 || is_every_new)
+                job->state.expected_since_ms = age_now_ms(table);
 }
 
 void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
@@ -107,11 +103,10 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         const bool is_job = lock_job_read(period, &job);
 
         assert(hold);
-        /* lock_job_is_repeated says that the last period still lasts. The leader then accepts only a retry (L5). */
+        /* If the job runs a second time within one period, the leader has accepted that as a retry (L5). */
         const bool is_retry = is_job && lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
         const bool is_by_owner = lock_job_may_change(table, period, &job, &hold->account->principal);
 
-        /* Without a period there is nothing to save. Taking the run back then ends the new period. */
         if (period)
                 prepare_undo(period, &job);
         period = lock_period_use(table, hold, &begin->name, is_retry ? KEEP_PERIOD : period_ms);
@@ -124,10 +119,11 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         add_run(table, &job, hold);
         update_expectation(table, &job, begin, is_by_owner);
 
-        /* If neither root nor the owner runs the job, it keeps its schedule. A reset then waits for the next DUE. */
+        /* If the job was reset, this is its extra run. But the extra run of a job with a schedule must be a DUE. */
         if (!lock_job_is_scheduled(&job.state)) {
-                /* With --once-for KEY in this run or the last, a period counts for one key, and is never continued. */
-                const bool has_key = (begin->run | job.state.kind) & RUN_ONCE_FOR;
+                /* With --once-for KEY, a period counts for one key, and is never continued. state.kind still has
+                 * the flags of the previous run. */
+                const bool has_key = (begin->run & RUN_ONCE_FOR) || (job.state.kind & RUN_ONCE_FOR);
 
                 if (!has_key)
                         continue_if_reset(table, period, &job.state, period_ms);
@@ -154,8 +150,22 @@ static uint64_t first_run_period_ms(const struct due_start *start)
         return end_ms > start->now_wall_ms ? MIN(end_ms - start->now_wall_ms, LIMIT_PERIOD_MS) : 1;
 }
 
-/* change->verdict is the leader's decision whether this is the first run for its due time, a retry or a repeat. Only a
- * first run begins a period and advances the schedule (L7). Returns the job's period. The caller stores *job. */
+/* Only the first run for a due time advances the schedule (L7). The run is job->runs[0] already. */
+static void advance_schedule(const struct lock_table *table, const struct lock_fields *asked, struct lock_job *job,
+                             bool is_by_owner)
+{
+        struct lock_run *run = &job->runs[0];
+
+        /* If due times were missed, the first of them is the one that the schedule has expected until now. */
+        run->missed = asked->due.missed;
+        run->missed_wall_ms = asked->due.missed > 0 ? job->state.schedule.next_wall_ms : 0;
+        if (is_by_owner && !run->is_for_other_user)
+                lock_job_adopt_schedule(table, &job->state, asked, run->user);
+        lock_schedule_move(&job->state.schedule, &asked->due.start, age_now_ms(table));
+}
+
+/* change->verdict is the kind of the run: DUE_FIRST, DUE_RETRY, or DUE_REPEAT for an extra run. "period" is NULL if the
+ * lock has none yet. Returns the job's period. The caller stores *job. */
 struct period_record *lock_job_begin_due(struct lock_table *table, const struct lock_change *change,
                                          struct period_record *period, struct lock_job *job)
 {
@@ -163,36 +173,27 @@ struct period_record *lock_job_begin_due(struct lock_table *table, const struct 
         struct lock_schedule *schedule = &job->state.schedule;
 
         assert(hold);
-        /* Without a schedule this is always a first run. The table may have forgotten the job since the verdict. */
+        /* The table may have forgotten the job since the verdict. Then even a retry counts as a first run. */
         const bool lacks_schedule = !lock_job_is_scheduled(&job->state);
         const bool is_first = change->verdict == DUE_FIRST || lacks_schedule;
         const bool is_by_owner = lacks_schedule || lock_job_may_change(table, period, job, &hold->account->principal);
 
-        if (period) {
-                prepare_undo(period, job);
-        } else {
-                /* There is no earlier state. Taking this run back leaves no job, and an ended period of this hold. */
-                job->can_undo = true;
-                job->undo.client = hold->owner->id;
-                job->undo.token = hold->token;
-        }
+        /* Unlike a BEGIN, a DUE can be taken back only if it has saved a state. So a new job saves an empty period. */
+        const struct period_record empty_period = { .client = hold->owner->id, .token = hold->token };
+        prepare_undo(period ?: &empty_period, job);
         add_run(table, job, hold);
+
         if (is_first) {
                 period = lock_period_use(table, hold, &change->name, first_run_period_ms(&change->due.start));
-                /* The schedule has not moved yet, so its next due time is the first one that was missed. */
-                job->runs[0].missed = change->due.missed;
-                job->runs[0].missed_wall_ms = change->due.missed > 0 ? schedule->next_wall_ms : 0;
-                if (is_by_owner && !job->runs[0].is_for_other_user)
-                        lock_job_adopt_schedule(table, &job->state, &change->fields, job->runs[0].user);
-                lock_schedule_move(schedule, &change->due.start, age_now_ms(table));
+                advance_schedule(table, &change->fields, job, is_by_owner);
         } else {
                 period = lock_period_use(table, hold, &change->name, KEEP_PERIOD);
-                continue_if_reset(table, period, &job->state, job->state.reset_end_ms - job->state.reset_age_ms);
+                continue_if_reset(table, period, &job->state, job->state.reset_end_ms - job->state.reset_start_ms);
         }
         use_up_reset(&job->state);
-        /* A first run has just moved done_wall_ms to its due time. Its retries and repeats share that time. */
-        job->runs[0].due_wall_ms = schedule->done_wall_ms;
-        /* A repeat starts the count of tries anew, so it gets retries of its own. */
+        job->runs[0].due_wall_ms = schedule->done_wall_ms; /* the due time of the latest first run */
+
+        /* Count this try. An extra run starts the count anew, so that it gets retries of its own. */
         if (change->verdict == DUE_REPEAT)
                 schedule->tries = 0;
         lock_schedule_begin_run(schedule, age_now_ms(table));

@@ -1,13 +1,16 @@
 /* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry (L3 to L7, L13).
  *
- * After a run, a job must not run again for some time, called its period. There are two exceptions: a "retry" follows a
- * failed run, and a "repeat" follows "dlockctl reset-period". job.runs[0] is the last run.
+ * After a run, a job must not run again for some time, called its period. Only a failed run may be followed by a
+ * "retry" within the period. A person can also end the period early, with "dlockctl reset-period".
+ *
+ * A job is stored in the record of its period. lock_job_read decodes a copy, which is all zero if there is no job.
+ * job.runs[0] is the last run.
  *
  * Nothing here changes the table. A client that holds the lock asks to begin a run with one of two requests:
  *
  * - BEGIN, if its command line has no schedule. The leader accepts it when the period is over, or as a retry.
  * - DUE, if it has a schedule. The client sends the due time that it has computed, and the leader accepts one run
- *   for each due time, plus retries and repeats. */
+ *   for each due time, plus retries, and one more after a reset. */
 #include <string.h>
 
 #include "lock/job_users.h"
@@ -19,17 +22,17 @@ static bool has_same_note(struct holder_view one, struct holder_view other)
         return holder_get(one, &a) && holder_get(other, &b) && strcmp(a.note, b.note) == 0;
 }
 
-/* True if this BEGIN comes while the period of an earlier run still lasts. Only a retry may begin then. With --once-for
- * KEY, the earlier run must also have had the same KEY, which is stored as the note of the holder. A reset ends the
- * period, so the result is false for the first run after a reset. */
+/* True if this BEGIN would run the job a second time within one period. With --once-for KEY, only an earlier run with
+ * the same KEY counts. The KEY is the note of the holder. */
 bool lock_job_is_repeated(const struct lock_table *table, const struct period_record *period,
-                          const struct lock_job *job, const struct lock_record *lock, const struct lock_fields *begin,
+                          const struct lock_job *job, const struct lock_record *hold, const struct lock_fields *begin,
                           uint64_t cluster_ms)
 {
         if (begin->run & RUN_ONCE_FOR)
                 return (job->state.kind & RUN_ONCE_FOR) && lock_table_age_ms(table, cluster_ms) < period->end_ms &&
-                       has_same_note(job->state.holder, lock_record_holder(lock));
-        /* This is true while the stored period lasts, unless the request has a shorter period that is over. */
+                       has_same_note(job->state.holder, lock_record_holder(hold));
+        /* A request is "in vain" if it comes too soon: both the stored period and the one that it asks for still
+         * last. Both count from the start of the stored one. */
         return lock_record_is_in_vain(table, period, run_period_ms(begin->run, begin->period_ms), cluster_ms);
 }
 
@@ -39,34 +42,36 @@ uint64_t lock_job_backoff_end_ms(const struct lock_job *job)
         return job->state.failures >= LIMIT_JOB_FAILURES ? job->state.changed_ms + LIMIT_JOB_PAUSE_MS : 0;
 }
 
+/* True if the last run has failed, and this hold may try again now (L4, L6). */
+static bool may_retry(const struct period_record *period, const struct lock_job *job, const struct lock_record *hold,
+                      uint64_t age_ms)
+{
+        /* period->token is the hold that used the period last. If it recorded no run, it may have succeeded. */
+        const bool is_last_use_recorded = job->runs[0].token == period->token;
+        /* The last run is surely over if another hold has the lock now, and has it alone. Shared locks have a crowd. */
+        const bool is_last_run_over = hold->token != period->token && !hold->crowd;
+
+        return is_last_use_recorded && is_last_run_over && job->state.failures > 0 &&
+               age_ms >= lock_job_backoff_end_ms(job);
+}
+
 bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields *begin, uint64_t cluster_ms)
 {
         const struct period_record *period = lock_table_get_period(table, &begin->name);
-        const struct lock_record *lock = lock_table_get_hold(table, &begin->name, begin->token);
+        const struct lock_record *hold = lock_table_get_hold(table, &begin->name, begin->token);
         struct lock_job job;
 
         (void)lock_job_read(period, &job);
         /* A paused job must not run. The pause no longer counts once the job was removed on all its hosts. */
         if (job.pause_id != 0 && !lock_job_is_gone(&job))
                 return false;
-        const bool is_within_period = lock_job_is_repeated(table, period, &job, lock, begin, cluster_ms);
-        if (!is_within_period)
+        if (!lock_job_is_repeated(table, period, &job, hold, begin, cluster_ms))
                 return true;
-        /* The lock was already used in this period. So only a retry after a failure may begin, and the client must ask
-         * for that with RUN_UNTIL_SUCCESS (L4).
-         *
-         * If the period's token is not that of the last run, the period began with a plain grant and no BEGIN. No
-         * result was recorded then, so no retry is allowed. */
-        if (!(begin->run & RUN_UNTIL_SUCCESS) || job.runs[0].token != period->token)
-                return false;
-        /* A retry must not overlap the last run. The last run is surely over if this hold is a new one, and is
-         * exclusive. lock->crowd is set if the lock can have several holders. */
-        if (lock->crowd || lock->token == period->token)
-                return false;
-        return job.state.failures > 0 && lock_table_age_ms(table, cluster_ms) >= lock_job_backoff_end_ms(&job);
+        /* Within the period only a retry may begin, and the client must ask for one. */
+        return (begin->run & RUN_UNTIL_SUCCESS) && may_retry(period, &job, hold, lock_table_age_ms(table, cluster_ms));
 }
 
-/* Decides whether this DUE may begin a run, and whether that is a first run, a retry or a repeat. */
+/* Decides whether this DUE may begin a run, and of which kind that run is (base/due.h). */
 enum due_verdict lock_job_judge(const struct lock_table *table, const struct lock_fields *due, uint64_t cluster_ms)
 {
         const struct period_record *period = lock_table_get_period(table, &due->name);

@@ -4,15 +4,14 @@
  * resumes it, or changes the list of the hosts that start it. A REMOVE_JOB removes the job. Other hosts may still start
  * a removed job, so its record normally stays for a while, and a declaration can bring it back.
  *
- * A job is stored as bytes in the record of its period, the time in which it must not run again. lock_job_read decodes
- * a copy, and lock_job_write stores it. Three fields of the job matter here:
- * - can_undo says that the last run can be "taken back", which restores the state from before that run. A change that
- *   must not get lost in this way clears the flag.
- * - may_repeat says that a person has reset the period, and so allowed one extra run.
- * - unwatched_ms is the moment at which a late job stopped being late without a success, as by a pause. It keeps the
- *   alarm from reporting a recovery. */
-#include <string.h>
-
+ * The table has a record for each lock with a "period", a time in which the lock must not be used again. A job is
+ * stored in that record. lock_job_read decodes a copy, and lock_job_write stores it.
+ *
+ * Two concerns recur below:
+ * - If the command of a run never starts, the run is "taken back", which restores the job's earlier state. A change
+ *   that must not get lost in this way clears job->can_undo.
+ * - A job is "late" if an expected success has not come. A pause or a removal ends that, but the alarm must not report
+ *   a recovery. lock_job_prevent_false_recovery tells it so, by setting state.unwatched_ms if the job is late. */
 #include "lock/job_apply.h"
 
 /* --- declaring --- */
@@ -36,40 +35,40 @@ static void start_schedule(const struct lock_table *table, struct lock_job *job,
 {
         if (job->state.is_removed)
                 clear_removed_job(job);
-        lock_job_adopt_schedule(table, &job->state, asked, owner);
-        lock_schedule_move(&job->state.schedule, &asked->due.start, age_now_ms(table));
-        job->state.may_repeat = job->can_undo = false;
-        lock_schedule_watch(&job->state.schedule, age_now_ms(table));
+        job->state.may_repeat = job->can_undo = false;             /* may_repeat allows an extra run after a reset */
+        lock_job_adopt_schedule(table, &job->state, asked, owner); /* sets its text, grace and owner */
+        lock_schedule_move(&job->state.schedule, &asked->due.start, age_now_ms(table)); /* sets its due times */
+        lock_schedule_set_alarm(&job->state.schedule, age_now_ms(table));
 }
 
-/* Applies a DUE that declares a job without running it. Changes *job without storing it. Returns the job's period, or
- * NULL if nothing changes, as when the user may not change the job. There are two kinds of such a DUE:
- * - LOCK_DUE_ADD comes from "dlockctl job add", and replaces any earlier schedule.
- * - LOCK_DUE_REVIVE is sent, for example, when a host skips a due time. It has an effect only if the job was removed,
- *   or has no schedule yet. */
+/* Applies a declaration to *job, without storing it. Returns the job's period, or NULL if nothing changes.
+ * - LOCK_DUE_ADD comes from "dlockctl job add". The sender becomes the owner, but root can name another user.
+ * - LOCK_DUE_REVIVE comes from a host that starts the job, and may find it removed or without a schedule. */
 static struct period_record *declare_job(struct lock_table *table, const struct lock_change *change,
                                          struct period_record *period, struct lock_job *job)
 {
-        const bool is_revive = change->due.kind != LOCK_DUE_ADD;
         const bool is_active = lock_job_is_scheduled(&job->state) && !job->state.is_removed;
-        const bool has_same_schedule = lock_job_has_schedule_of(job, &change->fields);
-        char owner[LIMIT_PRINCIPAL_BYTES + 1];
+        const char *sender = USER_OF(&change->principal);
 
-        if (!lock_job_may_change(table, period, job, &change->principal) || (is_revive && is_active))
+        if (!lock_job_may_change(table, period, job, &change->principal))
                 return NULL;
-        /* If the schedule is adopted, the sender becomes the owner. Only root can add a job for another user. */
-        (void)lock_job_user_of(&change->principal, owner);
-        if (!is_revive && strcmp(owner, PRINCIPAL_ROOT) == 0)
-                (void)strcpy(owner, principal_of_uid(change->due.uid).text);
+        if (change->due.kind == LOCK_DUE_ADD) {
+                const struct principal named_user = principal_of_uid(change->due.uid);
+                const char *owner = lock_job_is_user(&change->principal, PRINCIPAL_ROOT) ? named_user.text : sender;
 
-        if (has_same_schedule && is_revive)
-                /* A removed job comes back with its runs, and the alarm watches it again. */
-                lock_schedule_watch(&job->state.schedule, age_now_ms(table));
-        else if (has_same_schedule && is_active)
-                /* The job is added once more. It gets this owner and grace, and keeps its due times. */
-                lock_job_adopt_schedule(table, &job->state, &change->fields, owner);
-        else
-                start_schedule(table, job, &change->fields, owner);
+                if (is_active && lock_job_has_schedule_of(job, &change->fields))
+                        lock_job_adopt_schedule(table, &job->state, &change->fields, owner); /* the due times stay */
+                else
+                        start_schedule(table, job, &change->fields, owner);
+        } else if (is_active) {
+                return NULL; /* there is nothing to revive */
+        } else if (lock_job_has_schedule_of(job, &change->fields)) {
+                /* A removed job is revived with its old schedule, and keeps its runs. */
+                lock_schedule_set_alarm(&job->state.schedule, age_now_ms(table));
+        } else {
+                /* The job is revived with another schedule, or gets its first one. */
+                start_schedule(table, job, &change->fields, sender);
+        }
 
         if (!period) {
                 /* A request for a reset names the period by its token. So the period needs one, even before the first
@@ -79,12 +78,12 @@ static struct period_record *declare_job(struct lock_table *table, const struct 
                 period->token = table->last_index;
         }
         if (!period->job)
-                lock_period_charge(table, period, &change->principal);
+                lock_period_charge(table, period, &change->principal); /* it counts for the sender's limits */
         return period;
 }
 
 /* Applies a DUE that begins a run, or one that only declares the job. The former has the token of its hold, and
- * job_begin.c does most of its work. */
+ * job_begin.c does most of its work. Either brings a removed job back. */
 void lock_job_apply_due(struct lock_table *table, const struct lock_change *change)
 {
         struct period_record *period = lock_table_get_period(table, &change->name);
@@ -100,11 +99,12 @@ void lock_job_apply_due(struct lock_table *table, const struct lock_change *chan
                 begins_run ? lock_job_begin_due(table, change, period, &job) : declare_job(table, change, period, &job);
         if (!period)
                 return;
-        period->names_user = true;
-        /* state.kind describes the last run. So a DUE that begins no run sets it only while the job has no runs. */
+        period->names_user = true; /* the stored row of a job always includes its user */
+        /* state.kind has the flags of the last run. Until there is one, it has those of the declaration. */
         if (begins_run || job.run_count == 0)
                 job.state.kind = change->due.start.until_success ? RUN_UNTIL_SUCCESS : 0;
         job.state.changed_ms = age_now_ms(table);
+        /* A success is expected since the last one. A new job has had none, so it counts from now. */
         if (job.state.expected_since_ms == 0)
                 job.state.expected_since_ms = job.state.changed_ms;
         job.state.is_removed = false;
@@ -119,7 +119,7 @@ static bool pause_job(const struct lock_table *table, struct lock_job *job)
 {
         if (job->pause_id != 0)
                 return false;
-        lock_job_note_unwatched(table, &job->state);
+        lock_job_prevent_false_recovery(table, &job->state);
         job->pause_id = table->last_index;
         job->paused_wall_ms = table->last_wall_ms;
         job->can_undo = false;
@@ -176,7 +176,7 @@ void lock_job_remove(struct lock_table *table, const struct lock_name *name, str
         /* The table may have forgotten the job since the leader decided. */
         if (!lock_job_read(period, &job))
                 return;
-        lock_job_note_unwatched(table, &job.state);
+        lock_job_prevent_false_recovery(table, &job.state);
         if (!lock_job_is_scheduled(&job.state)) {
                 if (job.state.unwatched_ms == 0) {
                         lock_period_forget(table, period);

@@ -1,23 +1,19 @@
 /* job_users.c - finds the owner of a job, and checks what other users may do.
  *
- * Root and the owner may change a job as they like. Any other user is a "stranger". But a stranger may really be the
- * owner, under the uid that it has on another host. So strangers may do what leaves the job as it is:
+ * Root and the owner may send any request about a job. Any other user is a "stranger". A stranger may really be the
+ * owner, under the uid that it has on another host. So it may send requests that leave the job as it is:
  *
- *   request                           a stranger may send it
- *   run for a due time, or declare    with the job's own schedule
- *   add its host to the job's list    with the job's own schedule, within the limits of may_amend()
- *   pause, resume, forget a host      never
- *   remove                            never
- *
- * A "user" is always a text such as "uid:1000": a principal without its host. Root of a guest is "guest uid:0", and
- * counts as an ordinary user. Only principal_is_root() accepts it too. */
+ *   the lock has                a stranger may                                         see
+ *   no period                   do anything                                            lock_job_may_change()
+ *   a period, but no job        begin a run                                            lock_job_permits()
+ *   a job without a schedule    begin a run, if it has run the job before              lock_job_permits()
+ *   a job with a schedule       run or declare the job with that same schedule         keeps_schedule()
+ *                               add its host to the job's list of hosts                may_amend()
+ *   a job that is gone          also give it any other schedule                        lock_job_may_change() */
 #include "lock/job_users.h"
 
 #include <stdio.h>
 #include <string.h>
-
-/* Gives the user of a principal. The text is valid until the end of the enclosing block. */
-#define USER_OF(principal) lock_job_user_of(principal, (char[LIMIT_PRINCIPAL_BYTES + 1]){ 0 })
 
 const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_PRINCIPAL_BYTES + 1])
 {
@@ -26,19 +22,9 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
         return user;
 }
 
-static bool is_user(const struct principal *principal, const char *user)
+bool lock_job_is_user(const struct principal *principal, const char *user)
 {
         return strcmp(USER_OF(principal), user) == 0;
-}
-
-static bool is_root(const char *user)
-{
-        return strcmp(user, PRINCIPAL_ROOT) == 0;
-}
-
-static bool was_last_used_by(const struct period_record *period, const char *user)
-{
-        return period->account && is_user(&period->account->principal, user);
 }
 
 /* --- who owns a job --- */
@@ -52,6 +38,8 @@ static bool has_own_run(const struct lock_job *job, const char *user)
         return false;
 }
 
+/* A schedule stores its owner. Without one, the recorded runs decide. Root comes first, so that nobody can take over a
+ * job of root just by running it. */
 static const char *find_owner(const struct lock_job *job)
 {
         if (lock_job_is_scheduled(&job->state))
@@ -69,10 +57,10 @@ static const char *find_owner(const struct lock_job *job)
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job,
                                      const struct principal *by)
 {
-        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || !is_root(USER_OF(by)))
+        if (table->level < LEVEL_JOB_HOSTS || !job->state.may_repeat || !lock_job_is_user(by, PRINCIPAL_ROOT))
                 return false;
         if (lock_job_is_scheduled(&job->state))
-                return !is_root(find_owner(job));
+                return strcmp(find_owner(job), PRINCIPAL_ROOT) != 0;
         return job->run_count > 0 && !has_own_run(job, PRINCIPAL_ROOT);
 }
 
@@ -84,17 +72,17 @@ bool lock_job_is_gone(const struct lock_job *job)
 bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
                          const struct principal *by)
 {
-        if (!period || lock_job_is_gone(job) || is_root(USER_OF(by)))
+        if (!period || lock_job_is_gone(job) || lock_job_is_user(by, PRINCIPAL_ROOT))
                 return true;
         if (period->job)
-                return is_user(by, find_owner(job));
+                return lock_job_is_user(by, find_owner(job));
 
-        /* The lock has a period, but is no job. That period belongs to its last user, if that user is known.
+        /* The lock has a period, but no job. The period's last user counts as the owner, if that user is known.
          *
-         * names_user says that the user is stored on disk. If it is not, a node forgets the user at a restart, while
-         * others still know it. From LEVEL_SUM on, all nodes must decide alike (S1), so they all ignore such a user. */
+         * Old periods were stored without their user (names_user is false), so a node forgets that user at a restart.
+         * From LEVEL_SUM on, the tables of all nodes must be equal (S1), so the other nodes ignore that user too. */
         const bool has_known_user = period->account && (period->names_user || table->level < LEVEL_SUM);
-        return !has_known_user || was_last_used_by(period, USER_OF(by));
+        return !has_known_user || lock_job_is_user(by, USER_OF(&period->account->principal));
 }
 
 /* --- who may send a request --- */
@@ -106,17 +94,17 @@ bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fiel
         return holder_get(asked->holder, &holder) && strcmp(holder.note, job->state.schedule.text) == 0;
 }
 
-/* To "amend" a job with a schedule is to pause it, resume it, or change its list of hosts. For these requests, even a
- * job that is gone still belongs to its last owner. */
+/* To "amend" a job with a schedule is to pause it, resume it, or change its list of hosts. */
 static bool may_amend(const struct lock_job *job, const struct lock_fields *asked, const struct principal *by)
 {
-        if (is_root(USER_OF(by)) || is_user(by, find_owner(job)))
+        if (lock_job_is_user(by, PRINCIPAL_ROOT) || lock_job_is_user(by, find_owner(job)))
                 return true;
         /* A stranger may only add its host. */
         if (!lock_due_sets_host(asked->due.kind) || !lock_job_has_schedule_of(job, asked))
                 return false;
         /* Root has the same uid everywhere. So the only stranger who may add a host to its job is root of a guest. */
-        if (is_root(find_owner(job)) && !principal_is_root(by->text))
+        const bool is_root_of_guest = principal_is_root(by->text); /* any other root has returned above */
+        if (strcmp(find_owner(job), PRINCIPAL_ROOT) == 0 && !is_root_of_guest)
                 return false;
         /* The host must not push another one out of a full list. */
         return job->hosts.count < LIMIT_JOB_HOSTS || lock_job_hosts_find(&job->hosts, asked->holder) != 0;
@@ -132,7 +120,7 @@ static bool keeps_schedule(const struct lock_job *job, const struct lock_fields 
         return (runs_or_revives || adds_again) && lock_job_has_schedule_of(job, asked);
 }
 
-/* Decides about each of the requests that the head of this file lists. */
+/* Decides whether "by" may run a job for a due time, or declare, amend or remove it. See the table above. */
 bool lock_job_permits(const struct lock_table *table, const struct lock_fields *asked, const struct principal *by)
 {
         const struct period_record *period = lock_table_get_period(table, &asked->name);
@@ -157,48 +145,7 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
  * may reset it without being operators (replica/admin.c). A remote client never counts. */
 bool lock_job_is_run_by(const struct lock_job *job, const struct principal *by)
 {
-        const bool made_last_scheduled_run = job->runs[0].due_wall_ms != 0 && is_user(by, job->runs[0].user);
+        const bool made_last_due_run = job->runs[0].due_wall_ms != 0 && lock_job_is_user(by, job->runs[0].user);
 
-        return !principal_is_remote(by->text) && (is_user(by, job->state.schedule.user) || made_last_scheduled_run);
-}
-
-bool lock_job_may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
-{
-        return by && (is_root(USER_OF(by)) || was_last_used_by(period, job->runs[0].user));
-}
-
-/* --- when an operator evicts the last user of a period ---
- *
- * lock_period_evict() asks in this order:
- * 1. Does the job belong to other hosts? Then it stays unchanged.
- * 2. Does it outlast the eviction? Then it stays, but its period is reset. Otherwise it is deleted. */
-
-bool lock_job_belongs_to_other_hosts(const struct period_record *period)
-{
-        const bool evicts_root_or_guest_root = period->account && principal_is_root(period->account->principal.text);
-        struct lock_job job;
-
-        return evicts_root_or_guest_root && lock_job_read(period, &job) && (job.pause_id != 0 || job.hosts.count > 1);
-}
-
-/* Runs on ignored_host do not count, unless that is NULL. */
-static bool has_root_run_or_repeat(const struct lock_job *job, const char *ignored_host)
-{
-        for (const struct lock_run *run = job->runs; run < job->runs + job->run_count; run++)
-                if (is_root(run->user) && (!ignored_host || strcmp(run->host, ignored_host) != 0))
-                        return true;
-        return false;
-}
-
-bool lock_job_outlasts_eviction(const struct period_record *period)
-{
-        struct lock_job job;
-
-        (void)lock_job_read(period, &job);
-        /* Root of one host is evicted. The job stays if root also runs it elsewhere. */
-        if (was_last_used_by(period, PRINCIPAL_ROOT))
-                return has_root_run_or_repeat(&job, job.runs[0].host);
-        /* An ordinary user is evicted. The job stays if somebody else owns its schedule, or if root runs it too. */
-        const bool evicts_stranger = period->account && !was_last_used_by(period, find_owner(&job));
-        return (lock_job_is_scheduled(&job.state) && evicts_stranger) || has_root_run_or_repeat(&job, NULL);
+        return !principal_is_remote(by->text) && (lock_job_is_user(by, job->state.schedule.user) || made_last_due_run);
 }

@@ -42,7 +42,7 @@ void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, 
         schedule->grace_ms = grace_ms;
 }
 
-void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms)
+void lock_schedule_set_alarm(struct lock_schedule *schedule, uint64_t now_ms)
 {
         if (is_well(schedule, now_ms))
                 expect_next(schedule, now_ms);

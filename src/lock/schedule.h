@@ -30,7 +30,7 @@ void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, 
 /* Call this when a job gets a new schedule without a run, or comes back after its removal. It sets the alarm time to
  * the next due time plus the grace. If the job is in trouble or its last run has failed, the alarm time stays, because
  * neither event shows that the job works again. */
-void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms);
+void lock_schedule_set_alarm(struct lock_schedule *schedule, uint64_t now_ms);
 /* Call this when a pause ends. The due times that passed during the pause count as done, and any trouble is over. */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms);

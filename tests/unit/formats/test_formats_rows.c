@@ -197,7 +197,7 @@ static void expect_job(const char *variant, bool knows_due, bool can_undo)
 {
         struct lock_job job = {
                 .state = { HOLDER, .kind = 2, .expect_ms = 11, .expected_since_ms = 12, .failures = 13,
-                           .changed_ms = 14, .reset_age_ms = 15, .reset_end_ms = 16, .unwatched_ms = 17,
+                           .changed_ms = 14, .reset_start_ms = 15, .reset_end_ms = 16, .unwatched_ms = 17,
                            .may_repeat = true,
                            .schedule = { .text = "@daily",
                                          .user = "uid:1",
