@@ -3,7 +3,7 @@
  * The new node, called the candidate, may ask any member. A member that does not lead answers with the leader's
  * address. The leader lets in three kinds of candidates:
  *
- * - A node with the code of an invite. The invite or the leader normally chooses its name.
+ * - A node with the code of an invite. The invite or the leader normally chooses its name (join_identity.c).
  * - A node on the leader's own host, which needs no invite if it runs as root or as the leader's user. It chooses its
  *   own name. With allow_insecure, nodes on other hosts may join in this way too.
  * - The successor of a member, which shows a signature made with that member's key, and takes over its name.
@@ -16,8 +16,7 @@
  * A candidate may first ask for an "offer", which says which name and role it would get, and does not admit it yet.
  *
  * A request takes three steps, which replica_enter drives. judge_request checks it and fills in candidate->member,
- * propose_learner appends the entry, and answer_welcome replies after the commit. A function that returns a
- * join_outcome returns JOIN_WELCOME to go on, or else the reason for a refusal.
+ * propose_learner appends the entry, and answer_welcome replies after the commit.
  *
  * proof->key is the candidate's key. proof->signer is the key that has signed it, if any, such as that of an earlier
  * node on its host. Both are hashes of public keys. */
@@ -25,9 +24,8 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "lock/rules.h"
 #include "replica/internal.h"
-#include "replica/users.h"
+#include "replica/join.h"
 
 /* A node without an invite can replace a member only after that member has been silent for this many election
  * timeouts. */
@@ -42,34 +40,20 @@ struct join {
 
 static const struct question_kind join_kind;
 
-struct candidate {
-        /* These fields come with the request. */
-        const struct node_message *message; /* the candidate's own claims */
-        const struct link_proof *proof;     /* the facts that its link has proved */
-        const struct digest *invite_hash;   /* the hash of message->secret, by which the cluster knows the invite */
-        bool may_join_uninvited;
-
-        /* The leader fills in these fields while it decides. */
-        const struct raft_invite *invite;   /* NULL: no invite was found for it */
-        struct raft_member member;          /* the member that it will become */
-        const struct raft_member *replaced; /* the member that it replaces, or NULL */
-        bool has_given_name;                /* its invite, or an earlier node of its host, determines its name */
-};
-
 static void answer_join(struct replica *replica, const struct replica_origin *origin,
                         enum node_message_kind request_kind, const struct node_message *reply)
 {
-        struct replica_answer *answer = replica_add_answer(replica);
+        const bool is_old_version = request_kind == NODE_JOIN; /* newer versions send NODE_ENTER */
+        struct node_message sent = *reply;
 
-        *answer = (struct replica_answer){
-                .kind = REPLICA_ANSWER_JOIN, .origin = *origin, .outcome = LOCK_YES, .join = *reply
+        sent.kind = is_old_version ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
+        sent.cluster = replica->settings.cluster;
+        /* The field "join" of a reply is its outcome. Old versions know only those up to JOIN_CLUSTER_FULL. */
+        if (is_old_version && sent.join > JOIN_CLUSTER_FULL)
+                sent.join = JOIN_LATER;
+        *replica_add_answer(replica) = (struct replica_answer){
+                .kind = REPLICA_ANSWER_JOIN, .origin = *origin, .outcome = LOCK_YES, .join = sent
         };
-        answer->join.kind = request_kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
-        answer->join.cluster = replica->settings.cluster;
-        /* NODE_JOIN is the request of older versions, and NODE_ENTER is its replacement. The outcomes after
-         * JOIN_CLUSTER_FULL were added later. */
-        if (request_kind == NODE_JOIN && reply->join > JOIN_CLUSTER_FULL)
-                answer->join.join = JOIN_LATER; /* older versions do not know these refusals */
 }
 
 /* --- keys and invites --- */
@@ -85,10 +69,10 @@ static const struct raft_member *find_by_key(const struct replica *replica, cons
 static enum join_outcome check_key(const struct raft_configuration *configuration, const struct digest *key)
 {
         if (digest_is_null(key))
-                return JOIN_WELCOME;
+                return JOIN_OK;
         if (raft_configuration_is_revoked(configuration, key))
                 return JOIN_REVOKED;
-        return raft_configuration_find_key(configuration, key) ? JOIN_COPY : JOIN_WELCOME;
+        return raft_configuration_find_key(configuration, key) ? JOIN_COPY : JOIN_OK;
 }
 
 /* Checks that the invite exists, has a use left, and has not expired. If it is used up, the reply gets the name and the
@@ -107,7 +91,7 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
                 (void)snprintf(reply->address, sizeof(reply->address), "%s", address ? address : "");
                 return JOIN_USED;
         }
-        return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
+        return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_OK;
 }
 
 /* --- whom a candidate may replace --- */
@@ -151,7 +135,7 @@ static enum join_outcome claim_name(struct replica *replica, struct candidate *c
 
         candidate->replaced = namesake;
         if (!namesake)
-                return configuration->count < LIMIT_MEMBERS ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
+                return configuration->count < LIMIT_MEMBERS ? JOIN_OK : JOIN_CLUSTER_FULL;
         if (is_connected(replica, namesake) || (!candidate->invite && !is_on_host_of(replica, candidate, namesake->id)))
                 return JOIN_NAME_TAKEN;
         /* The member may only be restarting, so wait a little. A candidate with an invite need not wait, because an
@@ -159,7 +143,7 @@ static enum join_outcome claim_name(struct replica *replica, struct candidate *c
         if (!candidate->invite && raft_silent_ms(replica->raft, namesake->id) <
                                           NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
                 return JOIN_LATER;
-        return JOIN_WELCOME;
+        return JOIN_OK;
 }
 
 /* Returns the member with this key, unless it is connected. */
@@ -168,150 +152,6 @@ static const struct raft_member *find_absent_member(const struct replica *replic
         const struct raft_member *member = find_by_key(replica, key);
 
         return member && !is_connected(replica, member) ? member : NULL;
-}
-
-/* --- the name of an invited candidate ---
- *
- * Rules give rights to a host by the name of its node. So a host that returns should get its old name, and no other
- * host should get it by accident (K7, G6).
- *
- * A restore or a recovery makes a new cluster from the data of an old one, and the other hosts must join again. The
- * list configuration->revoked[] remembers two kinds of former members, the oldest first:
- * - A "left behind" member still belonged to the old cluster at its end. Its name is kept for its host.
- * - A "removed" member was taken out of the old or the new cluster. Its host has no claim to the name.
- *
- * For example, a recovery leaves web-2 behind. Its host joins again, and is named web-2. Later an operator removes it.
- * The list then has web-2 twice, and the newer element counts. */
-
-/* Only a removal revokes a key, so a member that was left behind is listed without one. */
-static bool was_left_behind(const struct raft_revoked *former)
-{
-        return digest_is_null(&former->key);
-}
-
-static bool is_kept_name(const struct raft_configuration *configuration, const char *name)
-{
-        for (size_t i = 0; i < configuration->revoked_count; i++)
-                if (was_left_behind(&configuration->revoked[i]) && strcmp(configuration->revoked[i].name, name) == 0)
-                        return true;
-        return false;
-}
-
-/* True if the newest former member with this name was removed. */
-static bool is_name_of_removed(const struct raft_configuration *configuration, const char *name)
-{
-        for (size_t i = configuration->revoked_count; i-- > 0;)
-                if (strcmp(configuration->revoked[i].name, name) == 0)
-                        return !was_left_behind(&configuration->revoked[i]);
-        return false;
-}
-
-/* Chooses a name with the lowest free number. If the invite has a "stem", such as "web", the names are "web-1", "web-2"
- * and so on. Otherwise they are "follower-1" and so on. Returns false if no name is left.
- *
- * It also skips a name to which a rule gives rights, as "@web-3" does, because the candidate would get those rights by
- * accident (G6). */
-static bool choose_name(const struct replica *replica, const struct candidate *candidate,
-                        char name[LIMIT_NODE_NAME_BYTES + 1])
-{
-        const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        const char *stem = candidate->invite->stem;
-
-        for (unsigned i = 0; i < 8 * FOLLOWERS_BYTES; i++) {
-                /* The candidate sends one bit for each name "follower-N" that its host uses already. */
-                bool is_used_on_host = candidate->message->followers[i / 8] & (1u << (i % 8));
-
-                if (!*stem && is_used_on_host)
-                        continue;
-                (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
-                if (!raft_configuration_find_name(configuration, name) && !is_kept_name(configuration, name) &&
-                    !lock_rules_single_out(lock_table_rules(replica->table), name))
-                        return true;
-        }
-        return false;
-}
-
-/* Returns the newest former member that ran on the candidate's host, or NULL if none is known.
- *
- * A host that joined with a code is recognized by entrance.host, a hash of its machine id and its IP address. If no
- * such hash matches, the machine id alone is compared. This is needed for the host that founded the cluster: it never
- * joined, so it has no entrance.host.
- *
- * The machine id is weak evidence, so it is ignored in three cases:
- * - The candidate is a guest, which could claim any id.
- * - The candidate asks for a name of its own.
- * - Former members with different names share the id, as cloned hosts do. */
-static const struct raft_revoked *find_former_member(const struct raft_configuration *configuration,
-                                                     const struct candidate *candidate)
-{
-        uint32_t machine = candidate->message->machine;
-        bool trusts_machine = machine != 0 && !candidate->invite->guest && !candidate->message->wants_name;
-        const struct raft_revoked *same_machine = NULL;
-        bool has_clones = false;
-
-        for (size_t i = configuration->revoked_count; i-- > 0;) {
-                const struct raft_revoked *former = &configuration->revoked[i];
-
-                if (former->entrance.host != 0 && former->entrance.host == candidate->member.entrance.host)
-                        return former;
-                if (!trusts_machine || former->users.machine != machine)
-                        continue;
-                has_clones = has_clones || (same_machine && strcmp(same_machine->name, former->name) != 0);
-                same_machine = same_machine ?: former;
-        }
-        return has_clones ? NULL : same_machine;
-}
-
-/* After a restore or a recovery, returns the name that the candidate's host had in the old cluster, if that name is
- * free. Rules identify a host by the name of its node, so the host must get the same name to keep its rights (K7). */
-static const char *find_kept_name(const struct raft_configuration *configuration, const struct candidate *candidate)
-{
-        const struct raft_revoked *former = find_former_member(configuration, candidate);
-
-        /* A host of the old cluster may have joined again, and have been removed later. It then loses its name. */
-        if (!former || !was_left_behind(former) || is_name_of_removed(configuration, former->name) ||
-            raft_configuration_find_name(configuration, former->name))
-                return NULL;
-        return former->name;
-}
-
-/* A guest may not choose its name, because that name is shown as the host of its users. */
-static bool may_choose_name(const struct candidate *candidate)
-{
-        return candidate->invite && !candidate->has_given_name && !candidate->invite->guest &&
-               !*candidate->invite->stem;
-}
-
-/* Finds the name of an invited candidate. The first of these that applies gives the name:
- * - The invite names a member.
- * - The candidate has signed its new key with the key of a member that is not connected, such as an earlier node of its
- *   host. The candidate takes that member's name. Unlike a successor, it still uses an invite, which gives its role.
- * - The candidate's host had a name before a restore or a recovery.
- * - The candidate asks for a name, and may choose one.
- * - Otherwise the leader chooses a name. */
-static enum join_outcome name_invited(const struct replica *replica, struct candidate *candidate)
-{
-        const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        const struct raft_member *absent_signer = find_absent_member(replica, &candidate->proof->signer);
-        const char *inherited = absent_signer ? absent_signer->name : find_kept_name(configuration, candidate);
-        const char *given = candidate->invite->name[0] ? candidate->invite->name : inherited;
-        char *name = candidate->member.name;
-
-        candidate->has_given_name = given != NULL;
-        if (given) {
-                memcpy(name, given, sizeof(candidate->member.name));
-                return JOIN_WELCOME;
-        }
-        if (!may_choose_name(candidate) || !candidate->message->wants_name)
-                return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
-
-        memcpy(name, candidate->message->name, sizeof(candidate->member.name));
-        /* A host first asks for an offer, under the name of its old node. If that node was
-         * removed, refuse the name, or else a restore or a recovery would give the host its rights back (K7). The host
-         * then asks for any name. */
-        if (candidate->message->wants_offer && is_name_of_removed(configuration, name))
-                return JOIN_NAME_TAKEN;
-        return raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }
 
 /* --- the three kinds of candidates --- */
@@ -333,11 +173,12 @@ static enum join_outcome prepare_invited(struct replica *replica, struct candida
 {
         const struct raft_invite *invite = candidate->invite;
         struct raft_member *member = &candidate->member;
-        enum join_outcome outcome = name_invited(replica, candidate);
+        enum join_outcome outcome =
+                join_name_invited(replica, candidate, find_absent_member(replica, &candidate->proof->signer));
 
         member->witness = invite->witness;
         member->guest = invite->guest;
-        if (outcome == JOIN_WELCOME)
+        if (outcome == JOIN_OK)
                 outcome = claim_name(replica, candidate);
         if (candidate->replaced)
                 member->preferred = candidate->replaced->preferred;
@@ -378,7 +219,7 @@ static enum join_outcome prepare_successor(const struct replica *replica, struct
         candidate->member.witness = predecessor->witness;
         candidate->member.preferred = predecessor->preferred;
         memcpy(candidate->member.name, predecessor->name, sizeof(predecessor->name));
-        return is_connected(replica, predecessor) ? JOIN_LATER : JOIN_WELCOME;
+        return is_connected(replica, predecessor) ? JOIN_LATER : JOIN_OK;
 }
 
 /* True if the candidate is a member that has lost only its database. It then asks without an invite, under its old name
@@ -395,22 +236,23 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
                                          struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const bool has_code = candidate->message->invited;
         const struct raft_member *predecessor = find_predecessor(replica, candidate);
-        enum join_outcome outcome = check_key(configuration, &candidate->member.key);
+        const enum join_outcome key_outcome = check_key(configuration, &candidate->member.key);
 
-        /* A member that has lost its database comes back with its own key, so check_key returns JOIN_COPY. Ignore that
-         * refusal, so that the candidate can replace the member that it was. */
-        if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
-                return outcome;
-        /* "invited" says only that the candidate shows a code. It may come from a predecessor, or from an invite. */
-        if (!candidate->message->invited)
+        /* Each candidate needs a new key, except a member that has lost its database. */
+        if (key_outcome != JOIN_OK && !has_lost_database(replica, candidate))
+                return key_outcome;
+        if (!has_code)
                 return candidate->may_join_uninvited ? prepare_uninvited(replica, candidate) : JOIN_NO_INVITE;
         if (predecessor)
                 return prepare_successor(replica, candidate, predecessor);
+
+        /* Any other code must be that of an invite. */
         candidate->invite = raft_configuration_find_invite(configuration, candidate->invite_hash);
-        outcome = check_invite(replica, candidate->invite, reply);
-        if (outcome != JOIN_WELCOME)
-                return outcome;
+        const enum join_outcome invite_outcome = check_invite(replica, candidate->invite, reply);
+        if (invite_outcome != JOIN_OK)
+                return invite_outcome;
         /* The "entrance" records with which invite and from which host the member joins. If a member with the same
          * entrance was removed, its host is "barred": it cannot use that invite again. */
         if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
@@ -428,22 +270,13 @@ static enum join_outcome judge_candidate(struct replica *replica, struct candida
  * cannot change now. */
 static uint64_t propose_learner(struct replica *replica, struct candidate *candidate)
 {
-        /* From these facts, users_of_newcomer finds the earlier members on the same host, so that the users of that
-         * host keep their locks (K5). "place" is the name that the invite gives. */
-        const struct users_newcomer newcomer = {
-                .member = &candidate->member,
-                .replaced = candidate->replaced,
-                .place = candidate->invite ? candidate->invite->name : "",
-                .machine = candidate->message->machine,
-                .address = candidate->proof->address,
-        };
         const char *uninvited_remark = candidate->proof->is_local ? "" : " without an invite";
         char cause[RAFT_CAUSE_BYTES + 1];
 
         if (!raft_may_change(replica->raft))
                 return 0;
         if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
-                candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
+                candidate->member.users = join_identify_users(raft_configuration(replica->raft), candidate);
         /* First put this node's own address into the log. If this node later loses its database, it no longer knows the
          * other members, and cannot dial them. They then need this address to dial this node. */
         replica_propose_own_address(replica);
@@ -496,7 +329,7 @@ static enum join_outcome check_same_key(const struct raft_member *member, const 
 {
         bool are_both_known = !digest_is_null(key) && !digest_is_null(&member->key);
 
-        return are_both_known && !digest_equal(key, &member->key) ? JOIN_COPY : JOIN_WELCOME;
+        return are_both_known && !digest_equal(key, &member->key) ? JOIN_COPY : JOIN_OK;
 }
 
 /* "admitted" is the member that the candidate has become through an earlier request, or NULL. */
@@ -533,12 +366,12 @@ static void admit_and_welcome(struct replica *replica, const struct replica_orig
 }
 
 void replica_enter(struct replica *replica, const struct replica_origin *origin, const struct node_message *message,
-                   const struct link_proof *proof, const struct digest *secret, bool allow_insecure)
+                   const struct link_proof *proof, const struct digest *invite_hash, bool allow_insecure)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         /* An incarnation identifies a database, so this finds a candidate that was admitted before, and asks again. */
         const struct raft_member *admitted = raft_configuration_find_incarnation(configuration, message->incarnation);
-        struct candidate candidate = { .message = message, .proof = proof, .invite_hash = secret };
+        struct candidate candidate = { .message = message, .proof = proof, .invite_hash = invite_hash };
         struct node_message reply = { 0 };
 
         candidate.may_join_uninvited = proof->is_local || allow_insecure;
@@ -549,7 +382,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 candidate.member.key = proof->is_local && digest_is_null(&proof->key) ? message->key : proof->key;
 
         reply.join = judge_request(replica, &candidate, admitted, &reply);
-        if (reply.join != JOIN_WELCOME) {
+        if (reply.join != JOIN_OK) {
                 if (reply.join == JOIN_COPY)
                         add_member_address(replica, find_by_key(replica, &candidate.member.key), &reply);
                 answer_join(replica, origin, message->kind, &reply);
@@ -558,7 +391,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 welcome_after_commit(replica, origin, message, admitted->id, configuration->index);
         } else if (message->wants_offer) {
                 reply = describe_member(&candidate.member, JOIN_OFFER);
-                reply.name_is_free = may_choose_name(&candidate);
+                reply.name_is_free = candidate.may_choose_name;
                 answer_join(replica, origin, message->kind, &reply);
         } else {
                 admit_and_welcome(replica, origin, &candidate);
@@ -577,8 +410,8 @@ static void answer_question(struct replica *replica, struct question *question, 
 static void answer_welcome(struct replica *replica, struct question *question)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
-        const struct join *join = (struct join *)question;
-        const struct raft_member *member = raft_configuration_find(configuration, join->new_member);
+        const struct raft_member *member =
+                raft_configuration_find(configuration, ((struct join *)question)->new_member);
         struct node_message reply = { .join = JOIN_LATER };
 
         if (member) { /* the new member may have been removed again already */
