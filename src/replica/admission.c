@@ -63,16 +63,14 @@ const struct raft_member *replica_find_member(const struct replica *replica, uin
  * of its log entry. Returns false if the body is malformed. */
 bool replica_hear_members(struct replica *replica, uint64_t index, const void *body, size_t size)
 {
-        struct raft_configuration *configuration = raft_configuration_get(index, body, size);
+        _cleanup_free_ struct raft_configuration *configuration = raft_configuration_get(index, body, size);
 
         if (!configuration)
                 return false;
-        if (index <= raft_commit(replica->raft) || (replica->heard_members && index <= replica->heard_members->index)) {
-                free(configuration);
+        if (index <= raft_commit(replica->raft) || (replica->heard_members && index <= replica->heard_members->index))
                 return true;
-        }
         free(replica->heard_members);
-        replica->heard_members = configuration;
+        replica->heard_members = TAKE_POINTER(configuration);
         bytes_clear(&replica->heard_body);
         bytes_put(&replica->heard_body, body, size);
         return true;

@@ -58,8 +58,8 @@ static uint64_t age_by_leader_ms(const struct replica *replica)
 }
 
 /* Returns the best estimate of the age. On a follower, the leader's value stands still between two messages. So that
- * value is used only if it has changed since the last call of replica_count_age. Otherwise the result is this node's
- * own count, age->ms.
+ * value is used only if it differs from age->told_ms, where replica_count_age has saved the previous one. Otherwise the
+ * result is this node's own count, age->ms.
  *
  * Just after this host was suspended, the leader's value may be from before the suspension. So until age->wary_until,
  * the leader's value is used only if it is higher than this node's own count. */
@@ -105,7 +105,8 @@ void replica_count_suspend(struct replica *replica, uint64_t suspended_ms)
 uint64_t replica_age_ms(const struct replica *replica)
 {
         /* This node's own count can be too low, as after a restart with a wall clock that is behind. The age that
-         * follows from the table and the cluster time is a lower bound. */
+         * follows from the table and the cluster time is a lower bound. Unlike raft_cluster_ms,
+         * replica_cluster_ms is never behind the last applied entry. */
         return MAX(corrected_age_ms(replica), lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
 }
 

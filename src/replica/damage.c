@@ -70,8 +70,8 @@ void damage_count_row(struct stored_rows *stored, const struct raft_record *row)
 {
         base_sum_add(&stored->sum, row);
         /* Besides the lock table and the addresses, the sum covers two rows: the cluster's time of birth, and the acked
-         * indexes. Remember their hashes, which write_sum needs. */
-        if (replica_is_born(row))
+         * indexes. Remember their hashes, because each later sum includes them. */
+        if (replica_is_born(row)) /* the row "born" */
                 stored->born_hash = base_hash_row(row);
         else if (replica_is_acked_row(row))
                 stored->acked_hash = base_hash_row(row);
@@ -113,29 +113,28 @@ bool replica_verify_loaded(struct replica *replica)
 {
         /* The node is damaged already if it has skipped a row. Otherwise check that the rows fit together. */
         const bool is_well_formed = replica->damage == DAMAGE_NONE && replica_load_finish(replica);
+        /* base.index comes from the row "meta". That row is outdated if the sum belongs to a newer base snapshot. */
+        const bool is_meta_outdated = replica->stored.sum.index > replica->base.index;
 
         if (is_well_formed && replica_has_right_sum(replica))
                 return true;
-        /* replica->base.index was read from the database row "meta". If the stored sum belongs to a newer base snapshot
-         * than that index, the row "meta" is out of date. That row also holds this node's term and vote. No other node
-         * can restore those, so this node must not start. */
-        if (replica->stored.sum.index > replica->base.index)
+        /* The row "meta" also has this node's term and vote, which no other node can restore. */
+        if (is_meta_outdated)
                 return false;
+        /* Rows that do not fit together are treated like a single bad row in replica_skip_bad_row. */
         if (!is_well_formed && !can_be_repaired(replica))
                 return false;
-        /* The node starts with an empty table, and waits for a repair. The only voter gets here if its rows are well
-         * formed but their sum is wrong. It is marked as damaged too, but must not start. */
+
         damage_begin(replica, DAMAGE_ROWS);
         forget_rows(replica);
-        return !is_only_voter(replica);
+        /* The node starts with an empty table, and waits for a repair. The only voter would wait for ever, so it does
+         * not start. It stays marked as damaged, from which the caller learns the reason. */
+        return !replica_is_beyond_repair(replica);
 }
 
 /* --- writing --- */
 
-/* Makes the row "sum", which covers the lock table, the two rows of struct stored_rows, and the addresses of the
- * members. Returns false if the base snapshot needs no such row. */
-static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t addresses_sum,
-                      struct raft_record *ret_row)
+bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row)
 {
         struct bytes *body = &replica->sum_body;
 
@@ -148,28 +147,25 @@ static bool write_sum(struct replica *replica, const struct raft_base *base, uin
                 .table = RAFT_TABLE_PROMISE,
                 .key = BASE_SUM_KEY,
                 .label = "",
-                .number = lock_table_sum(replica->table) + replica->stored.born_hash + replica->stored.acked_hash +
-                          addresses_sum,
+                .number = lock_table_sum(replica->table) + replica->stored.born_hash + replica->stored.acked_hash,
                 .body = body->data,
                 .body_size = body->size,
         };
         return true;
 }
 
-/* A node that has just become damaged starts at 1 instead of 0 to make the sum wrong, so that it is still damaged after
- * a restart (U5). No right sum can follow, because a damaged node takes a base snapshot only while must_spoil_sum is
- * set (state.c). */
 bool damage_write_sum(struct replica *replica, struct raft_record *ret_row)
 {
-        uint64_t addresses_sum = replica->must_spoil_sum ? 1 : 0;
+        const bool must_spoil = replica->must_spoil_sum;
 
         replica->must_spoil_sum = false;
+        if (!replica_sum_anew(replica, &replica->base, ret_row))
+                return false;
+        /* Add the addresses of the members. */
         for (size_t i = 0; i < replica->directory.count; i++)
-                addresses_sum += replica->directory.items[i].hash;
-        return write_sum(replica, &replica->base, addresses_sum, ret_row);
-}
-
-bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row)
-{
-        return write_sum(replica, base, 0, ret_row);
+                ret_row->number += replica->directory.items[i].hash;
+        /* The wrong sum stays on disk until the repair, because a damaged node takes no further base snapshot (U5). */
+        if (must_spoil)
+                ret_row->number++;
+        return true;
 }

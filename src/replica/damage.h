@@ -41,9 +41,9 @@ bool replica_skip_bad_row(struct replica *replica);
 bool replica_verify_loaded(struct replica *replica);
 /* True if the loaded rows match their stored sum. The answer is valid only until the next base snapshot is taken. */
 bool replica_has_right_sum(const struct replica *replica);
-/* Call this in a restore or a recovery, after replica_apply_log. It makes the row "sum" for the base snapshot of the
- * new cluster, which has the same table but no addresses of members. Returns false if that base snapshot is below
- * LEVEL_SUM, and so needs no such row. */
+/* Makes the row "sum" for a base snapshot, without the addresses of the members. A restore or a recovery stores this
+ * row as it is, after replica_apply_log, because the new cluster has no addresses yet. Returns false if the base
+ * snapshot is below LEVEL_SUM, and so needs no such row. */
 bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row);
 
 /* --- for the files of replica/ --- */

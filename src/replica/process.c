@@ -13,9 +13,8 @@
  * - A new process at another address must wait. If no process at home links in the meantime, this node assumes that the
  *   member has moved, and accepts the new process.
  *
- * For each member, a struct member_process remembers two processes. "run" is the one that was accepted. "stray" is a
- * new one that waits to be accepted, at whatever address. It asked first at stray_ms, and last at asked_ms. seen_ms is
- * the time at which the member's last link ended. */
+ * For each member, a struct member_process remembers the accepted process in "run". It also remembers one process that
+ * has not been accepted yet, called the "stray", to measure how long that one has waited. */
 #include <string.h>
 
 #include "base/parse.h"
@@ -31,31 +30,28 @@
  * time to restart. */
 #define COPY_MS 60000
 
-/* Returns the record of this member. If the member has none, it gets an unused record.
- *
- * If all records are in use, it takes over the record of the member that has been unlinked longest. That is the last
- * resort, because the other member may just have been accepted, and be about to link. Returns NULL if all records
- * belong to linked members. */
+/* Returns the record of this member, or NULL if it has none and all records belong to linked members. */
 static struct member_process *find_or_add_process(struct replica *replica, uint64_t node)
 {
-        struct member_process *reusable = NULL;
+        struct member_process *unused = NULL, *oldest = NULL;
 
-        for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-                struct member_process *process = &replica->processes[i];
-
-                if (process->node == node)
-                        return process;
-                const bool has_found_unused = reusable && reusable->node == 0;
-                const bool is_better = !reusable || process->node == 0 || process->seen_ms < reusable->seen_ms;
-                if (!raft_is_linked(replica->raft, process->node) && !has_found_unused && is_better)
-                        reusable = process;
+        for (struct member_process *one = replica->processes; one < replica->processes + LIMIT_MEMBERS; one++) {
+                if (one->node == node)
+                        return one;
+                if (one->node == 0 && !unused)
+                        unused = one;
+                /* seen_ms is the time at which the member's last link ended. */
+                if (!raft_is_linked(replica->raft, one->node) && (!oldest || one->seen_ms < oldest->seen_ms))
+                        oldest = one;
         }
-        if (reusable)
-                *reusable = (struct member_process){ .node = node };
-        return reusable;
+        /* Another member's record is the last resort: that member may just have been accepted, and be about to link. */
+        struct member_process *process = unused ?: oldest;
+        if (process)
+                *process = (struct member_process){ .node = node };
+        return process;
 }
 
-/* Call this when the last link to the member has ended. process->seen_ms records that time. */
+/* Call this when the last link to the member has ended. */
 void replica_process_gone(struct replica *replica, uint64_t node)
 {
         struct member_process *process = find_or_add_process(replica, node);
@@ -81,35 +77,35 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
         return !address_parse(known, 0, &address) || !address_is_numeric(&address) || strcmp(address.host, host) == 0;
 }
 
-/* True if the process that waits to be accepted is known to be a copy. That is so if it first asked (stray_ms) long
- * before the member's link ended (seen_ms), because both processes then ran at the same time. A shorter overlap proves
- * nothing: after a crash, the old link can seem to be up for DEAD_LINK_MS while the restarted member already asks. The
- * factor 2 is a margin. */
+/* The stray is surely a copy if it first asked (stray_ms) long before the member's link ended (seen_ms), because both
+ * processes then ran at the same time. A shorter overlap proves nothing: after a crash, the old link can seem to be up
+ * for DEAD_LINK_MS while the restarted member already asks. The factor 2 is a margin. */
 static bool is_stray_a_copy(const struct member_process *process)
 {
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several new processes may ask to be the same member, but only one of them is remembered as the waiting process.
- * Returns true if the process that asks now, with the id "run", is or becomes the waiting process.
- *
- * The new process replaces the waiting one in three cases:
- * - The new process is at home.
- * - The waiting process has not asked for MOVE_MS, or no process waits.
- * - The waiting process is a known copy. The new process may then be the real member at a new address. */
-static bool claim_waiting_place(const struct replica *replica, struct member_process *process, struct id128 run,
-                                bool at_home)
+/* Records that a new process has asked. Several may ask to be the same member, but only one can be the stray. A process
+ * at home always becomes the stray. Any other does so only if the present stray has stopped asking, or is a copy. */
+static void update_stray(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
 {
-        bool is_silent = replica->now - process->asked_ms >= MOVE_MS || id128_is_null(process->stray);
+        const bool is_stray_gone = id128_is_null(process->stray) || replica->now - process->asked_ms >= MOVE_MS;
 
-        if (!id128_equal(process->stray, run)) {
-                if (!at_home && !is_silent && !is_stray_a_copy(process))
-                        return false;
+        if (id128_equal(process->stray, run)) {
+                process->asked_ms = replica->now;
+        } else if (at_home || is_stray_gone || is_stray_a_copy(process)) {
                 process->stray = run;
-                process->stray_ms = replica->now;
+                process->stray_ms = process->asked_ms = replica->now; /* its first and its latest request */
         }
-        process->asked_ms = replica->now;
-        return true;
+}
+
+/* True if an unlinked member seems to have moved to the address of the process with this run id. */
+static bool has_member_moved(const struct replica *replica, const struct member_process *process, struct id128 run)
+{
+        const bool has_waited = id128_equal(process->stray, run) && replica->now - process->stray_ms >= MOVE_MS;
+        const uint64_t member_unlinked_ms = replica->now - process->seen_ms;
+
+        return has_waited && member_unlinked_ms >= (is_stray_a_copy(process) ? COPY_MS : MOVE_MS);
 }
 
 /* Decides whether the process with this run id may act as the member "node". at_home is about that process, and
@@ -124,20 +120,23 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
                 return REPLICA_MEET;
         if (!process)
                 return REPLICA_REFUSE;
-        const bool has_waiting_place = claim_waiting_place(replica, process, run, at_home);
-        const uint64_t waited_ms = replica->now - process->stray_ms;
-        if (raft_is_linked(replica->raft, node) && at_home && !linked_at_home) {
+        update_stray(replica, process, run, at_home);
+
+        if (!raft_is_linked(replica->raft, node)) {
+                if (!at_home && !has_member_moved(replica, process, run))
+                        return REPLICA_WAIT;
+                process->run = run;
+                process->accepted = true;
+                return REPLICA_MEET;
+        }
+
+        /* Another process is linked as this member. */
+        if (!at_home)
+                return REPLICA_REFUSE;
+        if (!linked_at_home) {
                 process->accepted = false; /* otherwise the displaced process could link again first */
                 return REPLICA_REPLACE;
         }
-        if (raft_is_linked(replica->raft, node))
-                return at_home && waited_ms < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
-        /* No process is linked now. A process at home is accepted at once. Any other must have waited, and the member
-         * must have been silent. */
-        const uint64_t silence_ms = is_stray_a_copy(process) ? COPY_MS : MOVE_MS;
-        if (!at_home && (!has_waiting_place || waited_ms < MOVE_MS || replica->now - process->seen_ms < silence_ms))
-                return REPLICA_WAIT;
-        process->run = run;
-        process->accepted = true;
-        return REPLICA_MEET;
+        /* Both are at home, so the old link may be dead. The new process has waited since stray_ms. */
+        return replica->now - process->stray_ms < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
 }

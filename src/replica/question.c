@@ -6,7 +6,7 @@
  * The queue FOR_LEADER is fair between users (F7). The leader works through it in passes, called "laps". A lap has at
  * most one question of each user. In this queue, the number of a question is the lap to which it belongs. If one user
  * sends 1,000 requests, they fill the next 1,000 laps. A request of another user then joins the current lap, and does
- * not wait behind them. */
+ * not wait behind them. replica->lap is the current lap. */
 #include "replica/question.h"
 
 #include "base/cleanup.h"
@@ -48,6 +48,7 @@ void *question_add(struct replica *replica, const struct question_kind *kind, si
         question->origin = *origin;
         question->deadline = deadline;
         (void)RB_INSERT(origin_tree, &replica->by_origin, question);
+        /* The struct was zeroed, so question->waits is FOR_LEADER already. */
         (void)RB_INSERT(number_tree, &replica->waiting[FOR_LEADER], question);
         /* The open questions of each guest are counted. For a node that is no guest, the call does nothing. */
         if (node != 0)
@@ -98,8 +99,7 @@ static unsigned hash_user(const struct replica *replica, const struct principal 
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal)
 {
         question->user = hash_user(replica, principal);
-        /* More than one user is active. So until company_until, each user may have fewer entries in flight; see
-         * update_and_check_capacity. */
+        /* Users who compete for the leader are "in company", and has_capacity gives each a smaller share. */
         if (replica->last_user != 0 && replica->last_user != question->user)
                 replica->company_until = replica->now + LIMIT_COMPANY_MS;
         replica->last_user = question->user;
@@ -194,29 +194,27 @@ void question_retry(struct replica *replica, struct question *question)
         (void)question_queue(replica, question, FOR_LEADER);
 }
 
-/* --- all of them --- */
+/* --- deciding and forwarding ---
+ *
+ * Each new entry has to wait for the commit of the entries before it. So the leader limits the uncommitted entries,
+ * both in total and for each user (F7). A user has at most one entry in each lap, so it is enough to count laps. For
+ * example, the last committed entry is from lap 100, and a user's share is 64 entries. Then the leader may decide the
+ * questions up to lap 164. */
 
-void questions_done(struct replica *replica)
+/* The ring entry_laps[] has the lap in which each recent entry was appended. This function looks up the last committed
+ * entry there. If that entry came from no question, its slot still has an older lap, hence the MAX. */
+static void update_committed_lap(struct replica *replica)
 {
-        struct question *question;
+        const uint64_t lap = replica->entry_laps[raft_commit(replica->raft) % LIMIT_REQUESTS_AHEAD];
 
-        while ((question = RB_ROOT(&replica->by_origin)))
-                question_drop(replica, question);
+        replica->committed_lap = MAX(replica->committed_lap, lap);
 }
 
-/* True if the leader may decide this question now. Each new entry has to wait for the commit of the entries before it.
- * So the number of uncommitted entries is limited, both in total and for each user (F7).
- *
- * The variable "share" is the limit of one user. It is lower if several users have asked recently. A user has at most
- * one entry in each lap, so the function counts laps instead of the user's entries. For example, the last committed
- * entry is from lap 100, and "share" is 64. Then the questions up to lap 164 may be decided. */
-static bool update_and_check_capacity(struct replica *replica, const struct question *question)
+/* True if the limits let the leader decide this question now. */
+static bool has_capacity(const struct replica *replica, const struct question *question)
 {
-        uint64_t commit = raft_commit(replica->raft), uncommitted = raft_last(replica->raft) - commit;
+        uint64_t uncommitted = raft_last(replica->raft) - raft_commit(replica->raft);
         uint64_t share = replica->now < replica->company_until ? LIMIT_USER_AHEAD_IN_COMPANY : LIMIT_USER_AHEAD;
-
-        /* Catch up with the commit index. entry_laps[] has the lap of each recent entry. */
-        replica->committed_lap = MAX(replica->committed_lap, replica->entry_laps[commit % LIMIT_REQUESTS_AHEAD]);
 
         /* If all entries are committed, the lap is not checked. The first question can be many laps ahead, as when its
          * user's earlier questions were dropped. It would then wait for a commit that never comes. */
@@ -233,18 +231,28 @@ void questions_ask(struct replica *replica)
         /* Reads that are forwarded in the same call share one message to the leader. Begin a new such batch. */
         replica->read_batch = 0;
         for (question = question_first(replica, FOR_LEADER, 0); question && (leads || may_forward); question = next) {
-                if (leads && question->user != 0 && !update_and_check_capacity(replica, question))
-                        return;
+                if (leads && question->user != 0) {
+                        update_committed_lap(replica);
+                        if (!has_capacity(replica, question))
+                                return;
+                }
                 next = question_next(question);
                 replica->lap = MAX(replica->lap, question->number);
                 if (leads)
                         question->kind->decide(replica, question);
                 else if (replica->now >= question->retry_at)
                         question->kind->forward(replica, question);
-                /* The current lap counts as committed when the newest entry is, whether or not this question has added
-                 * that entry. Only a leader reads these laps. */
+                /* Note the lap for update_committed_lap. A question that added no entry counts with the one before. */
                 replica->entry_laps[raft_last(replica->raft) % LIMIT_REQUESTS_AHEAD] = replica->lap;
         }
+}
+
+/* --- other events --- */
+
+void questions_done(struct replica *replica)
+{
+        while (!RB_EMPTY(&replica->by_origin))
+                question_drop(replica, RB_ROOT(&replica->by_origin));
 }
 
 /* Wakes each question in this queue whose number is at most the parameter "reached". */
@@ -303,12 +311,16 @@ void questions_leader_changed(struct replica *replica, bool was_leader)
         replica->leader_linked = replica->leader != 0 && (replica->leader == raft_id(replica->raft) ||
                                                           raft_is_linked(replica->raft, replica->leader));
         for (enum waits_for waits = FOR_LEADER; waits <= FOR_COMMIT; waits++) {
+                /* A follower has forwarded the questions in FOR_REPLY. A leader has begun all that have left
+                 * FOR_LEADER. */
+                const bool must_start_over = was_leader ? waits != FOR_LEADER : waits == FOR_REPLY;
+
                 RB_FOREACH_SAFE(question, number_tree, &replica->waiting[waits], next) {
                         question->retry_at = 0;
                         question->goes_on = false; /* the next leader begins the work anew */
                         if (was_leader && question->node != 0)
                                 question_drop(replica, question);
-                        else if (waits == FOR_REPLY || (was_leader && waits != FOR_LEADER))
+                        else if (must_start_over)
                                 (void)question_queue(replica, question, FOR_LEADER);
                 }
         }

@@ -17,26 +17,19 @@
 
 struct question;
 
-/* The queues. Each comment names the event that ends the wait. Words such as "this index" or "this id" refer to the
- * question's number in that queue.
- *
- * In FOR_LEADER, the number is a "lap": one pass of the leader over the queue, which takes at most one question of each
- * user. In FOR_CHANGE, the number only keeps the questions in order. */
+/* The queues. Each row has the event that ends the wait, and in brackets the meaning of question->number. */
 enum waits_for {
-        /* A change of the leader affects the questions in these queues. */
-        FOR_LEADER, /* a leader can take the question; the number is its lap (question.c) */
-        FOR_CHANGE, /* on the leader: another entry is applied, so the question can be decided again */
-        FOR_REPLY,  /* the leader replies; the question was forwarded under this number */
-        FOR_ROUND,  /* on the leader: a majority answers this round of heartbeats, which proves leadership */
-        FOR_COMMIT, /* on the leader: the entry at this index is committed and applied */
-        /* A change of the leader does not affect these. */
-        FOR_INDEX, /* this node applies the entry at this index */
-        /* This node hears from the leader for the first time since the node started, or since the cluster was idle. A
-         * local read waits for that, so that its answer is not stale. The number is a time at which the wait ends
-         * anyway. */
-        FOR_START,
-        FOR_NEWS, /* something happens to the waiter or session with this id */
-        FOR_NAME, /* this node has looked up the name of the user on this connection */
+        /* A change of the leader affects the queues from FOR_LEADER to FOR_COMMIT. */
+        FOR_LEADER, /* a leader can take the question [its lap, see question.c] */
+        FOR_CHANGE, /* on the leader: another entry is applied, so it can decide again [order of arrival] */
+        FOR_REPLY,  /* the leader replies to the forwarded question [id of the message] */
+        FOR_ROUND,  /* on the leader: a majority answers a round of heartbeats [round] */
+        FOR_COMMIT, /* on the leader: an entry is committed and applied [log index] */
+        /* It does not affect these. */
+        FOR_INDEX, /* this node applies an entry [log index] */
+        FOR_START, /* this node hears the leader after a start or an idle time [time at which the wait ends anyway] */
+        FOR_NEWS,  /* something happens to a waiter or a session [its id] */
+        FOR_NAME,  /* this node has looked up the name of a client's user [connection] */
         FOR_END
 };
 
@@ -45,7 +38,7 @@ struct question_kind {
         enum replica_answer_kind answer;
         enum node_message_kind reply;
         /* Called in each iteration while the question waits FOR_LEADER, if this node leads. The call is put off while
-         * too many entries are in flight (update_and_check_capacity in question.c). */
+         * too many entries are in flight (has_capacity in question.c). */
         void (*decide)(struct replica *replica, struct question *question);
         /* Called instead of decide if another node leads, and this node has a link to it. */
         void (*forward)(struct replica *replica, struct question *question);
