@@ -65,11 +65,10 @@ static void *run_thread(void *argument)
 static int start_thread(struct standby_thread *standby)
 {
         sigset_t all, before;
-        int r;
 
         (void)sigfillset(&all);
         (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-        r = pthread_create(&standby->thread, NULL, run_thread, standby);
+        const int r = pthread_create(&standby->thread, NULL, run_thread, standby);
         (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
         if (r == 0)
                 (void)pthread_setname_np(standby->thread, "stand-in");

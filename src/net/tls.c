@@ -91,10 +91,9 @@ static void start_gnutls(void)
 {
         static bool started;
 
-        if (started)
-                return;
+        if (!started)
+                require_success(gnutls_global_init());
         started = true;
-        require_success(gnutls_global_init());
 }
 
 static void free_private_key(gnutls_x509_privkey_t *key)
@@ -132,13 +131,16 @@ void tls_digest(const void *data, size_t size, struct digest *ret_digest)
         require_success(gnutls_hash_fast(GNUTLS_DIG_SHA256, data, size, ret_digest->bytes));
 }
 
-/* False: this is no Ed25519 key. */
-static bool encode_key(gnutls_pubkey_t key, uint8_t ret_encoded[ENCODED_KEY_BYTES])
+/* Encodes the public key, and computes the digest of that encoding. Returns false if it is no Ed25519 key. */
+static bool encode_and_hash(gnutls_pubkey_t key, uint8_t ret_encoded[ENCODED_KEY_BYTES], struct digest *ret_digest)
 {
         size_t size = ENCODED_KEY_BYTES;
 
-        return gnutls_pubkey_get_pk_algorithm(key, NULL) == GNUTLS_PK_EDDSA_ED25519 &&
-               gnutls_pubkey_export(key, GNUTLS_X509_FMT_DER, ret_encoded, &size) == 0 && size == ENCODED_KEY_BYTES;
+        if (gnutls_pubkey_get_pk_algorithm(key, NULL) != GNUTLS_PK_EDDSA_ED25519 ||
+            gnutls_pubkey_export(key, GNUTLS_X509_FMT_DER, ret_encoded, &size) != 0 || size != ENCODED_KEY_BYTES)
+                return false;
+        tls_digest(ret_encoded, size, ret_digest);
+        return true;
 }
 
 static bool sign_certificate(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t secret)
@@ -162,7 +164,7 @@ static bool configure_key(struct tls_key *key, gnutls_x509_privkey_t secret)
                gnutls_privkey_init(&key->secret) == 0 &&
                gnutls_privkey_import_x509(key->secret, secret, GNUTLS_PRIVKEY_IMPORT_COPY) == 0 &&
                gnutls_pubkey_init(&public_key) == 0 && gnutls_pubkey_import_x509(public_key, certificate, 0) == 0 &&
-               encode_key(public_key, key->encoded);
+               encode_and_hash(public_key, key->encoded, &key->digest);
 }
 
 static int key_new(gnutls_x509_privkey_t secret, struct tls_key **ret_key)
@@ -173,7 +175,6 @@ static int key_new(gnutls_x509_privkey_t secret, struct tls_key **ret_key)
                 tls_key_free(key);
                 return -ENOMEM;
         }
-        tls_digest(key->encoded, sizeof(key->encoded), &key->digest);
         *ret_key = key;
         return 0;
 }
@@ -183,23 +184,20 @@ int tls_key_load(const char *path, struct tls_key **ret_key)
         _cleanup_(free_private_key) gnutls_x509_privkey_t secret = NULL;
         _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
         uint8_t text[KEY_FILE_BYTES_MAX];
-        gnutls_datum_t datum;
-        ssize_t size;
-        int r;
 
         if (fd < 0)
                 return -errno;
-        size = read(fd, text, sizeof(text));
+        const ssize_t size = read(fd, text, sizeof(text));
         if (size < 0)
                 return -errno;
         start_gnutls();
         if (gnutls_x509_privkey_init(&secret) < 0)
                 return -ENOMEM;
-        datum = datum_of(text, (size_t)size);
+        const gnutls_datum_t datum = datum_of(text, (size_t)size);
         /* GnuTLS tries several formats, and returns only the last error. So only errno tells a lack of memory from a
          * damaged file. */
         errno = 0;
-        r = gnutls_x509_privkey_import2(secret, &datum, GNUTLS_X509_FMT_PEM, NULL, 0);
+        const int r = gnutls_x509_privkey_import2(secret, &datum, GNUTLS_X509_FMT_PEM, NULL, 0);
         gnutls_memset(text, 0, sizeof(text));
         if (r < 0 || gnutls_x509_privkey_get_pk_algorithm(secret) != GNUTLS_PK_EDDSA_ED25519)
                 return errno == ENOMEM ? -ENOMEM : -EBADMSG;
@@ -220,14 +218,13 @@ int tls_key_create(const char *path, struct tls_key **ret_key)
         _cleanup_(free_secret) gnutls_datum_t text = { 0 };
         _cleanup_free_ char *directory = alloc_text(path, strlen(path));
         const char *slash = strrchr(path, '/');
-        int r;
 
         if (access(path, F_OK) == 0)
                 return -EEXIST;
         start_gnutls();
         if (!make_key(&secret, &text))
                 return -ENOMEM;
-        r = file_replace(dirname(directory), slash ? slash + 1 : path, text.data, text.size, 0600);
+        const int r = file_replace(dirname(directory), slash ? slash + 1 : path, text.data, text.size, 0600);
         return r < 0 ? r : key_new(secret, ret_key);
 }
 
@@ -268,12 +265,11 @@ void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, c
                struct voucher *ret_voucher)
 {
         _cleanup_(bytes_done) struct bytes statement = { 0 };
-        gnutls_datum_t signature, signed_data;
-        int r;
+        gnutls_datum_t signature;
 
         write_statement(&statement, cluster, node, key);
-        signed_data = datum_of(statement.data, statement.size);
-        r = gnutls_privkey_sign_data(own->secret, GNUTLS_DIG_SHA512, 0, &signed_data, &signature);
+        const gnutls_datum_t signed_data = datum_of(statement.data, statement.size);
+        const int r = gnutls_privkey_sign_data(own->secret, GNUTLS_DIG_SHA512, 0, &signed_data, &signature);
         assert(r == 0 && signature.size == SIGNATURE_BYTES);
         memcpy(ret_voucher->bytes, own->encoded + ENCODED_KEY_BYTES - PUBLIC_KEY_BYTES, PUBLIC_KEY_BYTES);
         memcpy(ret_voucher->bytes + PUBLIC_KEY_BYTES, signature.data, SIGNATURE_BYTES);
@@ -288,18 +284,14 @@ bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_
         _cleanup_(free_public_key) gnutls_pubkey_t signer = NULL;
         uint8_t encoded[ENCODED_KEY_BYTES];
         _cleanup_(bytes_done) struct bytes statement = { 0 };
-        gnutls_datum_t signed_data;
 
         start_gnutls();
         write_statement(&statement, cluster, node, key);
-        signed_data = datum_of(statement.data, statement.size);
-        if (gnutls_pubkey_init(&signer) != 0 ||
-            gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) != 0 ||
-            gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) < 0 ||
-            !encode_key(signer, encoded))
-                return false;
-        tls_digest(encoded, sizeof(encoded), ret_signer);
-        return true;
+        const gnutls_datum_t signed_data = datum_of(statement.data, statement.size);
+        return gnutls_pubkey_init(&signer) == 0 &&
+               gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) == 0 &&
+               gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) >= 0 &&
+               encode_and_hash(signer, encoded, ret_signer);
 }
 
 /* --- what GnuTLS reads and writes: the buffers of the caller --- */
@@ -341,10 +333,9 @@ static int refuse_compressed_certificate(_unused_ gnutls_session_t session, _unu
 struct tls *tls_new(const struct tls_key *own, bool dials)
 {
         struct tls *tls = alloc_zeroed(1, sizeof(*tls));
-        int r = gnutls_init(&tls->session, (dials ? GNUTLS_CLIENT : GNUTLS_SERVER) | GNUTLS_NONBLOCK |
-                                                   GNUTLS_NO_TICKETS | GNUTLS_FORCE_CLIENT_CERT);
+        const unsigned options = GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS | GNUTLS_FORCE_CLIENT_CERT;
 
-        require_success(r);
+        require_success(gnutls_init(&tls->session, (dials ? GNUTLS_CLIENT : GNUTLS_SERVER) | options));
         require_success(gnutls_priority_set(tls->session, own->priorities));
         require_success(gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, own->credentials));
         gnutls_certificate_server_set_request(tls->session, GNUTLS_CERT_REQUIRE);
@@ -387,12 +378,9 @@ static bool read_peer_key(const struct tls *tls, struct digest *ret_key)
         const gnutls_datum_t *certificates = gnutls_certificate_get_peers(tls->session, &count);
         uint8_t encoded[ENCODED_KEY_BYTES];
 
-        if (count == 0 || gnutls_pubkey_init(&key) < 0 ||
-            gnutls_pubkey_import_x509_raw(key, &certificates[0], GNUTLS_X509_FMT_DER, 0) < 0 ||
-            !encode_key(key, encoded))
-                return false;
-        tls_digest(encoded, sizeof(encoded), ret_key);
-        return true;
+        return count > 0 && gnutls_pubkey_init(&key) >= 0 &&
+               gnutls_pubkey_import_x509_raw(key, &certificates[0], GNUTLS_X509_FMT_DER, 0) >= 0 &&
+               encode_and_hash(key, encoded, ret_key);
 }
 
 static void continue_handshake(struct tls *tls)
@@ -442,11 +430,10 @@ static bool is_allowed_record(const struct tls *tls, const uint8_t start[RECORD_
 static size_t check_first_record(struct tls *tls, const uint8_t *data, size_t size)
 {
         size_t size_max = is_in_handshake(tls) ? HANDSHAKE_BYTES_MAX - tls->handshake_bytes : RECORD_BYTES_MAX;
-        size_t record_size;
 
         if (size < RECORD_START_BYTES)
                 return 0;
-        record_size = RECORD_HEADER_BYTES + (size_t)(data[AT_SIZE_HIGH] << 8 | data[AT_SIZE_LOW]);
+        const size_t record_size = RECORD_HEADER_BYTES + (size_t)(data[AT_SIZE_HIGH] << 8 | data[AT_SIZE_LOW]);
         if (!is_allowed_record(tls, data) || record_size > size_max)
                 fail_session(tls, GNUTLS_E_UNEXPECTED_PACKET);
         return tls->failed || record_size > size ? 0 : record_size;
