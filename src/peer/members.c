@@ -105,9 +105,7 @@ void peer_hub_set_host(struct peer_hub *hub, uint64_t node, const char *host)
  * each link comes from a member, and only the links that fail are refused. */
 static void refuse_links(struct peer_hub *hub, uint64_t node, const char *reason)
 {
-        struct peer_link *link, *next;
-
-        for (link = TAILQ_FIRST(&hub->links); link; link = next) {
+        for (struct peer_link *link = TAILQ_FIRST(&hub->links), *next; link; link = next) {
 
                 next = TAILQ_NEXT(link, link);
                 if (link->state != LINK_UP || link->node != node)

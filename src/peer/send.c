@@ -37,9 +37,7 @@ void peer_hub_join_send(struct peer_hub *hub, const void *data, size_t size)
 
 void peer_hub_send(struct peer_hub *hub)
 {
-        struct peer_link *link, *next;
-
-        for (link = TAILQ_FIRST(&hub->links); link; link = next) {
+        for (struct peer_link *link = TAILQ_FIRST(&hub->links), *next; link; link = next) {
                 next = TAILQ_NEXT(link, link);
                 if (link->state == LINK_CONNECTING || stream_unsent(&link->stream) == 0)
                         continue;
