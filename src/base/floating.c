@@ -103,7 +103,7 @@ const char *floating_find(struct floating *floating)
                         continue;
                 floating->is_broadcast = floating->is_broadcast || is_broadcast(floating, one, common, prefix);
                 /* This interface has the very address, with a network such as /24. dlock-address adds an address
-                 * without a network, so somebody else has added this one. */
+                 * as a /32 or /128, so somebody else has added this one. */
                 if (common == all_bits && prefix < all_bits) {
                         problem = "this host has it as an address of its own";
                         break;

@@ -18,7 +18,7 @@ struct floating {
         /* floating_find sets these. */
         unsigned interface; /* its index */
         bool has_carrier;
-        bool is_here;      /* this host has it without a network, as dlock-address adds it */
+        bool is_here;      /* this host has it as a /32 or /128, as dlock-address adds it */
         bool is_broadcast; /* it is the last or the first address of the network */
 };
 

@@ -15,12 +15,11 @@ void event_detail_add_lock(char detail[EVENT_DETAIL_BYTES], const char *lock)
 
 bool event_detail_next_lock(const char **rest, char ret_lock[LIMIT_LOCK_NAME_BYTES + 1])
 {
-        const char *name = text_after(*rest, **rest == *SEPARATOR ? SEPARATOR : LIST_START), *end;
+        const char *name = text_after(*rest, **rest == *SEPARATOR ? SEPARATOR : LIST_START);
 
         if (!name)
                 return false;
-        end = strstr(name, SEPARATOR);
-        *rest = end ? end : name + strlen(name);
+        *rest = strstr(name, SEPARATOR) ?: name + strlen(name);
         (void)snprintf(ret_lock, LIMIT_LOCK_NAME_BYTES + 1, "%.*s", (int)(*rest - name), name);
         return true;
 }

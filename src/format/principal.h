@@ -45,8 +45,9 @@ bool principal_is_of_machine(const char *principal, uint32_t machine);
 bool principal_is_guest(const char *principal);
 bool principal_is_of_guest(const char *principal, uint64_t node);
 
-/* principal_has_same_number compares only the part before the "@". principal_is_same_user also requires the same host,
- * unless both clients came through relays, or one principal has no host. */
+/* principal_has_same_number compares only the part before the "@", such as "uid:1000" or "tcp". principal_is_same_user
+ * also requires the same host, unless one principal has no host. For two clients that came through relays, it compares
+ * only the names of their users. */
 bool principal_has_same_number(const char *a, const char *b);
 bool principal_is_same_user(const char *a, const char *b);
 /* An operator on a guest may act only for the users of that guest. Other operators reach all users. */

@@ -111,10 +111,9 @@ struct lock_flight *lock_flight_new(void)
 
 struct lock_flight *lock_flight_free(struct lock_flight *flight)
 {
-        if (flight) {
+        if (flight)
                 lock_flight_clear(flight);
-                free(flight);
-        }
+        free(flight);
         return NULL;
 }
 
@@ -265,8 +264,8 @@ static void drop_mark(struct lock_flight *flight, struct mark *mark)
         RB_REMOVE(mark_tree, &flight->marks[mark->hash % BUCKETS], mark);
         TAILQ_REMOVE(&flight->order, mark, link);
         /* Subtract what add_request has added. Other marks have no account, and lock_account_take ignores NULL. An
-         * account is freed when all its counts are 0. That can happen only in the last pass, because each request
-         * counts one result. */
+         * account is freed when all its counts are 0. Each request counts one result, and the loop subtracts the
+         * results last, so it never uses a freed account. */
         lock_account_take(&flight->accounts, mark->account, LOCK_LIMIT_BYTES, mark->bytes);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS && mark->account; limit++) {
                 flight->adds[limit] -= mark->adds[limit];

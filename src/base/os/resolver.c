@@ -96,12 +96,11 @@ static void begin_lookup(struct resolver_name *name, uint64_t now)
 {
         struct lookup *lookup = calloc(1, sizeof(*lookup));
 
-        if (lookup) {
+        if (lookup)
                 lookup->address = name->address;
-                if (start_thread(lookup) == 0) {
-                        name->lookup = lookup;
-                        return;
-                }
+        if (lookup && start_thread(lookup) == 0) {
+                name->lookup = lookup;
+                return;
         }
         free(lookup);
         name->error = EAI_MEMORY;

@@ -25,7 +25,6 @@ int search_program(const char *file, char ret_path[PATH_MAX])
 
 int search_program_in(const char *directories, const char *file, char ret_path[PATH_MAX])
 {
-        const char *end;
         int result = -ENOENT;
 
         if (strchr(file, '/')) {
@@ -33,7 +32,7 @@ int search_program_in(const char *directories, const char *file, char ret_path[P
                 return check_executable(file, false);
         }
         /* Without a PATH it is as in execvp(3). */
-        for (const char *directory = directories ? directories : "/bin:/usr/bin"; *file; directory = end + 1) {
+        for (const char *directory = directories ?: "/bin:/usr/bin", *end; *file; directory = end + 1) {
                 end = strchrnul(directory, ':');
                 /* An empty entry stands for the working directory. */
                 if (snprintf(ret_path, PATH_MAX, "%.*s%s%s", (int)(end - directory), directory,
