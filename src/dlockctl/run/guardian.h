@@ -36,13 +36,14 @@ struct guardian {
         int parent_fd, sigchld_fd, timer_fd;
 
         enum { PARENT_PREPARING, PARENT_READY, PARENT_GONE } parent;
-        bool told_to_end;    /* the parent has passed on a signal such as SIGTERM */
-        bool has_new_signal; /* such a signal has come that release_lock() has not yet allowed for */
+        /* When the parent last passed on a signal that asks the run to end, such as SIGTERM. */
+        enum { SIGNAL_NONE, SIGNAL_BEFORE_RELEASE, SIGNAL_DURING_RELEASE } stop_signal;
 
         enum { COMMAND_NOT_BEGUN, COMMAND_RUNNING, COMMAND_ENDED } command;
-        struct spawned process; /* it waits until the parent is ready, and then executes the command */
-        struct tree tree;       /* that process and all its descendants */
-        int wait_status;
+        struct spawned process;              /* it waits until the parent is ready, and then executes the command */
+        struct tree tree;                    /* that process and all its descendants */
+        int exit_status;                     /* once the command has ended: as a shell would report it */
+        bool was_signaled;                   /* a signal has ended it */
         char leftovers[RUN_LEFTOVERS_BYTES]; /* the names of the processes that it left behind */
         const char *end_note;                /* for the record of the run (format/note.h); NULL: none */
 
@@ -73,8 +74,7 @@ void guardian_supervise(struct guardian *guardian);
  * that ends by itself. A failed exec sets it back to RUN_END_UNUSED. */
 static inline void share_run_end(const struct guardian *guardian, enum run_end_kind kind, int status)
 {
-        bool signaled = guardian->command == COMMAND_ENDED && WIFSIGNALED(guardian->wait_status);
-        const struct run_end ending = { .kind = (uint8_t)kind, .status = (uint8_t)status, .signaled = signaled };
+        const struct run_end ending = { (uint8_t)kind, .status = (uint8_t)status, .signaled = guardian->was_signaled };
 
         if (guardian->lease.records_run)
                 atomic_store(&guardian->plan->shared->ending, ending);

@@ -1,19 +1,20 @@
 /* supervise.c - runs the command while the guardian holds the lock. Begin with guardian_supervise().
  *
  * start_command() forks the command, and lets it begin when the parent agrees. supervise_command() then waits until all
- * of its processes have ended, and stops them if it must. guardian.h has the state, and explains the parent.
+ * of its processes have ended, and stops them if it must. guardian->stage says how far that has got:
+ *
+ *     STAGE_RUNNING    The processes are left alone.
+ *     STAGE_STOPPING   They were told to end: the lock is lost, the parent is gone, or they outlive the command.
+ *     STAGE_KILLING    They get SIGKILL, because their time to end is over.
+ *     STAGE_KEEPING    No process is left, but the lock is kept for --hold-at-least.
  *
  * While the guardian waits, dlock_process() renews the lease. If the renewals fail, the hold counts as lost so early
  * that the command is dead before the deadline:
  *
  *     SIGTERM --- times.grace_ms ---> SIGKILL --- times.margin_ms ---> deadline
  *
- * The phase is only for the other processes. The guardian itself notes what it has seen in the fields parent, command
- * and lock. These move the stage forward, which says what it does to the processes:
- *
- *     STAGE_STOPPING   begin_stop(): the lock is lost, the parent is gone, or processes outlive the command
- *     STAGE_KILLING    decide_stage(): the grace is over. After a loss with --on-lost kill, begin_stop() goes here at
- * once. STAGE_KEEPING    hold_for_minimum_time(): no process is left */
+ * If the guardian dies or hangs, the parent kills the command. If both do, a third process does it: the watcher. For
+ * these two, the guardian publishes the deadline and its progress (the phase) in plan->shared. */
 #include <stdlib.h>
 
 #include "base/os/memory.h"
@@ -89,11 +90,12 @@ static void send_news(const struct guardian *guardian, enum run_news news)
         (void)send(guardian->parent_fd, &(struct run_report){ .news = news }, sizeof(struct run_report), MSG_NOSIGNAL);
 }
 
-/* Protects a script that has called dlockctl from a SIGHUP, by moving the guardian into a session of its own.
+/* Moves the guardian into a session of its own, to protect a script that has called dlockctl.
  *
- * The kernel calls a process group orphaned if no member has its parent in another group of the same session. When a
- * group becomes orphaned while one member is stopped, all members get SIGHUP. The command joins the script's group, and
- * its parent is the guardian. So its end could orphan that group, unless the guardian has left the session. */
+ * The command runs in the script's process group. While the guardian is in another group of the same session, the
+ * kernel takes it for the shell that controls the script's group. When the command ends, that tie breaks, and the group
+ * may become "orphaned". If one of its processes is stopped at that moment, all of them get SIGHUP. From another
+ * session, there is no such tie. */
 static void leave_session(const struct run_plan *plan)
 {
         /* setsid(2) refuses the leader of a group, which the guardian is. So it joins the script's group first. */
@@ -143,11 +145,11 @@ static int start_command(struct guardian *guardian)
 
         if (r < 0)
                 return r;
-        /* run_confine() tells the watcher the pid, either here or below. If the command's cgroup is a scope unit,
-         * systemd can make it only for a process that exists. That must happen before the command starts children. */
+        /* If the command's cgroup must be a scope unit, the watcher now asks systemd to move the process into one. That
+         * must happen before the command can start children. */
         if (atomic_load(&plan->shared->takes_scope))
                 run_confine(plan, guardian->process.pid);
-        /* The answer can take long, because ^Z may have stopped the parent. */
+        /* Wait for the parent's answer. That can take long, because ^Z may have stopped the parent. */
         while (guardian->parent == PARENT_PREPARING && has_parent_and_lock(guardian)) {
                 wait_for_event(guardian);
                 atomic_store(&plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
@@ -166,7 +168,8 @@ static int start_command(struct guardian *guardian)
         guardian->lock_memory_at_ms = clock_boottime_ms() + SHORT_RUN_MS;
         /* This news makes the parent watch the deadline too. */
         send_news(guardian, RUN_STARTS);
-        /* Without a scope, nothing had to be moved. The watcher is told only so that it watches the deadline. */
+        /* The watcher begins to watch the deadline at the call of run_confine(). So it is needed even without a scope,
+         * where it has nothing to move. */
         if (!atomic_load(&plan->shared->takes_scope))
                 run_confine(plan, guardian->process.pid);
         return 0;
@@ -190,11 +193,9 @@ static void run_on_lost(struct guardian *guardian)
 /* Only the present processes get SIGTERM. Those that start later are there to clean up. */
 static void begin_stop(struct guardian *guardian)
 {
-        bool is_lost = guardian->lock != LOCK_HELD;
-
         guardian->kill_at_ms = clock_boottime_ms() + guardian->plan->times.grace_ms;
         guardian->stage = STAGE_STOPPING;
-        if (is_lost && run_kills_at_once(guardian->plan))
+        if (guardian->lock != LOCK_HELD && run_kills_at_once(guardian->plan))
                 guardian->stage = STAGE_KILLING;
         else if (guardian->lock == LOCK_LOST_DURING_COMMAND && strcmp(guardian->plan->on_lost, "term") != 0)
                 run_on_lost(guardian);
@@ -216,7 +217,8 @@ static void stop_if_lock_is_lost(struct guardian *guardian)
                 begin_stop(guardian);
 }
 
-/* The record of a job says if leftovers were killed at work. Idle agents, such as ssh-agent, are no workers. */
+/* Stops the processes that have outlived the command. That may cut some work short, so the record of a job names them.
+ * It leaves out helpers such as ssh-agent, which only wait for their next use. */
 static void stop_leftovers(struct guardian *guardian)
 {
         struct run_end ending = atomic_load(&guardian->plan->shared->ending);
@@ -241,14 +243,14 @@ static void limit_grace_to_lock_delay(struct guardian *guardian)
         loss_ask(&guardian->loss, &guardian->lease, atomic_load(&guardian->plan->shared->token));
 }
 
-/* The deadline limits the time after SIGTERM: at deadline - margin, all processes get SIGKILL. */
+/* Moves on to the next stage when its time has come, and sends the signals of that stage. */
 static void decide_stage(struct guardian *guardian)
 {
         bool has_ended = guardian->command == COMMAND_ENDED;
 
         stop_if_lock_is_lost(guardian);
         if (guardian->stage == STAGE_RUNNING) {
-                if (guardian->parent == PARENT_GONE || (has_ended && guardian->told_to_end))
+                if (guardian->parent == PARENT_GONE || (has_ended && guardian->stop_signal != SIGNAL_NONE))
                         begin_stop(guardian);
                 else if (has_ended && clock_boottime_ms() >= guardian->stop_leftovers_at_ms)
                         stop_leftovers(guardian);
@@ -287,41 +289,36 @@ static void report_not_run(struct guardian *guardian, int r)
                                 strerror(-r));
 }
 
-static int exit_status_of(const struct guardian *guardian)
-{
-        return WIFSIGNALED(guardian->wait_status) ? 128 + WTERMSIG(guardian->wait_status)
-                                                  : WEXITSTATUS(guardian->wait_status);
-}
-
 /* Records the result of a command that has ended although the guardian did not stop it. */
 static void record_own_end(struct guardian *guardian)
 {
-        const bool was_signaled = WIFSIGNALED(guardian->wait_status);
-
-        /* One signal may have reached both the command and the parent. Wait until the parent has passed it on, because
-         * during the release it would look like a second signal, and hurry that. */
+        /* The signal that has ended the command may have reached the parent too. Wait until the parent has passed it
+         * on. If it came later, it would count as SIGNAL_DURING_RELEASE, which cuts the release short. */
         if (guardian->parent != PARENT_GONE)
                 signals_wait_for_parent(guardian->plan,
                                         dlock_hold_get_deadline(guardian->hold) - time_to_stop_ms(guardian->plan));
         guardian_read_orders(guardian);
-        if ((guardian->told_to_end || was_signaled) && access(MARK_REBOOT, F_OK) == 0)
+        /* If a signal has ended the run while this host reboots, the record gives the reboot as the cause. */
+        if ((guardian->stop_signal != SIGNAL_NONE || guardian->was_signaled) && access(MARK_REBOOT, F_OK) == 0)
                 guardian->end_note = NOTE_RUN_REBOOT;
         /* If a signal has killed the parent too, the ending stays RUN_END_STOPPED. */
-        const bool died_with_parent = was_signaled && guardian->parent == PARENT_GONE;
+        const bool died_with_parent = guardian->was_signaled && guardian->parent == PARENT_GONE;
 
         if (!guardian->report.is_unused && !died_with_parent)
-                share_run_end(guardian, RUN_END_EXITED, exit_status_of(guardian));
+                share_run_end(guardian, RUN_END_EXITED, guardian->exit_status);
 }
 
-static void handle_command_end(struct guardian *guardian)
+static void handle_command_end(struct guardian *guardian, int wait_status)
 {
         const int exec_error = spawn_get_problem(&guardian->process);
 
         /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. That must count
          * as LOCK_LOST_DURING_COMMAND, so look at the lock before the command is marked as ended. */
-        if (WIFSIGNALED(guardian->wait_status) && WTERMSIG(guardian->wait_status) == SIGKILL)
+        if (WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGKILL)
                 stop_if_lock_is_lost(guardian);
         guardian->command = COMMAND_ENDED;
+        guardian->was_signaled = WIFSIGNALED(wait_status);
+        guardian->exit_status = WIFSIGNALED(wait_status) ? 128 + WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
         guardian->stop_leftovers_at_ms = clock_boottime_ms() + linger_ms(guardian);
         if (exec_error < 0)
                 report_not_run(guardian, exec_error);
@@ -333,8 +330,10 @@ static void handle_command_end(struct guardian *guardian)
 static void supervise_command(struct guardian *guardian)
 {
         for (;;) {
-                if (tree_reap(&guardian->tree, guardian->process.pid, &guardian->wait_status))
-                        handle_command_end(guardian);
+                int wait_status;
+
+                if (tree_reap(&guardian->tree, guardian->process.pid, &wait_status))
+                        handle_command_end(guardian, wait_status);
                 if (tree_is_empty(&guardian->tree) && cgroup_is_empty(run_cgroup(guardian->plan)))
                         return;
                 decide_stage(guardian);
@@ -346,9 +345,9 @@ static void supervise_command(struct guardian *guardian)
 static void hold_for_minimum_time(struct guardian *guardian)
 {
         guardian->stage = STAGE_KEEPING;
-        atomic_store(&guardian->plan->shared->code, exit_status_of(guardian));
+        atomic_store(&guardian->plan->shared->code, guardian->exit_status);
         atomic_store(&guardian->plan->shared->phase, RUN_KEPT);
-        while (guardian->lock == LOCK_HELD && guardian->parent != PARENT_GONE && !guardian->told_to_end &&
+        while (guardian->lock == LOCK_HELD && guardian->parent != PARENT_GONE && guardian->stop_signal == SIGNAL_NONE &&
                clock_boottime_ms() < guardian->keep_until_ms) {
                 wait_for_event(guardian);
                 stop_if_lock_is_lost(guardian);
@@ -373,9 +372,9 @@ void guardian_supervise(struct guardian *guardian)
                 return;
         }
         hold_for_minimum_time(guardian);
-        guardian->report.code = exit_status_of(guardian);
+        guardian->report.code = guardian->exit_status;
         if (guardian->lock == LOCK_LOST_AFTER_COMMAND)
-                guardian_report(guardian, exit_status_of(guardian),
+                guardian_report(guardian, guardian->exit_status,
                                 "%s: the lock was lost before --hold-at-least was over: %s", plan->label,
                                 guardian->loss_reason);
 }
