@@ -2,7 +2,8 @@
  *
  *   command.c   dlockctl alarm: sets up a shipped program, tests it, removes it
  *   look.c      dlockctl jobs --alarm, which the timer starts: decides who sends, and when
- *   told.c      the problems that a program has told
+ *   outage.c    announces a lost majority or a failed node, which the cluster cannot record
+ *   told.c      remembers the problems that a program has announced ("told")
  *   changes.c   compares these with the list of problems, and writes the message
  *   deliver.c   finds the programs, and runs one
  *   trial.c     passes a test message through the unit
@@ -26,24 +27,45 @@
 
 /* --- look.c --- */
 
+/* A look is one start of the alarm by its timer. The alarm programs take turns in it. */
+struct look {
+        const struct tool *tool;
+        enum host_role role;          /* of this host's node; HOST_NO_NODE: it does not answer */
+        uint64_t node_failed_wall_ms; /* since when this host's node has failed; 0: it has not */
+        struct problems *problems;    /* NULL: not read since the last program ran */
+
+        /* These fields belong to the program whose turn it is. */
+        const char *program, *lock;
+};
+
 int alarm_look(struct tool *tool);
 /* The program has sent a test message. This ends its problem, and lets "join" name it to a new host. */
 void alarm_record_test(const struct tool *tool, const char *program);
 
+/* --- outage.c --- */
+
+enum outage { OUTAGE_MAJORITY, OUTAGE_NODE };
+
+/* These files have the time of a program's last message about an outage, or 0 once it has announced the end. */
+#define OUTAGE_MAJORITY_FILE "outage-%s"
+#define OUTAGE_NODE_FILE "node-%s"
+
+/* Call it once in each look. If this host's node is a voter that has failed, it returns since when, and else 0. */
+uint64_t outage_track_node(enum host_role role);
+/* Lets look->program send a message if the outage has begun or ended, or if it lasts and a reminder is due. present is
+ * its entry in look->problems, or NULL if there is no such outage now. */
+int outage_announce_change(const struct look *look, enum outage outage, const struct problem *present);
+int outage_write_time(const char *name, uint64_t wall_ms);
+
 /* --- told.c --- */
 
-/* Reads the problems that the cluster remembers for the program with this lock. It takes such locks away from
- * guests, and from hosts that were removed or are not verified. */
-int told_read(const struct tool *tool, const char *lock, const struct members *members, struct told_list *list);
+/* Reads the problems that the program has announced. The cluster stores them as locks. On the way, this breaks those
+ * locks that an untrusted host may hold. */
+int told_clean_and_read(const struct tool *tool, const char *program_lock, const struct members *members,
+                        struct told_list *list);
 /* Makes the cluster remember the problems that began, and forget those that ended. */
-int told_write(const struct tool *tool, const char *lock, const struct changes *changes);
-int told_forget_all(const struct tool *tool, const char *lock);
-/* The files that say when a program last told of the lost majority, and of the failed node. */
-#define TOLD_OUTAGE "outage-%s"
-#define TOLD_NODE "node-%s"
-/* A time that this host keeps in the file of this name; 0: none. */
-uint64_t told_get_time(const char *name);
-int told_set_time(const char *name, uint64_t wall_ms);
+int told_write(const struct tool *tool, const char *program_lock, const struct changes *changes);
+int told_forget_all(const struct tool *tool, const char *program_lock);
 
 /* --- deliver.c --- */
 

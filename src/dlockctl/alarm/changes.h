@@ -1,6 +1,7 @@
-/* changes.h - the difference between the list of problems and what a program has told, and the message about it.
+/* changes.h - compares the present problems with those that were announced, and writes a message about the difference.
  *
- * It reads no file and sends no request. */
+ * An alarm program, such as mail, announces each problem twice: when it begins, and when it ends. In between, the
+ * problem is called "told". The caller supplies both lists, so nothing here reads a file or sends a request. */
 #pragma once
 
 #include "report/problems.h"
@@ -10,16 +11,16 @@
 /* A longer line is cut, because the kernel passes no variable of more than 128 KiB to a program. */
 #define MESSAGE_LINE_BYTES 1400
 
-/* A problem whose beginning was told, and whose end was not. The texts are phrases. */
+/* An earlier message has announced this problem, and none has announced its end yet. The texts are phrases. */
 struct told {
         enum problem_topic topic;
         const char *subject;
         const char *report; /* as in struct problem, but it may be cut or empty */
         bool is_of_user;
-        bool is_from_elsewhere; /* another host has told it */
-        uint64_t wall_ms;       /* when it was first told */
+        bool is_from_elsewhere; /* another host has announced it */
+        uint64_t wall_ms;       /* when it was announced */
 
-        /* The hold that remembers it. */
+        /* The cluster stores each told problem as a held lock (told.c). These fields are needed to release it. */
         const char *lock, *owner;
         uint64_t token;
 };
@@ -29,7 +30,13 @@ struct told_list {
         size_t count, capacity;
 };
 
-/* In the order of a message. */
+/* A message lists its items in this order:
+ *
+ *     BEGAN    The problem is new.
+ *     OVER     The problem has ended: its subject, such as a job or a node, was seen to be well.
+ *     GONE     Its subject was removed or is no longer monitored, so nobody saw it recover.
+ *     PAUSED   Its subject is a job, which somebody has paused.
+ *     LASTS    The problem is told, and still present. This is no news, but each message repeats it. */
 enum change_kind { CHANGE_BEGAN, CHANGE_OVER, CHANGE_GONE, CHANGE_PAUSED, CHANGE_LASTS, CHANGE_KINDS };
 
 struct change {
@@ -40,12 +47,16 @@ struct change {
 };
 
 struct changes {
+        /* The caller sets these. */
         const struct problems *problems;
-        const char *program; /* that will send the message; NULL: not known */
+        const char *program; /* the alarm program that will send the message; NULL: not known */
         struct told_list told;
+
+        /* These are the result of the comparison. */
         struct change *items;
         size_t count, capacity;
         size_t counts[CHANGE_KINDS];
+
         bool needs_message; /* look.c sets it: there is a change, or a reminder is due */
 };
 
@@ -53,14 +64,16 @@ struct message {
         const char *subject, *text; /* phrases */
 };
 
-#define NO_OUTAGE TOPICS
-
-/* Fills in the items from changes->problems and changes->told. With the outage TOPIC_MAJORITY or TOPIC_READING, it
- * looks only at that topic. With NO_OUTAGE, it looks at all others. */
-void changes_find(struct changes *changes, enum problem_topic outage);
-/* A problem has begun or ended. */
+/* Fills in the items for all problems except the two outages, which get messages of their own. An outage means that the
+ * majority is lost (TOPIC_MAJORITY), or that the node of this host does not answer (TOPIC_READING). */
+void changes_find(struct changes *changes);
+/* Adds at most one item, for the outage that has the topic and subject of key. present is its entry in the list of
+ * problems, or NULL. is_told takes the place of changes->told, which must be empty. */
+void changes_find_outage(struct changes *changes, const struct told *key, const struct problem *present, bool is_told);
+/* Returns true if a problem has begun or ended. */
 bool changes_exist(const struct changes *changes);
-/* The time from a message to its reminder. told_for_ms: for how long its newest problem had been told by then. */
+/* Returns the time from a message to its reminder. told_for_ms is the time from the announcement of the newest problem
+ * to that message. So reminders become rarer while nothing new happens. */
 uint64_t changes_reminder_ms(uint64_t told_for_ms);
 /* There must be an item. Without a change, the message is a reminder. host: the sender. */
 struct message changes_write(const struct changes *changes, const char *host);

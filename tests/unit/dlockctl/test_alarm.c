@@ -39,7 +39,7 @@ static void see(enum problem_topic topic, const char *name, enum problem_verdict
 /* "": nothing has changed. */
 static const char *subject(void)
 {
-        changes_find(&changes, TOPICS);
+        changes_find(&changes);
         if (!changes_exist(&changes))
                 return "";
         message = changes_write(&changes, "web1");

@@ -65,7 +65,7 @@ static void let_alarm_look(struct trial *trial)
         EXPECT(trial, problems->count <= 1);
         if (problems->count > 0)
                 check_words(trial, problems->all);
-        changes_find(&changes, TOPICS);
+        changes_find(&changes);
         trial->mails += (unsigned)changes.counts[CHANGE_BEGAN];
         trial->is_told ^= changes_exist(&changes);
         free(changes.items);
