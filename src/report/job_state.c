@@ -48,17 +48,20 @@ bool job_run_has_failed(const struct job_run *run)
 
 /* --- late and failing jobs --- */
 
+/* job->late says only that some deadline has passed. This finds out which: that for the start of the next run, for the
+ * end of the present run, or for a success. */
 static enum job_trouble find_late_reason(const struct job *job)
 {
-        const bool is_next_run_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
-        /* A run that holds up the next one is hung once it has lasted for the grace. Any other run gets a day more. */
-        const uint64_t hung_after_ms = job->grace_ms + (is_next_run_late ? 0 : LIMIT_DUE_RUN_MS);
+        const bool is_start_overdue = job->age_ms >= job->due.next_age_ms + job->grace_ms;
+        /* A run that holds up the next one is hung once it has lasted for the grace. Any other run gets one day
+         * (LIMIT_DUE_RUN_MS) more. */
+        const uint64_t hung_after_ms = job->grace_ms + (is_start_overdue ? 0 : LIMIT_DUE_RUN_MS);
 
         if (!job->late)
                 return JOB_WELL;
         if (!*job->schedule)
                 return JOB_NO_SUCCESS;
-        if (!job->due.is_running && is_next_run_late)
+        if (!job->due.is_running && is_start_overdue)
                 return JOB_MISSED;
         if (job->due.is_running && (uint64_t)job->runs[0].took_ms >= hung_after_ms)
                 return JOB_HANGS;
@@ -69,8 +72,8 @@ static enum job_trouble find_condition(const struct job *job)
 {
         /* A person can dismiss the trouble of a late job with a reset. may_repeat is true from a reset until the next
          * run begins, so here it shows that the last run came before the reset. */
-        const bool is_dismissed = job->unwatched_age_ms != 0 && job->due.may_repeat;
-        const bool is_failing = job_run_has_failed(job_last_ended(job)) && !is_dismissed;
+        const bool was_reset_after_last_run = job->unwatched_age_ms != 0 && job->due.may_repeat;
+        const bool is_failing = job_run_has_failed(job_last_ended(job)) && !was_reset_after_last_run;
 
         if (job->removed || job->due.is_paused)
                 return JOB_WELL;
@@ -167,6 +170,7 @@ static size_t count_series(const struct job *job)
         size_t count = 0;
 
         for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
+                /* run <= broke_at means that the run is the first failure of that host, or a newer one. */
                 const bool is_excused = broke_at && run <= broke_at && strcmp(run->host, broke_at->host) == 0;
 
                 if (!job_run_has_failed(run)) {
@@ -307,7 +311,7 @@ size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED
         const uint64_t now_wall_ms = job->due.next_wall_ms + (job->age_ms - job->due.next_age_ms);
         const size_t count = list_due_times(job, job->due.next_wall_ms, now_wall_ms, ret_wall_ms);
 
-        /* A full list was cut, so it is taken to end before the latest due time. */
+        /* If the list is full, later due times were probably left out. So all its times count as missed. */
         if (count == JOBS_MISSED_MAX)
                 return count;
         /* The latest due time can still get its run. It counts only after its grace, and only with JOB_MISSED. */

@@ -4,7 +4,7 @@
 #include "report/members.h"
 
 enum host_presence {
-        PRESENCE_HERE,    /* also: the hold has a lease, or its client is on a host without a node */
+        PRESENCE_HERE,    /* the host is not known to be gone, or the hold has a lease */
         PRESENCE_MISSING, /* no node of the host is connected, but that may be a reboot */
         PRESENCE_AWAY,    /* the same, for five minutes */
         PRESENCE_REMOVED,
