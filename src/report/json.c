@@ -127,26 +127,25 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         const struct member *node = members_find(members, status->node);
         const struct member *leading = members_find(members, status->leader);
         struct json_object *warnings = json_object_new_array();
-        uint64_t equal_index = maps_equal_index(members, status->node);
         int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
         const char *text;
         PHRASE_SCOPE;
 
         for (size_t at = 0; (text = members_next_gap(members, &at, false));)
                 (void)json_object_array_add(warnings, json_object_new_string(text));
-        return JSON_OBJECT(JSON_TEXT("node", status->node), JSON_TEXT("role", status->role),
-                           JSON_NUMBER("term", status->term), JSON_NUMBER("commit", status->commit),
-                           JSON_NUMBER("applied", status->applied), JSON_TEXT("leader", status->leader),
-                           JSON_AGE("leader_age_ms", status->leader_age_ms), JSON_TEXT("cluster", status->cluster),
-                           JSON_NUMBER("log_first", status->log_first), JSON_NUMBER("log_last", status->log_last),
-                           JSON_NUMBER("locks", status->locks), JSON_NUMBER("voters", status->voters),
-                           JSON_NUMBER("members", status->members), JSON_TEXT("version", status->version),
-                           JSON_TEXT("server", answer->server), JSON_BOOL("majority", *status->leader != 0),
-                           JSON_AGE("voters_connected", members->connected), JSON_TEXT("no_grants", members->no_grants),
-                           JSON_TEXT("host", node ? node->host : NULL),
-                           JSON_TEXT("leader_host", leading ? leading->host : NULL),
-                           JSON_TEXT("host_name", node ? node->link.host_name : NULL),
-                           JSON_TEXT("leader_host_name", leading ? leading->link.host_name : NULL),
-                           JSON_BOOL("guest", node && node->link.guest), JSON_AGE("may_fail", spare),
-                           JSON_TOKEN("maps_equal_index", equal_index), { "warnings", warnings });
+        return JSON_OBJECT(
+                JSON_TEXT("node", status->node), JSON_TEXT("role", status->role), JSON_NUMBER("term", status->term),
+                JSON_NUMBER("commit", status->commit), JSON_NUMBER("applied", status->applied),
+                JSON_TEXT("leader", status->leader), JSON_AGE("leader_age_ms", status->leader_age_ms),
+                JSON_TEXT("cluster", status->cluster), JSON_NUMBER("log_first", status->log_first),
+                JSON_NUMBER("log_last", status->log_last), JSON_NUMBER("locks", status->locks),
+                JSON_NUMBER("voters", status->voters), JSON_NUMBER("members", status->members),
+                JSON_TEXT("version", status->version), JSON_TEXT("server", answer->server),
+                JSON_BOOL("majority", *status->leader != 0), JSON_AGE("voters_connected", members->connected),
+                JSON_TEXT("no_grants", members->no_grants), JSON_TEXT("host", node ? node->host : NULL),
+                JSON_TEXT("leader_host", leading ? leading->host : NULL),
+                JSON_TEXT("host_name", node ? node->link.host_name : NULL),
+                JSON_TEXT("leader_host_name", leading ? leading->link.host_name : NULL),
+                JSON_BOOL("guest", node && node->link.guest), JSON_AGE("may_fail", spare),
+                JSON_TOKEN("maps_equal_index", maps_equal_index(members, status->node)), { "warnings", warnings });
 }
