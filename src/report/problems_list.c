@@ -73,6 +73,19 @@ char *problems_copy_sanitized(const char *text)
         return copy;
 }
 
+/* The result is at least 1, because a since_wall_ms of 0 means "not known". */
+uint64_t problems_wall_ms_before(uint64_t ago_ms)
+{
+        uint64_t now_ms = clock_wall_ms();
+
+        return now_ms - MIN(ago_ms, now_ms - 1);
+}
+
+const char *problems_name_host(const char *name)
+{
+        return *name ? name : "a host without a name";
+}
+
 void problems_add(struct problems *problems, struct problem problem, const char *format, ...)
 {
         va_list arguments;
@@ -123,7 +136,7 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
         if (find_verdict(problems, topic, subject, &verdict))
                 return verdict;
         if (topic == TOPIC_HOST)
-                return problems_judge_host(problems, subject);
+                return problems_judge_unlisted_trouble(problems, subject);
         /* These topics are checked with each job, but leave no record if all is well. So look for the job itself. */
         if (topic == TOPIC_JOB_SCHEDULES || topic == TOPIC_JOB_HOST || topic == TOPIC_JOB_PROCESSES) {
                 if (find_verdict(problems, TOPIC_JOB, subject, &verdict))

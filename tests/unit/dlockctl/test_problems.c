@@ -97,7 +97,7 @@ static enum problem_verdict judge_voter(bool linked, int64_t absent_ms)
         member.voter = true;
         member.linked = linked;
         problems->members = (struct members *)&members_none;
-        ck_assert_int_eq(problems_find_voter(problems, &member), linked || absent_ms >= 0);
+        ck_assert_int_eq(problems_find_absence(problems, &member), linked || absent_ms >= 0);
         problems->members = NULL;
         return problems_judge(problems, TOPIC_VOTER, "web2");
 }
@@ -119,7 +119,7 @@ TEST_LOOP(only_a_terminal_is_told_that_leader_is_a_name, 0, 2)
 
         problems->for_terminal = _i;
         problems->members = (struct members *)&members_none;
-        ck_assert(problems_find_voter(problems, &member));
+        ck_assert(problems_find_absence(problems, &member));
         problems->members = NULL;
         ck_assert(strstr(problems->all->sentence, _i ? "The voter named \"leader\" has" : "The voter leader has"));
 }
@@ -129,7 +129,7 @@ static enum problem_verdict judge_learner(bool linked, struct member_link link)
         _cleanup_problems_ struct problems *problems = problems_new();
 
         problems->members = (struct members *)&members_none;
-        ck_assert(problems_find_voter(problems, &(struct member){ .name = "web6", .linked = linked, .link = link }));
+        ck_assert(problems_find_absence(problems, &(struct member){ .name = "web6", .linked = linked, .link = link }));
         problems->members = NULL;
         ck_assert(problems->count == 0 || problems->all->kind == PROBLEM_MEMBER_AWAY);
         return problems_judge(problems, TOPIC_VOTER, "web6");
