@@ -1,18 +1,18 @@
 /* changes.c - follows the changes of locks with one watch of libdlock, and passes them to all subscriptions. Each
- * client of /v1/events has one subscription. Begin at changes_take, which the event loop calls whenever the node may
- * have sent something.
+ * client of /v1/events has one subscription. The event loop calls changes_take whenever the node may have sent
+ * something.
  *
- * The watch exists only while somebody subscribes. To start it, this file first asks the node for its present log
- * index. A watch that begins at an index does not list the held locks, of which there may be millions.
+ * The watch is open only while somebody subscribes. Opening it takes two steps: ask_for_index asks the node for its
+ * present log index, and open_watch gets the answer. Without an index, a watch would first list all held locks, of
+ * which there may be millions.
  *
  * A client that reconnects names the index at which it wants to resume. For that, the ring buffer changes->kept has all
  * changes after the index changes->kept_after. If the client has missed older ones, it gets DLOCK_CHANGE_ANEW, which
  * tells it to read the list of locks again.
  *
  * A busy cluster has thousands of changes a second, while the dashboard shows only a few. So if all subscriptions
- * accept gaps, the watch is "throttled": it is closed after WEB_CHANGES_PER_SECOND changes, and opened at the present
- * index in the next second. In between, changes->throttled_at is the last index that it saw. Otherwise that field is
- * 0. */
+ * accept gaps, the watch is "throttled": after WEB_CHANGES_PER_SECOND changes, it is closed for the rest of that
+ * second. changes->throttled_at is the index at which the gap begins, or 0 if there is no gap. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,6 +20,7 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "format/rule.h"
+#include "report/report.h"
 #include "web/cluster/observer.h"
 
 #define SECOND_MS 1000
@@ -29,10 +30,10 @@ struct cluster_subscription {
         struct changes *changes;
         cluster_change_handler handler;
         /* Gets the estimated size of each gap. If it is NULL, the subscription accepts no gaps. */
-        void (*skipped)(uint64_t changes, void *context);
+        void (*on_gap)(uint64_t changes, void *context);
         void *context;
-        bool must_begin; /* it gets no changes until begin_subscription has run */
-        uint64_t after;  /* the index after which it wants to resume; 0: at the present */
+        bool is_new;           /* it gets no changes until begin_subscription has run */
+        uint64_t resume_after; /* the last index that the client has seen; 0: it begins at the present */
 };
 
 /* The copy and its texts are one allocation. */
@@ -68,8 +69,8 @@ static void restart_watch(struct changes *changes)
 
         stop_watch(changes);
         LIST_FOREACH(subscription, &changes->subscriptions, link) {
-                subscription->must_begin = true;
-                subscription->after = 0;
+                subscription->is_new = true;
+                subscription->resume_after = 0;
         }
 }
 
@@ -91,26 +92,27 @@ static void keep_and_publish(struct changes *changes, const struct dlock_change 
         changes->count++;
 
         LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->must_begin)
+                if (!subscription->is_new)
                         subscription->handler(*slot, subscription->context);
 }
 
 /* Replays the changes that the subscriber has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW instead. */
 static void begin_subscription(struct changes *changes, struct cluster_subscription *subscription)
 {
-        const uint64_t index = dlock_watch_get_index(changes->watch), after = subscription->after;
-        /* A subscriber can resume between kept_after, where the ring buffer begins, and the newest index known here. */
-        const uint64_t newest_index = MAX(index, changes->kept_after);
+        const uint64_t watch_index = dlock_watch_get_index(changes->watch), after = subscription->resume_after;
+        /* A client can resume anywhere from kept_after to newest_index. MAX keeps that range from being empty. */
+        const uint64_t newest_index = MAX(watch_index, changes->kept_after);
+        /* The field "after" is the index that the client will name if it reconnects. */
         const struct dlock_change anew = { .kind = DLOCK_CHANGE_ANEW,
                                            .lock = "",
                                            .owner = "",
                                            .host = "",
                                            .unit = "",
                                            .note = "",
-                                           .index = index,
+                                           .index = watch_index,
                                            .after = newest_index };
 
-        subscription->must_begin = false;
+        subscription->is_new = false;
         if (after == 0 || after < changes->kept_after || after > newest_index) {
                 subscription->handler(&anew, subscription->context);
                 return;
@@ -127,78 +129,71 @@ static bool must_throttle(const struct changes *changes)
         if (changes->taken_in_second < WEB_CHANGES_PER_SECOND)
                 return false;
         LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->skipped)
+                if (!subscription->on_gap)
                         return false;
         return true;
 }
 
-/* Tells the subscriptions the size of the gap. All that have begun have the function "skipped", or the watch would not
- * have been throttled. Those that came since then still have must_begin. */
-static void end_throttle(struct changes *changes, uint64_t present_index)
+/* Tells the subscriptions how much they have missed. New ones have missed nothing. All others have an on_gap, as
+ * must_throttle has checked. */
+static void report_gap(const struct changes *changes, uint64_t present_index)
 {
-        struct cluster_subscription *subscription;
+        const struct cluster_subscription *subscription;
 
         LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->must_begin && present_index > changes->throttled_at)
-                        subscription->skipped(present_index - changes->throttled_at, subscription->context);
-        changes->kept_after = MAX(present_index, changes->throttled_at);
-        changes->throttled_at = 0;
+                if (!subscription->is_new && present_index > changes->throttled_at)
+                        subscription->on_gap(present_index - changes->throttled_at, subscription->context);
 }
 
-/* Gets the status that start_watch_if_wanted has asked for. After a throttle, the watch begins at the present.
- * Otherwise it begins where the newest subscription wants to resume, if that names an index. */
+/* Gets the answer to ask_for_index. If anything fails here, the watch stays closed, and changes_take asks again. */
 static void open_watch(const struct dlock_answer *answer, void *context)
 {
         struct observer *observer = context;
         struct changes *changes = &observer->changes;
-        const struct cluster_subscription *subscription = LIST_FIRST(&changes->subscriptions);
-        uint64_t present = answer->outcome == DLOCK_YES ? answer->status->applied : 0;
+        const struct cluster_subscription *newest = LIST_FIRST(&changes->subscriptions);
+        const uint64_t present = answer->outcome == DLOCK_YES ? answer->status->applied : 0;
 
-        changes->is_starting = false;
-        if (!subscription || present == 0)
-                return; /* the next iteration asks again, if somebody still wants to know */
-        if (changes->throttled_at != 0)
-                end_throttle(changes, present);
-        else
-                changes->kept_after = subscription->after != 0 ? MIN(subscription->after, present) : present;
-        /* If this fails, the watch stays closed, and changes_take starts it again. */
+        changes->awaits_index = false;
+        if (!newest || present == 0)
+                return;
+        /* The watch and the empty ring buffer both begin at kept_after. After a gap, that is the present. Otherwise the
+         * newest subscription may ask for an earlier index. */
+        if (changes->throttled_at != 0) {
+                report_gap(changes, present);
+                changes->kept_after = MAX(present, changes->throttled_at);
+                changes->throttled_at = 0;
+        } else {
+                changes->kept_after = newest->resume_after != 0 ? MIN(newest->resume_after, present) : present;
+        }
         (void)dlock_watch_new(&changes->watch, cluster_get_reader(observer->cluster), NULL, 0, changes->kept_after);
 }
 
-static void start_watch_if_wanted(struct observer *observer)
+/* Begins to open the watch, unless nobody needs it, or it is too early. */
+static void ask_for_index(struct observer *observer, uint64_t now_ms)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS };
         struct changes *changes = &observer->changes;
+        const bool is_too_early = changes->throttled_at != 0 && now_ms < changes->second_ends_ms;
 
-        if (!changes->is_starting && !LIST_EMPTY(&changes->subscriptions))
-                changes->is_starting = cluster_ask(observer->cluster, NULL, &request, open_watch, observer, NULL) == 0;
+        if (!changes->awaits_index && !is_too_early && !LIST_EMPTY(&changes->subscriptions))
+                changes->awaits_index = cluster_ask(observer->cluster, NULL, &request, open_watch, observer, NULL) == 0;
 }
 
+/* Only a throttled watch needs a timer, which wakes the event loop at the end of the second. */
 int changes_get_timeout(const struct changes *changes)
 {
-        uint64_t now_ms = clock_monotonic_ms(), end_ms = changes->second_began_ms + SECOND_MS;
-
-        if (changes->throttled_at == 0 || changes->is_starting)
+        if (changes->throttled_at == 0 || changes->awaits_index)
                 return -1;
-        return now_ms < end_ms ? (int)(end_ms - now_ms) : 0;
+        return (int)time_between(clock_monotonic_ms(), changes->second_ends_ms);
 }
 
-/* The watch is in one of four states:
- * - open: changes->watch is set.
- * - starting: is_starting is set, until open_watch gets the present index.
- * - throttled: throttled_at is set, and the watch is started again when the second is over.
- * - closed: none of these is set, and the watch is started as soon as there is a subscription. */
-void changes_take(struct observer *observer)
+/* Publishes the changes that have arrived, as far as the throttle allows. restart_watch may close the watch. */
+static void read_watch(struct changes *changes, uint64_t now_ms)
 {
-        struct changes *changes = &observer->changes;
-        struct cluster_subscription *subscription;
         struct dlock_change change;
-        uint64_t now_ms = clock_monotonic_ms();
-        bool is_new_second = now_ms - changes->second_began_ms >= SECOND_MS;
 
-        /* A new second begins only with an open watch. So after a throttle, a failed start is repeated at once. */
-        if (is_new_second && changes->watch) {
-                changes->second_began_ms = now_ms;
+        if (now_ms >= changes->second_ends_ms) {
+                changes->second_ends_ms = now_ms + SECOND_MS;
                 changes->taken_in_second = 0;
         }
         while (changes->watch && !must_throttle(changes) && dlock_watch_next(changes->watch, &change) > 0)
@@ -206,34 +201,44 @@ void changes_take(struct observer *observer)
                         restart_watch(changes);
                 else if (change.kind < DLOCK_CHANGE_LISTED) /* a grant, or the end of a hold */
                         keep_and_publish(changes, &change);
+}
+
+void changes_take(struct observer *observer)
+{
+        struct changes *changes = &observer->changes;
+        struct cluster_subscription *subscription;
+        const uint64_t now_ms = clock_monotonic_ms();
+
+        if (changes->watch)
+                read_watch(changes, now_ms);
+
         if (!changes->watch) {
-                if (changes->throttled_at == 0 || is_new_second)
-                        start_watch_if_wanted(observer);
+                ask_for_index(observer, now_ms);
         } else if (must_throttle(changes)) {
-                uint64_t index = dlock_watch_get_index(changes->watch);
+                const uint64_t index = dlock_watch_get_index(changes->watch);
 
                 stop_watch(changes);
                 changes->throttled_at = index;
         } else {
                 LIST_FOREACH(subscription, &changes->subscriptions, link)
-                        if (subscription->must_begin)
+                        if (subscription->is_new)
                                 begin_subscription(changes, subscription);
         }
 }
 
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
-                                               void (*skipped)(uint64_t changes, void *context), void *context)
+                                               void (*on_gap)(uint64_t changes, void *context), void *context)
 {
         struct observer *observer = cluster_get_context(cluster);
-        struct changes *changes = &observer->changes;
         struct cluster_subscription *subscription = alloc_zeroed(1, sizeof(*subscription));
-        *subscription = (struct cluster_subscription){ .changes = changes,
+
+        *subscription = (struct cluster_subscription){ .changes = &observer->changes,
                                                        .handler = handler,
-                                                       .skipped = skipped,
+                                                       .on_gap = on_gap,
                                                        .context = context,
-                                                       .must_begin = true,
-                                                       .after = after };
-        LIST_INSERT_HEAD(&changes->subscriptions, subscription, link);
+                                                       .is_new = true,
+                                                       .resume_after = after };
+        LIST_INSERT_HEAD(&observer->changes.subscriptions, subscription, link);
         cluster_wake(cluster);
         return subscription;
 }

@@ -35,9 +35,9 @@ typedef void (*cluster_change_handler)(const struct dlock_change *change, void *
 /* All subscriptions share one watch. after: continue after this change, by its field "after". If that is not possible,
  * or with 0, the first change is DLOCK_CHANGE_ANEW: the subscription begins there, and does not report the locks that
  * are held already. Never NULL: the number of streams limits subscriptions. Above WEB_CHANGES_PER_SECOND, changes are
- * left out, and skipped gets an estimate of their number. With skipped NULL, none is left out. */
+ * left out, and on_gap gets an estimate of their number. With on_gap NULL, none is left out. */
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
-                                               void (*skipped)(uint64_t changes, void *context), void *context);
+                                               void (*on_gap)(uint64_t changes, void *context), void *context);
 /* Accepts NULL. Do not call it from a handler of a change. */
 void cluster_unsubscribe(struct cluster_subscription *subscription);
 

@@ -73,12 +73,11 @@ static void process_nodes(void *context, _unused_ uint32_t events)
 static void query_node(struct node_metrics *reports, const char *server)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
-        struct node *node = &reports->nodes[reports->count];
         char error[256] = "no memory left";
 
         if (reports->count == NODE_METRICS_MAX)
                 return;
-        reports->count++;
+        struct node *node = &reports->nodes[reports->count++];
         node->answer.server = alloc_text(server, strlen(server));
         if (dlock_new(&node->dlock, server, error, sizeof(error)) < 0 || dlock_submit(node->dlock, &request) < 0 ||
             loop_add_io(reports->loop, dlock_get_fd(node->dlock), EPOLLIN, process_nodes, reports, &node->ready) < 0)

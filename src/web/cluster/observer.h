@@ -25,11 +25,11 @@ struct view {
 /* The watch that all subscriptions share, and its last changes. */
 struct changes {
         struct dlock_watch *watch;
-        bool is_starting;    /* it has asked the node for the present index */
+        bool awaits_index;   /* it has asked the node for the present index */
         uint64_t kept_after; /* "kept" has all changes after this index */
         struct dlock_change *kept[WEB_CHANGES_KEPT];
         uint64_t count; /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
-        uint64_t second_began_ms, taken_in_second;
+        uint64_t second_ends_ms, taken_in_second;
         uint64_t throttled_at; /* the last index that the watch saw before it was throttled; 0: it is not */
         LIST_HEAD(, cluster_subscription) subscriptions;
 };
@@ -42,7 +42,7 @@ struct observer {
 };
 
 /* view.c: calls the handlers of all looks, unless a reading is in progress. */
-void view_deliver(struct view *view, const struct dlock_answer *last);
+void view_deliver(struct view *view, const struct dlock_answer *last_answer);
 void view_clear(struct view *view);
 
 /* changes.c: takes what the watch reports. Call it after each dlock_process of the reader. */

@@ -1,7 +1,10 @@
 /* view.c - fetches the list of nodes, jobs, problems or services, and shares it among the HTTP requests that want it.
  * So each list is fetched once and is in memory once, however many clients ask at the same time.
  *
- * Each kind of list has one struct view. Fetching a list takes several requests to the node, one after the other:
+ * Each kind of list has one struct view, which has the state of its fetch. Each waiting caller has a struct
+ * cluster_look, and gets the finished list as a struct cluster_view.
+ *
+ * Fetching a list takes several requests to the node, one after the other:
  *
  * 1. cluster_look adds its caller to view->waiters, the callers that wait for the list. The first caller starts the
  *    fetch.
@@ -55,7 +58,7 @@ static bool fetch_nodes(struct view *view, const struct dlock_answer *answer, st
                 request->operation = DLOCK_OP_MEMBERS;
                 return answer->outcome == DLOCK_YES;
         }
-        /* This cannot happen to the first request, because cluster_look fails if it cannot send that one. */
+        /* A later request could not be sent. If the first one cannot, cluster_look fails, and no answer comes here. */
         if (answer == &not_sent)
                 return false;
         if (!view->members) {
@@ -128,10 +131,11 @@ void view_clear(struct view *view)
         services_free(&view->services);
 }
 
-void view_deliver(struct view *view, const struct dlock_answer *last)
+/* last_answer is the answer that has ended the fetch. It tells the callers why a list is missing. */
+void view_deliver(struct view *view, const struct dlock_answer *last_answer)
 {
         const struct cluster_view result = { view->status,   view->members ? view->members : &members_none,
-                                             last,           (const char *)view->jobs.data,
+                                             last_answer,    (const char *)view->jobs.data,
                                              view->problems, view->services };
         struct cluster_look *look;
 
