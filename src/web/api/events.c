@@ -90,9 +90,8 @@ static void on_change(const struct dlock_change *change, void *context)
         bool is_anew = change->kind == DLOCK_CHANGE_ANEW;
 
         if ((!listener->wants_keys && rule_is_redis_key(change->lock)) ||
-            (!listener->wants_internal && rule_is_reserved(change->lock)))
-                return;
-        if (!is_anew && !text_after(change->lock, listener->prefix))
+            (!listener->wants_internal && rule_is_reserved(change->lock)) ||
+            (!is_anew && !text_after(change->lock, listener->prefix)))
                 return;
         if (!is_anew && !admit_change(listener))
                 return;
@@ -129,10 +128,8 @@ void events_answer(struct server_request *request)
         /* Without a valid id, "after" stays 0, and the subscription begins at the present. */
         (void)parse_u64(last_id ? last_id : "", &after);
         struct listener *listener = alloc_zeroed(1, sizeof(*listener) + strlen(prefix) + 1);
+        *listener = (struct listener){ .per_second = rate, .wants_keys = wants_keys, .wants_internal = wants_internal };
         (void)strcpy(listener->prefix, prefix);
-        listener->per_second = rate;
-        listener->wants_keys = wants_keys;
-        listener->wants_internal = wants_internal;
         if (loop_add_timer(request->loop, send_skipped_count, listener, &listener->timer) < 0)
                 abort();
         listener->stream = server_stream_open(request, listener_free, listener);

@@ -36,7 +36,6 @@ static void send_answer(struct question *question, const char *reason)
  * have the output of the service's check, because other hosts can read the answer. */
 static const char *why_not_running(const struct dlock_answer *answer, size_t row)
 {
-        static char text[64];
         struct service_state state;
 
         if (!services_looks_like_hold(&answer->rows[row]))
@@ -44,8 +43,7 @@ static const char *why_not_running(const struct dlock_answer *answer, size_t row
         services_state_of(answer, row, &state);
         if (service_phase_serves(state.phase))
                 return NULL;
-        (void)snprintf(text, sizeof(text), "the service is %s", service_phase_name(state.phase));
-        return state.phase == SERVICE_UNKNOWN ? UNKNOWN : text;
+        return state.phase == SERVICE_UNKNOWN ? UNKNOWN : phrase("the service is %s", service_phase_name(state.phase));
 }
 
 static const char *why_not_here(const struct dlock_answer *answer, const char *host)
@@ -71,18 +69,16 @@ static const char *why_not_here(const struct dlock_answer *answer, const char *h
 static void query_lock(struct question *question, const char *lock, cluster_handler handler)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = TIMEOUT_MS };
-        int r = cluster_ask(question->request->cluster, NULL, &request, handler, question, &question->call);
 
-        if (r < 0) {
-                outcome_failed(question->request, r);
+        if (!outcome_submit(question->request, &request, handler, question, &question->call))
                 free(question);
-        }
 }
 
 /* NAME is first taken for a service, so "my-app" asks for the lock my/app. If that is free, NAME itself is tried. */
 static void on_holders(const struct dlock_answer *answer, void *context)
 {
         struct question *question = context;
+        PHRASE_SCOPE;
 
         if (answer->outcome == DLOCK_NO && strcmp(answer->lock, question->request->name) != 0)
                 query_lock(question, question->request->name, on_holders);

@@ -30,9 +30,8 @@ static void show_health(const struct cluster_view *view, void *context)
         const char *obstacle = find_obstacle(view);
 
         server_json(context, obstacle ? 503 : 200,
-                    JSON_OBJECT(JSON_BOOL("healthy", !obstacle),
-                                { "leader", tool_json_text(status ? status->leader : NULL) },
-                                { "reason", tool_json_text(obstacle) }));
+                    JSON_OBJECT(JSON_BOOL("healthy", !obstacle), JSON_TEXT("leader", status ? status->leader : NULL),
+                                JSON_TEXT("reason", obstacle)));
 }
 
 void health_answer(struct server_request *request)

@@ -43,6 +43,16 @@ void outcome_failed(struct server_request *request, int error)
                 server_problem(request, 500, "failed", strerror(-error));
 }
 
+bool outcome_submit(struct server_request *request, const struct dlock_request *question, cluster_handler handler,
+                    void *context, struct cluster_call **ret_call)
+{
+        const int r = cluster_ask(request->cluster, NULL, question, handler, context, ret_call);
+
+        if (r < 0)
+                outcome_failed(request, r);
+        return r >= 0;
+}
+
 static void on_gone(_unused_ struct server_request *request, void *context)
 {
         (void)cluster_forget(context);
@@ -51,12 +61,9 @@ static void on_gone(_unused_ struct server_request *request, void *context)
 void outcome_ask(struct server_request *request, const struct dlock_request *question, cluster_handler handler)
 {
         struct cluster_call *call;
-        int r = cluster_ask(request->cluster, NULL, question, handler, request, &call);
 
-        if (r < 0) {
-                outcome_failed(request, r);
+        if (!outcome_submit(request, question, handler, request, &call))
                 return;
-        }
         request->gone = on_gone;
         request->context = call;
 }

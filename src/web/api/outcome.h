@@ -17,3 +17,6 @@ void outcome_answer_later(struct server_request *request, const char *kind, cons
  * called after the client has left. */
 void outcome_ask(struct server_request *request, const struct dlock_request *question, cluster_handler handler);
 void outcome_look(struct server_request *request, enum view_kind kind, cluster_view_handler handler);
+/* For a route with a context of its own. False: the question could not be sent, and the request is answered. */
+bool outcome_submit(struct server_request *request, const struct dlock_request *question, cluster_handler handler,
+                    void *context, struct cluster_call **ret_call);

@@ -7,14 +7,13 @@
 
 static void on_answer(const struct dlock_answer *answer, void *context)
 {
-        struct json_object *name = NULL;
+        const char *text = answer->outcome == DLOCK_YES ? answer->data : NULL;
 
         if (answer->outcome != DLOCK_YES && answer->cause != DLOCK_CAUSE_OLD_VERSION) {
                 outcome_answer(context, answer);
                 return;
         }
-        if (answer->outcome == DLOCK_YES && answer->data)
-                name = json_object_new_string_len(answer->data, (int)strcspn(answer->data, "\n"));
+        struct json_object *name = text ? json_object_new_string_len(text, (int)strcspn(text, "\n")) : NULL;
         server_json(context, 200, JSON_OBJECT({ "name", name }));
 }
 
