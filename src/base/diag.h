@@ -34,4 +34,3 @@ void diag_fields(enum diag_level level, const struct diag_field *fields, size_t 
 #define diag_warning(...) diag_fields(DIAG_WARNING, NULL, 0, __VA_ARGS__)
 #define diag_notice(...) diag_fields(DIAG_NOTICE, NULL, 0, __VA_ARGS__)
 #define diag_info(...) diag_fields(DIAG_INFO, NULL, 0, __VA_ARGS__)
-#define diag_debug(...) diag_fields(DIAG_DEBUG, NULL, 0, __VA_ARGS__)

@@ -8,7 +8,6 @@
 
 #include "base/os/clock.h"
 #include "base/text.h"
-#include "dlockctl/host/host.h"
 #include "format/rule.h"
 #include "hold.h"
 #include "report/services.h"
