@@ -147,7 +147,8 @@ static inline bool run_is_end(uint64_t run)
  *
  * To "code" fields is to write them or to read them, depending on the codec (base/codec.h). */
 
-/* Codes the names and the options of a PREEMPT. The names must be sorted, with fields->name as the first. */
+/* Codes the fields of a PREEMPT from "session" to "further". Code fields->name first, because the further names must be
+ * sorted, and greater than it. */
 void lock_fields_code(struct codec codec, struct lock_fields *fields);
 /* Codes the period and the options of a BEGIN. */
 void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);

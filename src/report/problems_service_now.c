@@ -4,8 +4,9 @@
  * A struct service has the hold units that have its lock ("holders"), and those that wait for it ("next"). A holder
  * "serves" if clients can use the service there. Otherwise it is a "bad" holder.
  *
- * A service that does not serve is listed at once. But restarts and moves are normal, so their problem gets may_heal,
- * and the alarm does not send it yet. That patience ends after five minutes (OUTAGE_LIMIT_MS). */
+ * If a service gets here, and should serve but does not, it is listed at once. But restarts and moves are normal, so
+ * their problem gets may_heal, and the alarm does not send it yet. That patience ends after five minutes
+ * (OUTAGE_LIMIT_MS). */
 #include <inttypes.h>
 
 #include "base/os/clock.h"

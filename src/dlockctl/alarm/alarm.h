@@ -50,7 +50,8 @@ enum outage { OUTAGE_MAJORITY, OUTAGE_NODE };
 #define OUTAGE_MAJORITY_FILE "outage-%s"
 #define OUTAGE_NODE_FILE "node-%s"
 
-/* Call it once in each look. If this host's node is a voter that has failed, it returns since when, and else 0. */
+/* Call it once in each look. If this host's node is a voter that has failed in this look and in the one before, it
+ * returns since when, and else 0. */
 uint64_t outage_track_node(enum host_role role);
 /* Lets look->program send a message if the outage has begun or ended, or if it lasts and a reminder is due. present is
  * its entry in look->problems, or NULL if there is no such outage now. */

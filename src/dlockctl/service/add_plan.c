@@ -93,8 +93,9 @@ static char *compose_mount_conditions(struct add *add, const char *unit)
  *   the unit                       its lines             their effect
  *   needs a mount                  ...PathIsMountPoint=  it never starts without its disk
  *   mounts a disk                  Upholds=GUARD         the guard is active while the disk is mounted (V19)
- *   is a helper with an ExecStop=  Before=GUARD          it stops after the guard, as units stop in reverse order
+ *   is a helper that must be shut  Before=GUARD          it stops after the guard, as units stop in reverse order
  *
+ * A helper must be shut if it has RemainAfterExit= and a stop command.
  * The guard's stop ends only when the disk is free. Before that, a helper such as cryptsetup cannot close its device.
  * A mount is not ordered against the guard, so that the guard can work while a slow service still stops. */
 static const char *compose_disk_lines(struct add *add, const char *unit)
