@@ -405,6 +405,13 @@ static void append_wide(struct store *store, uint64_t first, uint64_t last)
 }
 
 /* Small transactions, large ones that are written in parts, and a WAL that starts over. */
+/* One thread checks the WAL after a cut. ThreadSanitizer can find nothing there, but would need over a minute for it. */
+#ifdef __SANITIZE_THREAD__
+#define CUTS_PER_ROUND 0
+#else
+#define CUTS_PER_ROUND 2
+#endif
+
 TEST(power_cut_between_two_transactions_is_never_taken_for_damage)
 {
         struct bytes before = {}, after;
@@ -427,7 +434,7 @@ TEST(power_cut_between_two_transactions_is_never_taken_for_damage)
                 after = read_wal();
                 restarts += round > 0 && bytes_load_u64(after.data + 16) != salt;
                 salt = bytes_load_u64(after.data + 16);
-                for (unsigned i = 0; i < 2; i++)
+                for (int i = 0; i < CUTS_PER_ROUND; i++)
                         cut_power_between(&before, &after, SECTOR_BYTES, &dice);
                 bytes_done(&before);
                 before = after;
