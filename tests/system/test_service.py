@@ -209,13 +209,15 @@ def a_failing_check_moves_it_once(watcher, hosts):
     assert settle(hosts, REDIS)[0] is host
 
 
-def remove_leaves_the_unit_as_it_was(hosts, before):
+def remove_leaves_the_unit_as_it_was(watcher, hosts, before):
     one, two, three = settle(hosts, REDIS)
     for host in (three, one):
         said = host.out(f"dlockctl service remove {NAME}")
         assert "is stopped here. It starts at the next boot" in said and f"systemctl disable {NAME}" in said, said
     settle([two], REDIS)
     process = two.unit(NAME, "MainPID")
+    # From now on it runs without the lock, so no list has it.
+    watcher.compares = False
     assert "goes on running" in two.out(f"dlockctl service remove {NAME}")
     assert two.unit(NAME, "MainPID") == process and not listed(two, REDIS)
     assert ask(two, "check", "--consistent", LOCK)[0] == NO
@@ -253,7 +255,7 @@ def test_a_real_service_from_add_to_remove(labs):
         drain_restarts_an_older_hold(watcher, hosts)
         faults_never_run_it_twice(lab, watcher, hosts)
         a_failing_check_moves_it_once(watcher, hosts)
-        remove_leaves_the_unit_as_it_was(hosts, before)
+        remove_leaves_the_unit_as_it_was(watcher, hosts, before)
     options_of_the_site_win(*hosts)
 
 
