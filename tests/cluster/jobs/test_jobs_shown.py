@@ -1,6 +1,7 @@
 """dlockctl jobs: what people and scripts see of real runs."""
 import re
 import subprocess
+import time
 
 from commands import tool
 from job_runs import HOST, jobs, make_late
@@ -126,7 +127,8 @@ def test_a_node_that_joins_later_keeps_the_jobs_that_the_first_node_keeps():
 
 @needs_root
 def test_another_user_cannot_change_a_schedule_and_rules_apply():
-    yearly = ("--at", "@yearly")
+    # A failed job is late at once only if its next due time is far away. So this one is due in about half a year.
+    yearly = ("--at", f"0 0 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *")
     with Cluster(followers=1, settings=STEADY) as cluster:
         run(cluster, *yearly, "backup", "false")
         for words in (("job", "remove", "backup"), ("reset-period", "backup")):
