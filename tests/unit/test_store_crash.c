@@ -405,7 +405,7 @@ static void append_wide(struct store *store, uint64_t first, uint64_t last)
 }
 
 /* Small transactions, large ones that are written in parts, and a WAL that starts over. */
-/* One thread checks the WAL after a cut. ThreadSanitizer can find nothing there, but would need over a minute for it. */
+/* In the tests below, one thread checks many WALs. ThreadSanitizer can find nothing there, but would need minutes. */
 #ifdef __SANITIZE_THREAD__
 #define CUTS_PER_ROUND 0
 #else
@@ -475,7 +475,7 @@ TEST(power_cut_in_a_wal_that_started_over_is_never_taken_for_damage)
                 for (unsigned transaction = 0; transaction < 5; transaction++) {
                         run(handle, "UPDATE t SET body = randomblob(3000) WHERE id % 3 = abs(random()) % 3");
                         after = read_wal();
-                        for (unsigned i = 0; i < 10; i++) {
+                        for (int i = 0; i < 5 * CUTS_PER_ROUND; i++) {
                                 cut_power_between(&before, &after, PAGE_BYTES, &dice);
                                 cut_power_between(&before, &after, SECTOR_BYTES, &dice);
                         }
