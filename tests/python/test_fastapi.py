@@ -83,3 +83,34 @@ def test_requests_of_fastapi_take_turns_while_leaders_die():
         for node in cluster.nodes[1:]:
             node.kill()
             assert get(ports[0], "impatient") in ("Unknown", "Unreachable")
+
+
+def test_a_thread_waits_for_a_dependency_that_another_thread_ends_at_that_moment():
+    """The thread has begun that dependency. The other one ends it just while this one asks whether the lock is lost."""
+    with Cluster(followers=0) as cluster, Program(cluster, """
+        import dlock, threading
+        from concurrent.futures import ThreadPoolExecutor
+
+        def dependency():
+            with dlock.lock("order", wait=True, ttl=600):
+                yield
+
+        def end_meanwhile(hold):
+            if threading.current_thread() is not threading.main_thread():
+                return lost.fget(hold)
+            dlock.Hold.lost = lost
+            pool.submit(next, first, None).result()
+            print("ended")
+            return False
+
+        with ThreadPoolExecutor(1) as pool:
+            next(first := dependency())
+            lost, dlock.Hold.lost = dlock.Hold.lost, property(end_meanwhile)
+            try:
+                list(dependency())
+                print("granted")
+            except dlock.Held as error:
+                print(error)
+    """) as program:
+        lines = [program.line(), program.line()]
+        assert lines == ["ended", "granted"], lines

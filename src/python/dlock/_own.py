@@ -25,10 +25,11 @@ def waiting_for(names: tuple[str, ...]) -> Iterator[None]:
 
 def is_stuck(hold: Hold) -> bool:
     """Whether the release needs this thread."""
-    thread = threading.current_thread()
-    if hold._block is None or hold.lost:
+    # Another thread may release the hold meanwhile, which clears _block. So it is read only once.
+    thread, block = threading.current_thread(), hold._block
+    if block is None or hold.lost:
         return False
-    if hold._block is not thread:
+    if block is not thread:
         return hold._user is thread                         # a thread that waits also stops its tasks
     if hold._user and hold._call and hold._call.goes_on():
         return True
