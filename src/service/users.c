@@ -80,7 +80,7 @@ static void signal_descendant(pid_t pid, int pidfd, void *users)
         send_signal(users, pid, pidfd, "ran under a dlockctl that kept the disk");
 }
 
-/* What one pass over the processes of a command has found. */
+/* The result of one pass over the processes of a command. */
 struct kill_attempt {
         struct users *users;
         bool has_found_process;

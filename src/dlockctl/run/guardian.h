@@ -21,7 +21,7 @@
 #define LINGER_MS 2000
 #define LINGER_JOB_MS 10000
 
-/* What the guardian does to the processes of the command. */
+/* The stages in which the guardian stops the command's processes. */
 enum stage {
         STAGE_RUNNING,
         STAGE_STOPPING, /* all processes got SIGTERM, or the command of --on-lost runs */
