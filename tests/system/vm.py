@@ -253,9 +253,10 @@ time.sleep(100)
 
 def test_the_watchdog_resets_a_frozen_host_before_the_next_one_begins(site):
     vm = site.vm
-    (recipe,) = (example for example in examples("dlock-hold", HOSTS) if example.heading == "A WATCHDOG")
+    (recipe,) = section("dlock-hold", "A WATCHDOG")
+    (output,) = (example.output for example in examples("dlock-hold", HOSTS) if example.text == recipe)
     with site.service("frozen"):
-        assert prints(recipe.output, vm.out(f"set -e\n{recipe.text}")) and "i6300ESB" in vm.out("wdctl")
+        assert prints(output, vm.out(f"set -e\n{recipe}")) and "i6300ESB" in vm.out("wdctl")
         # The new hold gets the delay. The next boot has no watchdog, because an emulator can be too slow for it.
         site.a.run("dlockctl drain")
         vm.run("rm /etc/systemd/system.conf.d/watchdog.conf && sync && dlockctl service stop frozen && dlockctl service start frozen", bound=BOUND_S)
