@@ -77,6 +77,13 @@ static void expect_changes(void)
         REQUEST(WIRE_EXTEND, OF_HOLD, .ttl_ms = 5000, .fixed = true, .only_longer = true);
         REQUEST(WIRE_DUE, OF_HOLD, .holder = sample_holder(""),
                 .due = { .kind = LOCK_DUE_RUN, .start = { DUE_TIMES }, .grace_ms = 5000, .missed = 16, .uid = 17 });
+        REQUEST_WITH(WIRE_DUE, "command", OF_LOCK, .holder = sample_holder(""),
+                     .due = { .kind = LOCK_DUE_SET_COMMAND,
+                              .start = { DUE_TIMES },
+                              .grace_ms = 5000,
+                              .zone = { 60, 120 },
+                              .has_timer = true,
+                              .command_hash = 18 });
         REQUEST(WIRE_REMOVE_JOB, OF_LOCK, .holder = sample_holder(""));
         REQUEST(WIRE_AWAIT, .name = TEXT("lock"), .token = 15, .bound = true);
         REQUEST(WIRE_OPEN, REQUEST_ID, .ttl_ms = 5000, .delay_ms = 6000, .holder = sample_holder(""));
