@@ -112,11 +112,14 @@ def a_user_cannot_pass_for_a_hold(hosts):
 def drain_restarts_an_older_hold(watcher, hosts):
     one = watcher.unwatched = settle(hosts, REDIS)[0]
     one.push(debs(BUILD / "released-1.0.0/build", ["dlockctl"])[0], "/var/tmp/old.deb")
+    # The older dlockctl cannot list services.
+    watcher.silent = (one,)
     one.run("set -e; dpkg-deb -x /var/tmp/old.deb /var/tmp/old; cd /usr/bin; mv dlockctl new;"
             f"cp /var/tmp/old/usr/bin/dlockctl .; systemctl restart --no-block {HOLD}")
     wait_until(lambda: one.unit(HOLD, "ActiveState") == "activating" and "is held" in one.unit(HOLD, "StatusText"),
                "the older program to wait")
     one.run("mv /usr/bin/new /usr/bin/dlockctl")
+    watcher.silent = ()
     for host in hosts:
         if host is not one:
             host.run("dlockctl drain")
