@@ -230,3 +230,4 @@ def test_a_file_applies_faster_than_job_add_and_in_linear_time(labs):
 
 
 test_a_file_applies_faster_than_job_add_and_in_linear_time.takes_long = True
+test_a_file_applies_faster_than_job_add_and_in_linear_time.runs_alone = True
