@@ -229,17 +229,22 @@ static void follow_redirect(struct exchange *exchange, const struct node_message
         exchange->is_redirected = true;
 
         const struct address leader = target_address(exchange);
-        const bool joins_other_host = exchange->answer->address[0] != 0; /* see choose_own_address */
-        if (digest_is_null(&redirect->key)) {
-                /* Only a node that proves its key may learn the secret. So drop the redirect, and ask the
-                 * member again. */
-                exchange->joining.is_chosen = false;
+        /* This node has an address only if it joins another host: see choose_own_address. */
+        const bool is_out_of_reach = exchange->answer->address[0] && address_is_local(&leader);
+        /* Only a node that proves its key may learn the secret. If the redirect is dropped, the next attempt asks the
+         * member again. */
+        exchange->joining.is_chosen = !digest_is_null(&redirect->key) && !is_out_of_reach;
+        if (digest_is_null(&redirect->key))
                 joining_fail(&exchange->joining, "the key of the leader is not known yet", /* is_permanent= */ false);
-        } else if (joins_other_host && address_is_local(&leader)) {
+        else if (is_out_of_reach && strncmp(leader.host, "127.77.", strlen("127.77.")) == 0)
+                /* That is a follower's default address. After a test cluster has restarted, such a node may lead until
+                 * dlock-leader has been up for LIMIT_RETURN_STEADY_MS. No setting is wrong, so wait. */
+                joining_fail(&exchange->joining,
+                             "a follower of the test cluster leads; run \"dlockctl transfer leader\" there", false);
+        else if (is_out_of_reach)
                 fail(exchange,
                      "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets",
                      leader.host, member.host);
-        }
 }
 
 /* Copies the reply into the caller's answer. The configuration needs a copy of its own, because it points into the
@@ -345,10 +350,8 @@ static int start_exchange(struct exchange *exchange)
          *
          * That matters with only_asks, where the question is about an existing node. The dialled node may be that very
          * node, or the original of which this host is a clone. So the hello gets a random incarnation. */
-        const bool only_asks = exchange->options->only_asks;
-        const struct peer_hello self = { .incarnation = only_asks ? id128_random() : exchange->answer->incarnation,
-                                         .level = RAFT_FEATURE_LEVEL,
-                                         .name = "new-node" };
+        const struct id128 incarnation = exchange->options->only_asks ? id128_random() : exchange->answer->incarnation;
+        const struct peer_hello self = { .incarnation = incarnation, .level = RAFT_FEATURE_LEVEL, .name = "new-node" };
         struct listen_sockets none = { 0 };
         int r = loop_new(&exchange->loop);
 

@@ -3,12 +3,13 @@ import json
 import re
 import shutil
 import socket
+import subprocess
 import threading
 
 from kinds import needs_root, takes_long
 from machines import Machines, copy_disk, make_cluster, open_trial
 from network import address
-from nodes import wait_until
+from nodes import DLOCKCTL, PATIENCE, wait_until
 from sites import keep_status
 from written import written
 
@@ -222,6 +223,21 @@ def test_three_hosts_survive_the_loss_of_the_one_that_still_runs_its_trial():
         b.wait_for_voters("leader", "follower-3", "follower-4")
         a.cut_power()
         b.tool("--timeout", "1min", "lock", "job")
+
+
+@takes_long
+def test_join_waits_while_a_follower_of_the_trial_leads():
+    """That happens for ten seconds after a restart. No other host reaches such a leader, and no setting is wrong."""
+    with Machines(2) as (a, b):
+        open_trial(a)
+        a.tool("transfer", "follower-1")
+        join = b.command(DLOCKCTL, *a.invite())
+        with subprocess.Popen(join, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            said = process.stderr.readline()
+            advice = re.search(r'"dlockctl (.*?)".*trying again', said)
+            assert advice, said
+            a.tool(*advice[1].split())
+            assert "has joined" in process.communicate(timeout=2 * PATIENCE)[0]
 
 
 # --- what join says ---
