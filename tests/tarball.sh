@@ -33,7 +33,7 @@ python3 -m pytest
 """)
 END
 # shellcheck disable=SC2016 # The inner shell expands $0.
-env -u WERROR -u BUILD -u TMPDIR -u XDG_STATE_HOME DEBIAN_FRONTEND=noninteractive MAKEFLAGS="-j$(nproc)" \
+env -u WERROR -u BUILD -u TMPDIR -u PYTHONNOUSERSITE -u XDG_STATE_HOME DEBIAN_FRONTEND=noninteractive MAKEFLAGS="-j$(nproc)" \
         unshare --mount --pid --fork --kill-child sh -ec '
                 mount --bind "$0" "$0"
                 mount -t proc proc "$0/proc"
