@@ -47,10 +47,13 @@ def test_a_limit_that_is_near_sends_one_alarm_and_an_eviction_ends_it():
         with acting_as(1001):
             greedy = cluster.leader.client("greedy")
         with greedy:
-            assert {each.outcome for each in pipelined(greedy, [long_locks(n) for n in range(10000)])} == {wire.YES}
+            refusals = {(each.outcome, each.reason) for each in pipelined(greedy, [long_locks(n) for n in range(10000)]) if each.outcome != wire.YES}
+        assert not refusals, refusals
         (subject,) = alarms.subjects()
         assert "The user uid:1001" in subject and "bytes of lock names and notes" in subject, subject
         assert '"kind":"limit-near"' in tool(cluster, "--json", "status", "--problems")[1] and alarms.subjects() == []
         assert tool(cluster, "--timeout", lasting(60), "evict", "--reason=greedy", subject.partition("The user ")[2].split()[0])[0] == 0
+        # The node now deletes 80,000 rows. Under sanitizers, that write can last so long that the alarm reports it. A grant waits for its end.
+        assert tool(cluster, "--timeout", lasting(60), "preempt", "afterwards")[0] == 0
         (subject,) = alarms.subjects()
         assert "Over: nobody is near the limit of bytes" in subject, subject
