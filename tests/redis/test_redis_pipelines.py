@@ -6,7 +6,7 @@ import threading
 import time
 
 from gateways import RELEASE, Client, Gateway, allow_gateways, dlockctl, encode, two_gateways
-from kinds import takes_long
+from kinds import needs_idle_machine, takes_long
 from memory import is_sanitized
 from nodes import PATIENCE, STEADY, Cluster, wait_until
 
@@ -111,7 +111,7 @@ def flooding(gateway, data, reads):
             thread.join()
 
 
-@takes_long
+@needs_idle_machine
 def test_clients_that_pipeline_without_end_leave_time_and_memory_to_others():
     slow, large = "while true do end", "return {ARGV[1], ARGV[1]}"
     floods = (("EVAL", slow, 1), (), True), (("EVAL", large, 1), ("x" * 30000,), False), (("SET",), ("v",), True)
