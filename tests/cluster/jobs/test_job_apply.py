@@ -4,7 +4,7 @@ import random
 import shlex
 import stat
 
-from builds import last_dlockd
+from builds import programs_of
 from days import NIGHTLY, Days
 from job_hosts import Host, Site
 from kinds import needs_root, takes_long
@@ -319,11 +319,11 @@ def test_export_from_a_crontab_suggests_a_name_for_each_job():
         assert days.ctl("job", "export", "--from", str(days.directory / "crontab")) == (0, "".join(f"{name}{line}\n" for line, name in lines.items()), "")
 
 
-@needs_root
+@takes_long
 def test_beside_an_older_member_a_file_applies_but_cron_tz_waits():
     site, tokyo = Site(3), "CRON_TZ=Asia/Tokyo"
     for node in site.nodes:
-        node.program = last_dlockd()
+        node.program = programs_of("1.6.0") / "dlockd"
     with site:
         web1, web2, web3 = site.hosts
         for host in site.hosts:
