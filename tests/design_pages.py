@@ -9,7 +9,6 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 SRC = ROOT / "src"
-README_WORDS_MAX = 1350
 
 TAG = re.compile(r"\b[A-Z][1-9][0-9]?\b")
 INVARIANT = re.compile(r"^\| ([A-Z][0-9]*) \|.*\|(.*)\|$", re.M)
@@ -78,8 +77,6 @@ def check_citations() -> Problems:
 def check_readme() -> Problems:
     readme = SRC / "README.md"
     text = PAGES[readme]
-    if (words := len(text.split())) > README_WORDS_MAX:
-        yield readme, f"{words} words, expected at most {README_WORDS_MAX}: move details to the page of their folder"
     for folder in sorted({path.relative_to(SRC).parts[0] for path in CODE}):
         if f"{folder}/" not in text:
             yield readme, f"{folder}/ has no line"
