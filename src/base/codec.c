@@ -1,3 +1,4 @@
+/* codec.c - pairs the writer of each type of field with its reader. */
 #include "base/codec.h"
 
 #include <assert.h>
@@ -13,28 +14,51 @@ void codec_bool(struct codec codec, bool *field)
                 *field = value;
 }
 
-void codec_flags(struct codec codec, size_t count, bool *const fields[])
+static void write_flags(struct bytes *out, size_t count, bool *const fields[])
 {
-        uint8_t flags = 0;
+        unsigned bits = 0;
 
         for (size_t i = 0; i < count; i++)
-                flags |= (uint8_t)((codec.out && fields[i] && *fields[i]) << i);
-        codec_u8(codec, &flags);
-        for (size_t i = 0; i < count && codec.in; i++)
-                if (fields[i]) {
-                        *fields[i] = flags >> i & 1;
-                        flags &= (uint8_t) ~(1u << i);
-                }
-        codec_check(codec, flags == 0);
+                if (fields[i] && *fields[i])
+                        bits |= 1u << i;
+        bytes_put_u8(out, (uint8_t)bits);
 }
 
-/* Zero bytes inside a text would end it early: refused. */
+static void read_flags(struct bytes_reader *in, size_t count, bool *const fields[])
+{
+        const unsigned bits = bytes_get_u8(in);
+        unsigned known_bits = 0;
+
+        for (size_t i = 0; i < count; i++) {
+                if (!fields[i])
+                        continue;
+                *fields[i] = (bits & (1u << i)) != 0;
+                known_bits |= 1u << i;
+        }
+        if ((bits & ~known_bits) != 0)
+                in->bad = true;
+}
+
+void codec_flags(struct codec codec, size_t count, bool *const fields[])
+{
+        if (codec.out)
+                write_flags(codec.out, count, fields);
+        else
+                read_flags(codec.in, count, fields);
+}
+
+/* A zero byte inside a text would end the string early. */
+static void refuse_zero_bytes(struct codec codec, const char *text, size_t size)
+{
+        codec_check(codec, memchr(text, 0, size) == NULL);
+}
+
 void codec_text8(struct codec codec, char *field, size_t capacity)
 {
         if (codec.out)
                 bytes_put_text8(codec.out, field, strnlen(field, capacity - 1));
         else
-                codec_check(codec, !memchr(field, 0, bytes_get_text8(codec.in, field, capacity)));
+                refuse_zero_bytes(codec, field, bytes_get_text8(codec.in, field, capacity));
 }
 
 void codec_text16(struct codec codec, char *field, size_t capacity)
@@ -42,7 +66,7 @@ void codec_text16(struct codec codec, char *field, size_t capacity)
         if (codec.out)
                 bytes_put_text16(codec.out, field, strnlen(field, capacity - 1));
         else
-                codec_check(codec, !memchr(field, 0, bytes_get_text16(codec.in, field, capacity)));
+                refuse_zero_bytes(codec, field, bytes_get_text16(codec.in, field, capacity));
 }
 
 void codec_blob(struct codec codec, size_t size_max, const uint8_t **data, size_t *size)
@@ -92,7 +116,7 @@ void codec_principal(struct codec codec, struct principal *field)
         if (codec.out)
                 principal_put(codec.out, field);
         else
-                principal_get(codec.in, false, field);
+                principal_get(codec.in, /* may_be_empty= */ false, field);
 }
 
 void codec_holder_with_state(struct codec codec, struct holder_view *field)

@@ -1,8 +1,12 @@
 /* codec.h - fields and their bytes, in both directions.
  *
- * A format is written down once: as a function that names its fields in order.
- * With out it appends them, and changes none. With in it reads them, and makes
- * the reader bad where a field is not well formed. */
+ * A format is written down once, as a function that names its fields in order:
+ *
+ *     codec_u32(codec, &lease->ttl_ms);
+ *     codec_bool(codec, &lease->is_fixed);
+ *
+ * If codec.out is set, these calls append the fields, and change none. If codec.in is set, they read the fields.
+ * Malformed input sets codec.in->bad. Reading on is safe, so the caller checks that flag only once, at the end. */
 #pragma once
 
 #include "base/holder.h"
@@ -48,9 +52,9 @@ void codec_bool(struct codec codec, bool *field);
                 if ((codec).in)                                                                \
                         (field) = (typeof(field))number_;                                      \
         } while (0)
-/* Bits of one byte, the first field the lowest. NULL: that bit is 0. */
+/* Codes up to eight flags as one byte. fields[0] is the lowest bit. A bit whose field is NULL or missing must be 0. */
 void codec_flags(struct codec codec, size_t count, bool *const fields[]);
-/* Zero-terminated, of less than capacity bytes, with the size before it in one byte or two. */
+/* These code a string as its length, in 8 or 16 bits, and its bytes. capacity is the size of the field. */
 void codec_text8(struct codec codec, char *field, size_t capacity);
 void codec_text16(struct codec codec, char *field, size_t capacity);
 /* Exactly size bytes, without a length before them. */
@@ -59,9 +63,12 @@ void codec_id128(struct codec codec, struct id128 *field);
 void codec_lock_name(struct codec codec, bool may_be_empty, struct lock_name *field);
 void codec_client_id(struct codec codec, bool may_be_empty, struct client_id *field);
 void codec_principal(struct codec codec, struct principal *field);
-/* These are read in place: they point into the input. */
+
+/* The functions below copy nothing when they read: the field then points into the input. */
+
 void codec_blob(struct codec codec, size_t size_max, const uint8_t **data, size_t *size);
-/* Only a hold or a waiter has a state. Everywhere else, a holder with one is malformed. */
+/* A "holder" describes a client's process. Its "state" is a text about its progress, which it may have only while it
+ * holds a lock or waits for one. So codec_holder() refuses to read a state. */
 void codec_holder(struct codec codec, struct holder_view *field);
 void codec_holder_with_state(struct codec codec, struct holder_view *field);
 /* The names must be sorted, and greater than first. */
