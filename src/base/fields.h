@@ -1,38 +1,43 @@
-/* fields.h - the fields of a request about a lock or a session.
+/* fields.h - the fields of a request about a lock or a session, with their encoding and their validation.
  *
- * A request passes through the client library, the protocols, the leader's decision and the log. Each of these has a
- * struct of its own, which embeds the fields like this (-fms-extensions):
+ * A request passes through the client library, the protocols, the leader's decision and the log. All of them embed
+ * struct lock_fields, so a field is defined and checked in one place. They do it like this (-fms-extensions):
  *
  *     union {
  *             struct lock_fields;           so that request->name gives one field
  *             struct lock_fields fields;    so that request->fields gives them all
  *     };
  *
- * Words in capitals are types of requests:
- * - PREEMPT acquires a lock, and RELEASE releases it.
- * - EXTEND moves the end of a fixed lease.
- * - BEGIN begins a run of a job without a schedule. The sender already holds the job's lock.
- * - DUE does the same for a job with a schedule. Other kinds of DUE manage such a job.
+ * Each protocol codes for itself who asks, and about which lock. Five requests have more fields, which are coded here:
  *
- * A "period" is the time after a grant or a run in which there must not be another one. */
+ *   request   purpose                                   fields
+ *   PREEMPT   acquires a lock                           session, ttl_ms, delay_ms, period_ms, slots, further
+ *   EXTEND    moves the end of a fixed lease            ttl_ms, only_longer
+ *   BEGIN     begins a run of a job without a schedule  period_ms, run
+ *   RELEASE   releases a lock, and ends its run         run
+ *   DUE       runs or manages a job with a schedule     due
+ *
+ * A "session" ends unless its client renews it, and its locks are then free. A "lease" is a grant with a session of its
+ * own. A "job" is a lock that guards a recurring command. */
 #pragma once
 
 #include "base/codec.h"
 #include "base/due.h"
+#include "base/run.h"
 
 /* A flag in the period_ms of a PREEMPT. With it, the period starts at the holder's BEGIN instead of at the grant. */
 #define PERIOD_AT_BEGIN (UINT64_C(1) << 63)
 
 /* The numbers are those of enum dlock_due_kind. */
 enum lock_due_kind {
-        LOCK_DUE_RUN = 1,
-        LOCK_DUE_ADD = 2,
-        LOCK_DUE_REVIVE = 3,
-        LOCK_DUE_SET_HOST = 4,
-        LOCK_DUE_FORGET_HOST = 5,
+        LOCK_DUE_RUN = 1,         /* the holder of the job's lock begins a run */
+        LOCK_DUE_ADD = 2,         /* creates the job, or changes its schedule */
+        LOCK_DUE_REVIVE = 3,      /* creates the job if it is missing or removed */
+        LOCK_DUE_SET_HOST = 4,    /* puts the sender's host on the job's list of hosts */
+        LOCK_DUE_FORGET_HOST = 5, /* takes a host off that list */
         LOCK_DUE_PAUSE = 6,
         LOCK_DUE_RESUME = 7,
-        LOCK_DUE_SET_COMMAND = 8, /* needs LEVEL_JOB_COMMANDS */
+        LOCK_DUE_SET_COMMAND = 8, /* is SET_HOST with a hash of the host's command; needs LEVEL_JOB_COMMANDS */
 };
 
 /* These kinds only change a job that exists. They need LEVEL_JOB_HOSTS. */
@@ -46,16 +51,17 @@ static inline bool lock_due_sets_host(enum lock_due_kind kind)
         return kind == LOCK_DUE_SET_HOST || kind == LOCK_DUE_SET_COMMAND;
 }
 
-/* The fields of a DUE, which dlock.h explains. Its schedule is the note of the holder. */
+/* The fields of a DUE. The text of its schedule travels in the note of the request's holder. */
 struct lock_due {
-        struct due_start start;
-        uint64_t grace_ms;
-        uint32_t missed, uid;
+        struct due_start start; /* the sender's clock, and the due times around it */
+        uint64_t grace_ms;      /* how long a due time may lack its run */
+        uint32_t missed;        /* RUN: how many due times have passed without a run */
+        uint32_t uid;           /* ADD by root: the user who is to own the job */
         enum lock_due_kind kind;
-        struct due_zone zone;  /* SET_HOST, SET_COMMAND */
-        bool has_timer;        /* SET_HOST, SET_COMMAND */
+        struct due_zone zone;  /* SET_HOST, SET_COMMAND: the host's time zone */
+        bool has_timer;        /* SET_HOST, SET_COMMAND: a timer starts the job there */
         uint32_t command_hash; /* SET_COMMAND */
-        uint64_t id;           /* FORGET_HOST, RESUME */
+        uint64_t id;           /* FORGET_HOST: the id of the host. RESUME: the id of the pause */
 };
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */
@@ -68,97 +74,41 @@ struct lock_fields {
         uint64_t token;     /* the token of a hold, or the id of a waiter */
         uint64_t session;   /* the session that will hold the lock, or the session to close; 0: none */
         uint32_t ttl_ms;    /* the time to live of a new session or lease; 0: none */
-        uint32_t delay_ms;  /* the lock-delay of that session or lease; 0: none */
-        uint64_t period_ms; /* the length of the period; 0: none. For a BEGIN, see run_period_ms() */
+        uint32_t delay_ms;  /* how long nobody gets its locks after it has expired */
+        uint64_t period_ms; /* the "period", in which no other grant or run may follow; 0: none */
         union {
                 uint16_t slots; /* PREEMPT: how many may hold the lock at once; 0: one; SLOTS_SHARED: any number */
-                uint16_t run;   /* BEGIN: the options of the run. RELEASE: its result. Both are listed below */
+                uint16_t run;   /* BEGIN: the options of the run. RELEASE: its result. See base/run.h */
         };
         /* Extra locks to acquire together with "name". All of them are then exclusive, and have no period. */
         struct names_view further; /* borrowed */
         bool wait;                 /* wait in the queue if the lock is held; needs a session or a ttl */
         bool now;                  /* break a lease at once, although its holder may still rely on it */
-        bool fixed;                /* PREEMPT, EXTEND: the lease has a fixed end (X1). ttl_ms may be FIXED_NEVER */
-        bool only_longer;          /* EXTEND: never shorten the lease (X2) */
+        bool fixed;                /* the lease is not renewed, but ends after ttl_ms, which may be FIXED_NEVER */
+        bool only_longer;          /* EXTEND: never shorten the lease (SAFETY.md X2) */
         struct holder_view holder; /* describes the process that asks, and has a free text, the "note"; borrowed */
         struct lock_due due;
 };
 
-/* --- the options of a run --- */
-
-/* In a BEGIN, the field "run" is a set of these flags. Unknown flags are ignored. */
-enum {
-        RUN_EVERY = 1,         /* --every: a success is expected once in each period_ms */
-        RUN_UNTIL_SUCCESS = 2, /* the run may begin within the period if no run has succeeded */
-        RUN_ONCE_FOR = 4,      /* the period counts only for runs with the same note */
-        RUN_UNRECORDED = 8,    /* begin a period, but do not record the run */
-};
-
-/* Returns how long a job with --every may go without a success. */
-static inline uint64_t run_late_ms(uint64_t expect_ms)
-{
-        return expect_ms + expect_ms / 8;
-}
-
-/* Returns the length of the period that a BEGIN starts. With --every, a daily job gets only 20 hours, so that a run may
- * begin earlier than on the day before. With RUN_ONCE_FOR, the period lasts as long as the job is remembered. */
-static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
-{
-        uint64_t shorter_ms = period_ms * 5 / 6;
-
-        if (run & RUN_ONCE_FOR)
-                return LIMIT_JOB_WATCHED_MS;
-        if (!(run & RUN_EVERY))
-                return period_ms;
-        return shorter_ms > LIMIT_PERIOD_MIN_MS ? shorter_ms : LIMIT_PERIOD_MIN_MS;
-}
-
-/* --- the result of a run --- */
-
-/* In a RELEASE, the field "run" is one of these numbers, or 0 if there is no result. Unknown numbers are ignored. */
-enum {
-        RUN_EXITED = 256,        /* 256 to 511: the command has exited, with the status 0 to 255 */
-        RUN_STOPPED = 512,       /* the holder stopped the command */
-        RUN_UNUSED = UINT16_MAX, /* the command never started, so the run does not count */
-};
-
-/* From LEVEL_RUN_DETAILS on, these flags can add details to an exit. For example, a command that died of signal 9 has
- * the result (RUN_EXITED + 137) | RUN_SIGNALED. */
-enum {
-        RUN_SIGNALED = 1024,         /* the status is 128 plus the signal that ended the command */
-        RUN_KILLED_PROCESSES = 2048, /* the holder killed processes that the command left behind */
-};
-
-/* Removes these flags from an exit. Returns any other result unchanged. */
-static inline uint16_t run_without_details(uint16_t run)
-{
-        uint16_t plain = (uint16_t)(run & ~(RUN_SIGNALED | RUN_KILLED_PROCESSES));
-
-        return plain >= RUN_EXITED && plain <= RUN_EXITED + 255 ? plain : run;
-}
-
-/* True if the command has exited or was stopped. Strip the details first, with run_without_details. */
-static inline bool run_is_end(uint64_t run)
-{
-        return run >= RUN_EXITED && run <= RUN_STOPPED;
-}
-
-/* --- encoding and validation ---
+/* --- encoding ---
  *
- * To "code" fields is to write them or to read them, depending on the codec (base/codec.h). */
+ * To "code" fields is to write them if codec.out is set, and to read them if codec.in is set. A reader that meets an
+ * invalid field marks its input as bad, and goes on. The caller looks at that mark after the whole message. */
 
-/* Codes the fields of a PREEMPT from "session" to "further". Code fields->name first, because the further names must be
- * sorted, and greater than it. */
+/* Codes a PREEMPT, without the checks of lock_fields_agree(). Code fields->name first, because the further names must
+ * be sorted, and greater than it. */
 void lock_fields_code(struct codec codec, struct lock_fields *fields);
-/* Codes the period and the options of a BEGIN. */
+/* Codes an EXTEND. A reader also sets fields->fixed. */
+void lock_fields_code_extend(struct codec codec, struct lock_fields *fields);
 void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);
-/* Codes the result of the run in a RELEASE. */
+/* Codes a RELEASE. Its result is optional, so nothing may follow it in the message. */
 void lock_fields_code_end(struct codec codec, struct lock_fields *fields);
-/* Codes and validates fields->due. Code the token and the holder first, because the validation reads them. */
+/* Codes a DUE. Code the token and the holder first, because the validation reads them. */
 void lock_fields_code_due(struct codec codec, struct lock_fields *fields);
 void lock_fields_code_zone(struct codec codec, struct due_zone *zone);
-bool lock_fields_due_is_valid(const struct lock_fields *fields);
-/* Codes the ttl_ms and only_longer of an EXTEND. */
-void lock_fields_code_extend(struct codec codec, struct lock_fields *fields);
+
+/* --- validation --- */
+
 /* True if the options of a PREEMPT are within their limits, and may be combined. */
 bool lock_fields_agree(const struct lock_fields *fields);
+bool lock_fields_due_is_valid(const struct lock_fields *fields);
