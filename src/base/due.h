@@ -1,8 +1,9 @@
-/* due.h - who runs a job with a schedule (L7).
+/* due.h - who runs a job with a schedule (SAFETY.md L7).
  *
  * A run belongs to a due time. Clients compute due times, so nodes need no calendar and no time zone.
  * A client asks due_judge before it wants the lock. The leader asks it again before it accepts the run.
- * Pure. Wall times are on the clock of some client, which may be wrong. Ages are those of the cluster (T8). */
+ * Pure. Wall times are on the clock of some client, which may be wrong. Ages are those of the cluster
+ * (SAFETY.md T8). */
 #pragma once
 
 #include <stdbool.h>
