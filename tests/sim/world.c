@@ -123,6 +123,11 @@ void sim_print_place(const struct sim *sim)
                 (void)fprintf(stderr, "sim: seed %" PRIu64 " at %" PRIu64 " ms: ", sim->seed, sim->now / MS);
 }
 
+static void print_scenario_command(const char *title)
+{
+        (void)fprintf(stderr, "sim: make scenarios WORD=\"%s\" replays it with its whole timeline\n", title);
+}
+
 void sim_fail(struct sim *sim, const char *format, ...)
 {
         va_list values;
@@ -137,5 +142,7 @@ void sim_fail(struct sim *sim, const char *format, ...)
         if (!sim->script)
                 (void)fprintf(stderr, "sim: make sim SEED=%" PRIu64 SIM_LIMITS "%s replays it with its whole timeline\n", sim->seed,
                               sim->wants_due ? " DUE=1" : sim->wants_fixed ? " FIXED=1" : "");
+        else
+                print_scenario_command(script_title(sim->script));
         _Exit(EXIT_FAILURE);
 }

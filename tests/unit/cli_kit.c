@@ -507,8 +507,9 @@ void cli_run_with(const char *line, const struct cli_reply *replies)
 
 static void expect_text(const char *what, const char *text, const char *expected)
 {
-        ck_assert_msg(strcmp(text, expected) == 0, "%s: %s is\n%sand not\n%s(status %d)\n%s", line_run, what, text,
-                      expected, status_seen, text == err_seen ? "" : err_seen);
+        ck_assert_msg(strcmp(text, expected) == 0, "%s: %s%s is\n%sand not\n%s(status %d)\n%s", line_run,
+                      difference_describe(text, expected), what, text, expected, status_seen,
+                      text == err_seen ? "" : err_seen);
 }
 
 static void expect_status(int status)
@@ -552,17 +553,20 @@ void cli_asked(const char *requests)
         expect_text("what it asks", told->asked, requests);
 }
 
-/* Each member of expected is in seen, and the same. */
-static bool has_all(struct json_object *seen, struct json_object *expected)
+/* Each member of expected must be in seen, with the same value. */
+static void expect_members(struct json_object *seen, struct json_object *expected)
 {
         json_object_object_foreach(expected, name, value)
         {
                 struct json_object *other;
 
-                if (!json_object_object_get_ex(seen, name, &other) || !json_object_equal(value, other))
-                        return false;
+                ck_assert_msg(json_object_object_get_ex(seen, name, &other),
+                              "%s: standard output lacks the member %s:\n%s", line_run, name, out_seen);
+                ck_assert_msg(json_object_equal(value, other), "%s: the member %s has its %sstandard output is\n%s",
+                              line_run, name,
+                              difference_describe(json_object_to_json_string(other), json_object_to_json_string(value)),
+                              out_seen);
         }
-        return true;
 }
 
 void cli_said_json(int status, const char *lines)
@@ -573,8 +577,9 @@ void cli_said_json(int status, const char *lines)
         while (*seen && *expected) {
                 struct json_object *one = json_tokener_parse(seen), *other = json_tokener_parse(expected);
 
-                ck_assert_msg(other && json_object_is_type(one, json_type_object) && has_all(one, other),
+                ck_assert_msg(other && json_object_is_type(one, json_type_object),
                               "%s: standard output is\n%sand has not\n%s\n", line_run, out_seen, expected);
+                expect_members(one, other);
                 (void)json_object_put(one);
                 (void)json_object_put(other);
                 seen = strchrnul(seen, '\n');

@@ -71,7 +71,8 @@ void expect_bytes(const char *kind, const char *variant, const struct bytes *wri
         }
         line->has_sample = true;
         if (strcmp(line->hex, hex) != 0)
-                REPORT("the format of %s has changed\n  was %s\n  is  %s", name, line->hex, hex);
+                REPORT("the format of %s has changed\n  was %s\n  is  %s\n%s", name, line->hex, hex,
+                       difference_describe(line->hex, hex));
 }
 
 void expect_both(const char *kind, const char *variant, struct bytes *written, struct bytes *again)

@@ -9,16 +9,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "difference.h"
+
 /* The block after this runs before main, in the order of the lines. Priorities up to 100 are the compiler's. */
 #define AT_START AT_START_OF(__LINE__)
 #define AT_START_OF(line) AT_START_NAMED(line)
 #define AT_START_NAMED(line) __attribute__((constructor(101 + (line)))) static void at_start_##line(void)
 
-/* A test that runs once for each _i with from <= _i < to. */
-#define TEST_LOOP(name, from, to) \
+/* A test that runs once for each _i with from <= _i < to. title_of(_i) is the name by which CASE chooses one of these runs. */
+#define TEST_TITLED_LOOP(name, from, to, title_of) \
         static const TTest *name; \
-        AT_START { tcase_add_loop_test(suite_case(), name, from, (int)(to)); } \
+        AT_START { suite_add_test(name, from, (int)(to), title_of); } \
         START_TEST(name)
+/* The same, and CASE chooses a run as NAME:_i. */
+#define TEST_LOOP(name, from, to) TEST_TITLED_LOOP(name, from, to, NULL)
 #define TEST(name) TEST_LOOP(name, 0, 1)
 
 /* These functions run before and after each test below, up to the next fixture. They may be NULL. */
@@ -36,5 +40,5 @@
         } while (0)
 
 void suite_skip(const char *reason);
-TCase *suite_case(void);
+void suite_add_test(const TTest *test, int from, int to, const char *(*title_of)(int));
 TCase *suite_new_case(void);

@@ -318,7 +318,8 @@ static const struct line *run_shell(const struct line *first)
         REQUIRE(first, shell && fread(out, 1, sizeof(out), shell) < sizeof(out) && pclose(shell) == 0, "it failed");
         while (after(line + 1, "|"))
                 append_line(expected, after(++line, "|"));
-        ck_assert_msg(strcmp(out, expected) == 0, "\n%s:%u: the output is\n%s", first->file, first->number, out);
+        ck_assert_msg(strcmp(out, expected) == 0, "\n%s:%u: %sthe output is\n%s", first->file, first->number,
+                      difference_describe(out, expected), out);
         return line;
 }
 
@@ -419,9 +420,14 @@ AT_START
                 give_up("tests/unit/cli/bin", 0, "a program is missing");
 }
 
+static const char *title_of(int number)
+{
+        return after(titles[number], "==");
+}
+
 FIXTURE(cli_begin, cli_finish)
 
-TEST_LOOP(transcript, 0, title_count)
+TEST_TITLED_LOOP(transcript, 0, title_count, title_of)
 {
         const char *scratch = getenv("XDG_STATE_HOME"), *text;
 
