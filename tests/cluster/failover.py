@@ -128,7 +128,8 @@ def test_full_load_makes_no_election():
 
 
 def main():
-    return run.run_all("failover", [(name[5:].replace("_", " "), takes_long(test)) for name, test in list(globals().items()) if name.startswith("test_")])
+    names = sys.argv[1:] or [name for name in globals() if name.startswith("test_")]
+    return run.run_all("failover", [(name[5:].replace("_", " "), takes_long(globals()[name])) for name in names])
 
 
 if __name__ == "__main__":

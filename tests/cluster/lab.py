@@ -2,7 +2,6 @@
 import collections
 import contextlib
 import pathlib
-import shutil
 import signal
 import sqlite3
 import tempfile
@@ -13,7 +12,7 @@ import wire
 from disk import Disk
 from model import living
 from network import Network, address
-from nodes import DISK, NETWORK, PATIENCE, Node, wait_until
+from nodes import DISK, NETWORK, PATIENCE, Node, remove_scratch, wait_until
 from records import SELECT, Log, row_of
 
 
@@ -97,7 +96,7 @@ class Lab:
                 node.process.send_signal(signal.SIGCONT)
                 node.kill()
         self.network.close()
-        shutil.rmtree(self.directory, ignore_errors=True)
+        remove_scratch(self.directory, has_failed=kind is not None)
 
     def collect(self):
         """Keeps what nodes trim. A row that one has and another has otherwise is found here too."""

@@ -9,7 +9,7 @@ import sys
 import tempfile
 
 from network import Network, address
-from nodes import DLOCKCTL, DLOCKD, NETWORK, PATIENCE, wait_until
+from nodes import DLOCKCTL, DLOCKD, NETWORK, PATIENCE, remove_scratch, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 ENTER = 'mount --bind "$1" /run && echo "$2" >/proc/sys/kernel/hostname && shift 2 && exec "$@"'
@@ -152,8 +152,8 @@ class Machines:
     def __enter__(self):
         return self.hosts
 
-    def __exit__(self, *_):
+    def __exit__(self, kind, *_):
         for host in self.hosts:
             host.cut_power()
         self.network.close()
-        shutil.rmtree(self.directory, ignore_errors=True)
+        remove_scratch(self.directory, has_failed=kind is not None)

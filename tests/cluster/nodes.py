@@ -13,10 +13,14 @@ import socket
 import sqlite3
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 
 import wire
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+import kept_logs
 
 
 def plainly_named(directory):
@@ -266,6 +270,15 @@ def picture(directory):
     return {file.name: file.read_bytes() for file in directory.iterdir()}
 
 
+def remove_scratch(directory, has_failed):
+    """Removes the directory of some nodes. Their logs outlive it if the test fails, and with KEEP=1 all of it does."""
+    kept_logs.add_directory(directory)
+    if has_failed and os.environ.get("KEEP"):
+        print(f"      kept {directory}", flush=True)
+    else:
+        shutil.rmtree(directory, ignore_errors=True)
+
+
 class Cluster:
     """A leader and followers; use as a context manager."""
 
@@ -311,8 +324,7 @@ class Cluster:
             if node.process and node.process.poll() is None:
                 node.process.send_signal(signal.SIGCONT)
                 node.kill()
-        if kind is None or not os.environ.get("KEEP"):
-            shutil.rmtree(self.directory, ignore_errors=True)
+        remove_scratch(self.directory, has_failed=kind is not None)
 
     def kill(self):
         for node in self.nodes:

@@ -293,7 +293,7 @@ def main():
     words = os.environ.get("ONLY", "").split(",")
     tests = [(name[5:].replace("_", " "), on_site(test)) for name, test in globals().items()
              if name.startswith("test_") and any(word in name for word in words)]
-    return runner.run("vm", tests, *place)
+    return runner.run("vm", tests, *place, command_for=lambda title: f"make vm ONLY={title.replace(' ', '_')}")
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ from nodes import PATIENCE, ROOT, wait_until
 sys.path.append(str(ROOT / "tests"))
 import plans
 
-RUNNER = "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "steps.py", "time_limit.py"
+RUNNER = "differences.py", "kept_logs.py", "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "selection.py", "steps.py", "time_limit.py"
 # Each target notes that it ran. Then it runs the script of its name in build, if there is one.
 MAKEFILE = """
 Makefile: ;
