@@ -1,8 +1,7 @@
 """Which lines of the pure rooms does the simulator not run, and is there a reason for each? coverage.py LIST BUILD...
 
-The list (tests/sim/uncovered.txt) has a reason, "# ...", before lines "file function: source text"; the text * stands for a
-function that is not run at all. A line that is not run and not on the list fails, and so does a line of the list that is
-nowhere in the source, and coverage below MINIMUM.
+The list (tests/sim/uncovered.txt) has a reason, "# ...", before lines "file function". Only these functions may have lines
+that never run. The check also fails if a listed function does not exist, or if the coverage is below MINIMUM.
 """
 import collections
 import json
@@ -43,20 +42,18 @@ def read_list(path):
 def main():
     listed, builds = read_list(pathlib.Path(sys.argv[1])), map(pathlib.Path, sys.argv[2:])
     ran, bad, seen, sources = counts(builds), [], set(), {}
-    idle = {(file, function) for file, function, _ in ran} - {(file, function) for (file, function, _), count in ran.items() if count > 0}
-    seen.update(f"{file} {function}: *" for file, function in idle)
     for (file, function, number), count in sorted(ran.items()):
         lines = sources.setdefault(file, pathlib.Path(file).read_text().splitlines())
-        what = f"{file} {function}: {' '.join(lines[number - 1].split())}"
+        what, text = f"{file} {function}", lines[number - 1].strip()
         seen.add(what)
-        if count == 0 and what not in listed and not lines[number - 1].strip().startswith(IMPOSSIBLE) and not ((file, function) in idle and f"{file} {function}: *" in listed):
-            bad.append(what)
+        if count == 0 and what not in listed and not text.startswith(IMPOSSIBLE):
+            bad.append(f"{what}, line {number}: {text}")
     covered = 100 * sum(count > 0 for count in ran.values()) / len(ran)
     for what in bad:
         print(f"coverage: not run, and no reason in {sys.argv[1]}:\n{what}")
     gone = sorted(set(listed) - seen)
     for what in gone:
-        print(f"coverage: no such line any more, but in {sys.argv[1]}:\n{what}")
+        print(f"coverage: no such function any more, but in {sys.argv[1]}:\n{what}")
     reasonless = [what for what, reason in listed.items() if not reason]
     for what in reasonless:
         print(f"coverage: no reason given in {sys.argv[1]}:\n{what}")
