@@ -4,15 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_late(const struct lock_table *table, const struct lock_job_state *state)
+void lock_period_end_early(struct period_record *period)
 {
-        return lock_job_late_age_ms(state) != 0 && age_now_ms(table) >= lock_job_late_age_ms(state);
-}
-
-void lock_job_prevent_false_recovery(const struct lock_table *table, struct lock_job_state *state)
-{
-        if (is_late(table, state))
-                state->unwatched_ms = age_now_ms(table);
+        period->age_ms = 0;
+        period->end_ms = 0;
 }
 
 void lock_period_charge(struct lock_table *table, struct period_record *period, const struct principal *user)
@@ -54,7 +49,7 @@ void lock_job_adopt_schedule(const struct lock_table *table, struct lock_job_sta
         struct holder holder;
 
         /* A job that is late by its --every stays late, because a new schedule is no success. */
-        if (!lock_job_is_scheduled(state) && is_late(table, state))
+        if (!lock_job_is_scheduled(state) && lock_job_is_late(state, age_now_ms(table)))
                 schedule->alarm_age_ms = lock_job_late_age_ms(state);
         /* A DUE carries the text of its schedule in the note of its holder. */
         (void)holder_get(asked->holder, &holder);
@@ -64,4 +59,21 @@ void lock_job_adopt_schedule(const struct lock_table *table, struct lock_job_sta
         (void)memcpy(schedule->text, holder.note, sizeof(schedule->text));
         lock_schedule_set_grace(schedule, asked->due.grace_ms, age_now_ms(table));
         state->expect_ms = 0;
+}
+
+void lock_job_store_due(struct lock_table *table, struct period_record *period, struct lock_job *job,
+                        const struct lock_fields *asked)
+{
+        const bool begins_run = asked->token != 0;
+
+        /* state.kind has the flags of the last run. Until there is one, it has those of the declaration. */
+        if (begins_run || job->run_count == 0)
+                job->state.kind = asked->due.start.until_success ? RUN_UNTIL_SUCCESS : 0;
+        job->state.changed_ms = age_now_ms(table);
+        /* A success is expected since the last one. A new job has had none, so it counts from now. */
+        if (job->state.expected_since_ms == 0)
+                job->state.expected_since_ms = age_now_ms(table);
+        lock_job_revive(job);
+        period->names_user = true; /* the stored row of a job always includes its user */
+        lock_job_write(table, period, job);
 }

@@ -16,20 +16,9 @@
 
 #include "lock/job_apply.h"
 
-/* Saves the state of the job and of its period, so that the run that is about to begin can be taken back. */
-static void prepare_undo(const struct period_record *period, struct lock_job *job)
-{
-        job->can_undo = true;
-        job->undo.state = job->state;
-        job->undo.client = period->client;
-        job->undo.token = period->token;
-        job->undo.age_ms = period->age_ms;
-        job->undo.end_ms = period->end_ms;
-}
-
 /* Adds a run for the hold as job->runs[0]. If the list is full, the oldest run is dropped.
  *
- * If root makes the extra run of another user's job, a mark keeps root from becoming the owner (L14). */
+ * If root makes the extra run of another user's job, a mark keeps root from becoming the owner (SAFETY.md L14). */
 static void add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *hold)
 {
         const bool is_for_other_user = lock_job_repeats_for_other_user(table, job, &hold->account->principal);
@@ -45,8 +34,8 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
         (void)lock_job_user_of(&hold->account->principal, job->runs[0].user);
 }
 
-/* Moves the period of an extra run back to the start of the period that was reset (L10). So an extra run by hand does
- * not delay the next regular one. period_ms is the length that the period gets.
+/* Moves the period of an extra run back to the start of the period that was reset (SAFETY.md L10). So an extra run by
+ * hand does not delay the next regular one. period_ms is the length that the period gets.
  *
  * For example, a period of 20 hours starts at 01:00. After a reset and an extra run at 09:00, it still ends at 21:00.
  *
@@ -60,13 +49,6 @@ static void continue_if_reset(const struct lock_table *table, struct period_reco
         }
 }
 
-/* A reset allows only one extra run, so that run uses it up. */
-static void use_up_reset(struct lock_job_state *state)
-{
-        state->reset_start_ms = state->reset_end_ms = 0;
-        state->may_repeat = false;
-}
-
 /* --- BEGIN: a run without a due time --- */
 
 /* With --every, a success is expected within expect_ms after expected_since_ms. Any user can set that expectation, but
@@ -75,17 +57,17 @@ static void update_expectation(const struct lock_table *table, struct lock_job *
                                bool is_by_owner)
 {
         const bool has_every = begin->run & RUN_EVERY;
-        /* A reset can clear expect_ms too, so the --every of an extra run does not count as new (L10). */
+        /* A reset can clear expect_ms too, so the --every of an extra run does not count as new (SAFETY.md L10). */
         const bool is_every_new = has_every && job->state.expect_ms == 0 && !job->state.may_repeat;
 
         if (is_by_owner && table->level >= LEVEL_DUE) {
                 /* The owner's command line replaces the old schedule or --every. A late job stays late only if one
                  * --every replaces another. Otherwise its lateness ends here, although no run has succeeded. */
                 if (lock_job_is_scheduled(&job->state) || !has_every)
-                        lock_job_prevent_false_recovery(table, &job->state);
+                        lock_job_prevent_false_recovery(job, age_now_ms(table));
                 job->state.schedule = (struct lock_schedule){ .tries = 0 };
                 job->state.expect_ms = 0;
-                job->state.is_removed = false;
+                lock_job_revive(job);
         }
         if (has_every)
                 job->state.expect_ms = begin->period_ms;
@@ -103,12 +85,12 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
         const bool is_job = lock_job_read(period, &job);
 
         assert(hold);
-        /* If the job runs a second time within one period, the leader has accepted that as a retry (L5). */
+        /* If the job runs a second time within one period, the leader has accepted that as a retry (SAFETY.md L5). */
         const bool is_retry = is_job && lock_job_is_repeated(table, period, &job, hold, begin, table->last_cluster_ms);
         const bool is_by_owner = lock_job_may_change(table, period, &job, &hold->account->principal);
 
         if (period)
-                prepare_undo(period, &job);
+                lock_job_save_undo(&job, period);
         period = lock_period_use(table, hold, &begin->name, is_retry ? KEEP_PERIOD : period_ms);
         /* The client wants no record, or the cluster or the user has reached the limit of jobs. The period applies all
          * the same. */
@@ -127,7 +109,7 @@ void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
 
                 if (!has_key)
                         continue_if_reset(table, period, &job.state, period_ms);
-                use_up_reset(&job.state);
+                lock_job_use_up_repeat(&job);
         }
 
         job.state.kind = begin->run & (RUN_UNTIL_SUCCESS | RUN_ONCE_FOR);
@@ -150,7 +132,7 @@ static uint64_t first_run_period_ms(const struct due_start *start)
         return end_ms > start->now_wall_ms ? MIN(end_ms - start->now_wall_ms, LIMIT_PERIOD_MS) : 1;
 }
 
-/* Only the first run for a due time advances the schedule (L7). The run is job->runs[0] already. */
+/* Only the first run for a due time advances the schedule (SAFETY.md L7). The run is job->runs[0] already. */
 static void advance_schedule(const struct lock_table *table, const struct lock_fields *asked, struct lock_job *job,
                              bool is_by_owner)
 {
@@ -180,7 +162,7 @@ struct period_record *lock_job_begin_due(struct lock_table *table, const struct 
 
         /* Unlike a BEGIN, a DUE can be taken back only if it has saved a state. So a new job saves an empty period. */
         const struct period_record empty_period = { .client = hold->owner->id, .token = hold->token };
-        prepare_undo(period ?: &empty_period, job);
+        lock_job_save_undo(job, period ?: &empty_period);
         add_run(table, job, hold);
 
         if (is_first) {
@@ -190,7 +172,7 @@ struct period_record *lock_job_begin_due(struct lock_table *table, const struct 
                 period = lock_period_use(table, hold, &change->name, KEEP_PERIOD);
                 continue_if_reset(table, period, &job->state, job->state.reset_end_ms - job->state.reset_start_ms);
         }
-        use_up_reset(&job->state);
+        lock_job_use_up_repeat(job);
         job->runs[0].due_wall_ms = schedule->done_wall_ms; /* the due time of the latest first run */
 
         /* Count this try. An extra run starts the count anew, so that it gets retries of its own. */

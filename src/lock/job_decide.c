@@ -1,4 +1,5 @@
-/* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry (L3 to L7, L13).
+/* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry (SAFETY.md L3 to L7,
+ * L13).
  *
  * After a run, a job must not run again for some time, called its period. Only a failed run may be followed by a
  * "retry" within the period. A person can also end the period early, with "dlockctl reset-period".
@@ -36,13 +37,14 @@ bool lock_job_is_repeated(const struct lock_table *table, const struct period_re
         return lock_record_is_in_vain(table, period, run_period_ms(begin->run, begin->period_ms), cluster_ms);
 }
 
-/* After several failures in a row, the next retry has to wait (L6). Returns the age at which that wait ends, or 0. */
+/* After several failures in a row, the next retry has to wait (SAFETY.md L6). Returns the age at which that wait ends,
+ * or 0. */
 uint64_t lock_job_backoff_end_ms(const struct lock_job *job)
 {
         return job->state.failures >= LIMIT_JOB_FAILURES ? job->state.changed_ms + LIMIT_JOB_PAUSE_MS : 0;
 }
 
-/* True if the last run has failed, and this hold may try again now (L4, L6). */
+/* True if the last run has failed, and this hold may try again now (SAFETY.md L4, L6). */
 static bool may_retry(const struct period_record *period, const struct lock_job *job, const struct lock_record *hold,
                       uint64_t age_ms)
 {
@@ -63,7 +65,7 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
 
         (void)lock_job_read(period, &job);
         /* A paused job must not run. The pause no longer counts once the job was removed on all its hosts. */
-        if (job.pause_id != 0 && !lock_job_is_gone(&job))
+        if (lock_job_has_pause(&job) && lock_job_get_status(&job) != LOCK_JOB_GONE)
                 return false;
         if (!lock_job_is_repeated(table, period, &job, hold, begin, cluster_ms))
                 return true;
@@ -87,7 +89,7 @@ enum due_verdict lock_job_judge(const struct lock_table *table, const struct loc
                                                .tries = schedule->tries,
                                                .period_end_age_ms = period ? period->end_ms : 0,
                                                .may_repeat = job.state.may_repeat,
-                                               .is_paused = job.pause_id != 0 },
+                                               .is_paused = lock_job_has_pause(&job) },
                          &due->due.start, lock_table_age_ms(table, cluster_ms));
 }
 

@@ -1,4 +1,4 @@
-/* job_end.c - applies the end of a run (L3, L4, L8).
+/* job_end.c - applies the end of a run (SAFETY.md L3, L4, L8).
  *
  * A run counts as a failure from its start, until it has succeeded. It ends in one of three ways:
  * - Normally the release of the lock reports how the command has ended, and that is recorded.
@@ -27,7 +27,7 @@ static void end_due(const struct lock_table *table, struct lock_job_state *state
 }
 
 /* A holder can attach a text about its progress to its hold, the "state". Copies the last such text into the record of
- * its run, if the text fits (L15). */
+ * its run, if the text fits (SAFETY.md L15). */
 static void record_holder_state(const struct lock_table *table, struct lock_run *run, const struct lock_record *hold)
 {
         struct holder holder;
@@ -57,24 +57,22 @@ static void end_run(struct lock_table *table, struct period_record *period, stru
 
         job->state.changed_ms = age_now_ms(table);
         if (number == 0)
-                job->can_undo = false;
+                lock_job_discard_undo(job);
         if (run->due_wall_ms != 0)
                 end_due(table, &job->state, has_succeeded);
         if (has_succeeded) {
                 /* If a newer run has begun in the meantime, that one has yet to succeed. */
                 if (number == 0)
                         job->state.failures = 0;
-                /* unwatched_ms keeps the alarm from reporting a recovery. Now the job really has recovered. */
-                if (!job->state.is_removed)
-                        job->state.unwatched_ms = 0;
+                lock_job_confirm_recovery(job);
                 job->state.expected_since_ms = age_now_ms(table);
                 job->succeeded_wall_ms = table->last_wall_ms;
         }
         lock_job_write(table, period, job);
 }
 
-/* Takes back job->runs[number] (L3). That restores the state from before the run if it was saved, and otherwise just
- * ends the period. If another hold has used the period since, the run is only deleted. */
+/* Takes back job->runs[number] (SAFETY.md L3). That restores the state from before the run if it was saved, and
+ * otherwise just ends the period. If another hold has used the period since, the run is only deleted. */
 static void undo_run(struct lock_table *table, struct period_record *period, struct lock_job *job, size_t number)
 {
         const bool has_used_period_last = period->token == job->runs[number].token;
@@ -85,16 +83,12 @@ static void undo_run(struct lock_table *table, struct period_record *period, str
                 return;
 
         if (has_used_period_last && number == 0 && job->can_undo) {
-                job->state = job->undo.state;
-                period->client = job->undo.client;
-                period->token = job->undo.token;
-                period->age_ms = job->undo.age_ms;
-                period->end_ms = job->undo.end_ms;
+                lock_job_restore_undo(job, period);
         } else if (has_used_period_last) {
                 period->age_ms = period->end_ms = 0;
         }
         if (number == 0)
-                job->can_undo = false;
+                lock_job_discard_undo(job);
         job->run_count--;
         (void)memmove(job->runs + number, job->runs + number + 1,
                       (size_t)(job->run_count - number) * sizeof(job->runs[0]));
@@ -148,6 +142,6 @@ void lock_job_lose(struct lock_table *table, const struct lock_record *hold)
         if (job.runs[0].token != hold->token || job.runs[0].due_wall_ms == 0 || job.runs[0].end != 0)
                 return;
         end_due(table, &job.state, false);
-        job.can_undo = false;
+        lock_job_discard_undo(&job);
         lock_job_write(table, period, &job);
 }

@@ -1,8 +1,7 @@
-/* job_reset.c - ends a period early, because it is reset or its user is evicted (L10, L13).
+/* job_reset.c - ends a period early, because it is reset or its user is evicted (SAFETY.md L10, L13).
  *
- * A job must not run again during its "period", which starts at period->age_ms and ends at period->end_ms. Setting both
- * to 0 ends it. The period belongs to the hold that used it last (period->token), and to the user of that hold
- * (period->account, which is NULL if that user is unknown).
+ * A job must not run again during its "period". The period belongs to the hold that used it last (period->token), and
+ * to the user of that hold (period->account, which is NULL if that user is unknown).
  *
  * A job is stored in the record of its period. lock_job_read decodes a copy, which is all zero if there is no job, and
  * lock_job_write stores it. job->runs[0] is the last run. */
@@ -28,16 +27,6 @@ static bool may_end_expectation(const struct period_record *period, const struct
         return by && (lock_job_is_user(by, PRINCIPAL_ROOT) || belongs_to(period, job->runs[0].user));
 }
 
-/* Lets the job run once more after a reset. The old period is remembered, because that run continues it. */
-static void allow_repeat(const struct period_record *period, struct lock_job_state *state)
-{
-        state->may_repeat = true;
-        if (period->end_ms == 0)
-                return;
-        state->reset_start_ms = period->age_ms;
-        state->reset_end_ms = period->end_ms;
-}
-
 /* Ends the period early, if it still belongs to the hold with this token. "by" is the user who asked for the reset, or
  * NULL if no user did. Only a reset by a user allows an extra run. */
 void lock_period_reset(struct lock_table *table, const struct lock_name *name, uint64_t token,
@@ -53,14 +42,14 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
                 return;
         }
         if (by && table->level >= LEVEL_DUE)
-                allow_repeat(period, &job.state);
-        period->age_ms = period->end_ms = 0;
+                lock_job_allow_repeat(&job, period);
+        lock_period_end_early(period);
         job.state.failures = 0;
         if (!lock_job_is_scheduled(&job.state) && may_end_expectation(period, &job, by)) {
-                lock_job_prevent_false_recovery(table, &job.state);
+                lock_job_prevent_false_recovery(&job, age_now_ms(table));
                 job.state.expect_ms = 0;
         }
-        job.can_undo = false;
+        lock_job_discard_undo(&job); /* taking a run back must not revert the reset */
         lock_job_write(table, period, &job);
 }
 
@@ -70,12 +59,12 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
  * others still need a job. */
 
 /* Operators evict root of a dead host, which may be a guest, to free its locks. That must not end the pause of a job,
- * or make the job's other hosts run the last due time again (L13). */
+ * or make the job's other hosts run the last due time again (SAFETY.md L13). */
 static bool must_stay_unchanged(const struct period_record *period, const struct lock_job *job)
 {
         const bool evicts_uid_0 = period->account && principal_is_root(period->account->principal.text);
 
-        return evicts_uid_0 && (job->pause_id != 0 || job->hosts.count > 1);
+        return evicts_uid_0 && (lock_job_has_pause(job) || job->hosts.count > 1);
 }
 
 /* True if somebody other than the evicted user relies on the job: root who has run it, or the owner of its schedule. */

@@ -29,7 +29,7 @@ bool lock_job_is_user(const struct principal *principal, const char *user)
 
 /* --- who owns a job --- */
 
-/* A run is a user's "own" unless root made it to repeat the job of another user (L14). */
+/* A run is a user's "own" unless root made it to repeat the job of another user (SAFETY.md L14). */
 static bool has_own_run(const struct lock_job *job, const char *user)
 {
         for (size_t i = 0; i < job->run_count; i++)
@@ -64,15 +64,10 @@ bool lock_job_repeats_for_other_user(const struct lock_table *table, const struc
         return job->run_count > 0 && !has_own_run(job, PRINCIPAL_ROOT);
 }
 
-bool lock_job_is_gone(const struct lock_job *job)
-{
-        return job->state.is_removed && job->hosts.count == 0;
-}
-
 bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
                          const struct principal *by)
 {
-        if (!period || lock_job_is_gone(job) || lock_job_is_user(by, PRINCIPAL_ROOT))
+        if (!period || lock_job_get_status(job) == LOCK_JOB_GONE || lock_job_is_user(by, PRINCIPAL_ROOT))
                 return true;
         if (period->job)
                 return lock_job_is_user(by, find_owner(job));
@@ -80,7 +75,8 @@ bool lock_job_may_change(const struct lock_table *table, const struct period_rec
         /* The lock has a period, but no job. The period's last user counts as the owner, if that user is known.
          *
          * Old periods were stored without their user (names_user is false), so a node forgets that user at a restart.
-         * From LEVEL_SUM on, the tables of all nodes must be equal (S1), so the other nodes ignore that user too. */
+         * From LEVEL_SUM on, the tables of all nodes must be equal (SAFETY.md S1), so the other nodes ignore that user
+         * too. */
         const bool has_known_user = period->account && (period->names_user || table->level < LEVEL_SUM);
         return !has_known_user || lock_job_is_user(by, USER_OF(&period->account->principal));
 }

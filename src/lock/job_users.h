@@ -1,4 +1,4 @@
-/* job_users.h - says which user owns a job, and what other users may do to it (L9, L14).
+/* job_users.h - says which user owns a job, and what other users may do to it (SAFETY.md L9, L14).
  *
  * Any user who may take the lock can ask to run the job. But a user must not be able to silence the alarm of somebody
  * else's job. So only root and the job's owner may change its schedule, pause it or remove it.
@@ -16,7 +16,7 @@
  * These functions change nothing. lock_job_permits, which record.h declares, combines them for the leader. */
 #pragma once
 
-#include "lock/job.h"
+#include "lock/job_lifecycle.h"
 #include "lock/record.h"
 
 /* Writes the principal's user into the buffer "user", and returns that buffer. */
@@ -24,20 +24,12 @@ const char *lock_job_user_of(const struct principal *principal, char user[LIMIT_
 /* Does the same with a buffer that is valid until the end of the enclosing block. */
 #define USER_OF(principal) lock_job_user_of(principal, (char[LIMIT_PRINCIPAL_BYTES + 1]){ 0 })
 bool lock_job_is_user(const struct principal *principal, const char *user);
-/* True if the job is "gone": it was removed, and its list of hosts is empty. A removed job that still has a host in its
- * list is not gone, because that host will declare the job again. */
-bool lock_job_is_gone(const struct lock_job *job);
-/* True if "by" may give the job any schedule, or remove it (L9). */
+/* True if "by" may give the job any schedule, or remove it (SAFETY.md L9). */
 bool lock_job_may_change(const struct lock_table *table, const struct period_record *period, const struct lock_job *job,
                          const struct principal *by);
 /* True if the request has the same schedule as the job. A request carries its schedule in the note of its holder. */
 bool lock_job_has_schedule_of(const struct lock_job *job, const struct lock_fields *asked);
 /* True if "by" is root, and is about to repeat another user's job after a reset. Such a run does not make root the
- * owner (L14). */
+ * owner (SAFETY.md L14). */
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job,
                                      const struct principal *by);
-
-static inline bool lock_job_is_scheduled(const struct lock_job_state *state)
-{
-        return state->schedule.text[0] != 0;
-}

@@ -1,4 +1,4 @@
-/* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (L7, L8).
+/* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (SAFETY.md L7, L8).
  *
  * Clients compute the due times, so the cluster stores only two of them: the last one that is done, and the next one.
  * It also stores alarm_age_ms, the alarm time. Normally the alarm time is the next due time plus the grace. From that
@@ -31,6 +31,8 @@ void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, 
  * the next due time plus the grace. If the job is in trouble or its last run has failed, the alarm time stays, because
  * neither event shows that the job works again. */
 void lock_schedule_set_alarm(struct lock_schedule *schedule, uint64_t now_ms);
+/* Forgets the alarm time and any failure, so that the next event sets the alarm time anew. */
+void lock_schedule_clear_alarm(struct lock_schedule *schedule);
 /* Call this when a pause ends. The due times that passed during the pause count as done, and any trouble is over. */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms);
 void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms);
