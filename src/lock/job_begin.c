@@ -31,7 +31,7 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
         job->state.holder = holder_view_without_state(lock_record_holder(hold));
         (void)holder_get(job->state.holder, &holder);
         (void)memcpy(job->runs[0].host, holder.host, sizeof(holder.host));
-        (void)lock_job_user_of(&hold->account->principal, job->runs[0].user);
+        (void)strcpy(job->runs[0].user, lock_job_user_of(&hold->account->principal).text);
 }
 
 /* Moves the period of an extra run back to the start of the period that was reset (SAFETY.md L10). So an extra run by
