@@ -42,6 +42,31 @@ struct period_record *lock_period_use(struct lock_table *table, const struct loc
         return period;
 }
 
+void lock_period_continue_if_reset(const struct lock_table *table, struct period_record *period,
+                                   const struct lock_job_state *state, uint64_t period_ms)
+{
+        if (age_now_ms(table) < MIN(state->reset_end_ms, state->reset_start_ms + period_ms)) {
+                period->age_ms = state->reset_start_ms;
+                period->end_ms = state->reset_start_ms + period_ms;
+        }
+}
+
+void lock_job_add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *hold)
+{
+        /* If root makes the extra run of another user's job, it must not become the owner (SAFETY.md L14). */
+        const bool is_for_other_user = lock_job_repeats_for_other_user(table, job, &hold->account->principal);
+        struct holder holder;
+
+        job->run_count = MIN(job->run_count + 1, (uint64_t)LIMIT_JOB_RUNS);
+        (void)memmove(job->runs + 1, job->runs, (size_t)(job->run_count - 1) * sizeof(job->runs[0]));
+        job->runs[0] = (struct lock_run){ .token = hold->token, .wall_ms = table->last_wall_ms };
+        job->runs[0].is_for_other_user = is_for_other_user;
+        job->state.holder = holder_view_without_state(lock_record_holder(hold));
+        (void)holder_get(job->state.holder, &holder);
+        (void)memcpy(job->runs[0].host, holder.host, sizeof(holder.host));
+        (void)strcpy(job->runs[0].user, lock_job_user_of(&hold->account->principal).text);
+}
+
 void lock_job_adopt_schedule(const struct lock_table *table, struct lock_job_state *state,
                              const struct lock_fields *asked, const char *user)
 {
