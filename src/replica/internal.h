@@ -98,15 +98,7 @@ struct replica {
         struct number_tree waiting[FOR_END];         /* questions, by what they wait for */
         uint64_t number_next;
         struct spares spare_questions;
-        uint64_t lap;                        /* the latest from which the leader has taken a question */
-        uint64_t committed_lap;              /* the same, as of the commit index */
-        unsigned last_user;                  /* who asked last; 0: nobody yet */
-        uint64_t company_until;              /* two users have asked lately */
-        uint64_t entry_laps[LIMIT_REQUESTS_AHEAD];   /* the same, as of each entry in flight: a ring by index */
-        struct replica_user {
-                uint64_t last_lap;           /* of its newest question */
-                size_t questions;
-        } users[4096];                       /* by a hash */
+        struct laps laps;
         uint64_t read_batch;                 /* the number under which reads were forwarded in this turn; 0: none were */
         uint64_t read_cluster_ms;            /* the latest cluster time that a leader gave to a consistent read (X4) */
         uint64_t changed;                    /* an entry was applied after questions below this number were decided */

@@ -13,14 +13,18 @@
 
 #include <bsd/sys/tree.h>
 
+#include "replica/laps.h"
 #include "replica/replica.h"
 
 struct question;
 
+/* As question->node: a client of this node has asked. No node has this id. */
+#define ASKED_HERE 0
+
 /* The queues. Each row has the event that ends the wait, and in brackets the meaning of question->number. */
 enum waits_for {
         /* A change of the leader affects the queues from FOR_LEADER to FOR_COMMIT. */
-        FOR_LEADER, /* a leader can take the question [its lap, see question.c] */
+        FOR_LEADER, /* a leader can take the question [its lap, see laps.h] */
         FOR_CHANGE, /* on the leader: another entry is applied, so it can decide again [order of arrival] */
         FOR_REPLY,  /* the leader replies to the forwarded question [id of the message] */
         FOR_ROUND,  /* on the leader: a majority answers a round of heartbeats [round] */
@@ -38,7 +42,7 @@ struct question_kind {
         enum replica_answer_kind answer;
         enum node_message_kind reply;
         /* Called in each iteration while the question waits FOR_LEADER, if this node leads. The call is put off while
-         * too many entries are in flight (has_capacity in question.c). */
+         * too many entries are in flight (laps.h). */
         void (*decide)(struct replica *replica, struct question *question);
         /* Called instead of decide if another node leads, and this node has a link to it. */
         void (*forward)(struct replica *replica, struct question *question);
@@ -55,15 +59,15 @@ struct question {
         RB_ENTRY(question) by_origin, by_number;
         const struct question_kind *kind;
         uint64_t id; /* rises with every question */
-        /* The node that forwarded the question, or 0 if it was asked on this node. This node's own id means that the
+        /* The node that forwarded the question, or ASKED_HERE. This node's own id means that the
          * question was abandoned, and nobody waits for its answer. */
         uint64_t node;
         struct replica_origin origin; /* the connection that asked, and the tag that the answer must carry */
         uint64_t deadline;
         enum waits_for waits; /* the queue that it is in */
         uint64_t number;      /* its number in that queue */
-        /* A hash of the user who asked. The leader takes the questions of different users in turn (question.c). It is 0
-         * if question_share_leader was not called, and such a question goes before all others. */
+        /* A hash of the user who asked. The leader takes the questions of different users in turn (laps.h). It is
+         * LAPS_NO_USER if question_share_leader was not called, and such a question goes before all others. */
         unsigned user;
         uint64_t retry_at; /* if the leader sent it back, it is not forwarded again before this time */
         bool goes_on;      /* its work continues even if nobody waits for the answer, as with an eviction */
@@ -78,7 +82,8 @@ void *question_add(struct replica *replica, const struct question_kind *kind, si
                    const struct replica_origin *origin, uint64_t deadline);
 /* Call this for a new question that may add an entry to the log. The leader allows only a limited number of entries in
  * flight, so the users must share them. This function records which user has asked, and queues the question behind that
- * user's earlier ones. The leader then serves the users in turn, so that a busy user cannot make others wait (F7). */
+ * user's earlier ones. The leader then serves the users in turn, so that a busy user cannot make others wait
+ * (SAFETY.md F7). */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
 /* True if this user already has LIMIT_USER_QUESTIONS waiting questions that went through question_share_leader. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);
@@ -87,8 +92,9 @@ void question_wait(struct replica *replica, struct question *question, enum wait
 /* Moves the question to the end of this queue, and returns the number that it gets. In FOR_LEADER, it goes behind the
  * earlier questions of its own user. */
 uint64_t question_queue(struct replica *replica, struct question *question, enum waits_for waits);
-/* Sends the answer, and drops the question. */
+/* Sends the answer, and frees the question. */
 void question_answer(struct replica *replica, struct question *question, const struct lock_answer *told);
+/* Frees the question without an answer. */
 void question_drop(struct replica *replica, struct question *question);
 /* Call this when nobody waits for the answer any more. It drops the question, unless goes_on is set. */
 void question_abandon(struct replica *replica, struct question *question);
@@ -107,6 +113,7 @@ void question_retry(struct replica *replica, struct question *question);
 size_t question_count(const struct replica *replica, const struct question_kind *kind);
 
 /* --- for replica.c --- */
+/* Frees all questions. */
 void questions_done(struct replica *replica);
 /* Takes the questions that wait FOR_LEADER. It decides them if this node leads, and otherwise forwards them. */
 void questions_ask(struct replica *replica);
