@@ -46,7 +46,6 @@ struct lease {
         /* Here "dlockctl hold" keeps the exit status and the message of its last attempt (lease_get.h). */
         int code;
         char text[WAITING_TEXT_BYTES];
-        bool records_run, was_refused_by_job;
 };
 
 /* Sends a request and waits for its answer, which is valid until the next request. Returns 0, -ECANCELED if no answer

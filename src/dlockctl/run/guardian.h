@@ -76,7 +76,7 @@ static inline void share_run_end(const struct guardian *guardian, enum run_end_k
 {
         const struct run_end ending = { (uint8_t)kind, .status = (uint8_t)status, .signaled = guardian->was_signaled };
 
-        if (guardian->lease.records_run)
+        if (run_job_is_recorded(&guardian->start))
                 atomic_store(&guardian->plan->shared->ending, ending);
 }
 

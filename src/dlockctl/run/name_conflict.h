@@ -1,0 +1,17 @@
+/* name_conflict.h - notices that a start was skipped only because another job has the same name.
+ *
+ * Each run begins a period, in which further starts of that name are skipped. If two different crontab lines use one
+ * name, the more frequent one begins a new period again and again, so the rarer one never runs. A skip is silent, so
+ * nobody would notice that without a warning. */
+#pragma once
+
+#include "start.h"
+
+/* Reads the job after a start with a period was skipped, and warns if its last run seems to be that of another job.
+ * Returns skip, or the failure of name_conflict_check_pause(). */
+struct conclusion name_conflict_check_skip(const struct start *start, struct conclusion skip);
+/* Returns a failure in place of skip if root has started the job, but it is paused and belongs to another user.
+ * Otherwise any user could take the name first, pause the job, and so silently stop a job in root's crontab. */
+struct conclusion name_conflict_check_pause(const struct job *job, struct conclusion skip);
+/* Warns that this start is skipped, and that the last run had another interval, given by option and value. */
+void name_conflict_warn(const struct run_plan *plan, const char *option, const char *value);
