@@ -1,380 +1,415 @@
-/* supervise.c - runs the command while the guardian holds the lock. Begin with guardian_supervise().
- *
- * start_command() forks the command, and lets it begin when the parent agrees. supervise_command() then waits until all
- * of its processes have ended, and stops them if it must. guardian->stage says how far that has got:
- *
- *     STAGE_RUNNING    The processes are left alone.
- *     STAGE_STOPPING   They were told to end: the lock is lost, the parent is gone, or they outlive the command.
- *     STAGE_KILLING    They get SIGKILL, because their time to end is over.
- *     STAGE_KEEPING    No process is left, but the lock is kept for --hold-at-least.
- *
- * While the guardian waits, dlock_process() renews the lease. If the renewals fail, the hold counts as lost so early
- * that the command is dead before the deadline:
- *
- *     SIGTERM --- times.grace_ms ---> SIGKILL --- times.margin_ms ---> deadline
- *
- * If the guardian dies or hangs, the parent kills the command. If both do, a third process does it: the watcher. For
- * these two, the guardian publishes the deadline and its progress (the phase) in plan->shared. */
-#include <stdlib.h>
+/* supervise.c - begin with supervise_run() at the end. decide_stage() decides when the command is stopped. */
+#include "supervise.h"
+
+#include <poll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
 #include "base/os/memory.h"
+#include "dlockctl/lease/loss.h"
 #include "format/mark.h"
 #include "format/note.h"
-#include "guardian.h"
 #include "signals.h"
 
-/* Even if the lock-delay is over, --on-lost or a handler of SIGTERM gets this time. */
+/* Processes that outlive the command are its leftovers. They get this long to end by themselves, because one may be the
+ * child of sendmail that delivers a mail. */
+#define LINGER_MS 2000
+#define LINGER_JOB_MS 10000
+/* Even if another client can have the lock already, --on-lost or a handler of SIGTERM gets this time. */
 #define GRACE_MS_MIN 500
 /* The guardian locks its memory against swapping only after this time, because that would slow a short run down. */
 #define SHORT_RUN_MS 200
+#define NEVER UINT64_MAX
+
+/* A run only moves down this list. One that ends by itself leaves out the two stages in the middle. */
+enum stage {
+        STAGE_RUNNING,  /* the processes are left alone */
+        STAGE_STOPPING, /* they were told to end: the lock is lost, the parent is gone, or they are leftovers */
+        STAGE_KILLING,  /* they get SIGKILL, because their time to end is over */
+        STAGE_KEEPING,  /* no process is left, but the lock is kept for --hold-at-least */
+};
+
+enum lock_state { LOCK_HELD, LOCK_LOST_DURING_COMMAND, LOCK_LOST_AFTER_COMMAND };
+
+struct supervision {
+        struct supervision_setup; /* its fields are used directly, as in run->plan */
+
+        enum stage stage;
+        uint64_t stop_leftovers_at_ms; /* STAGE_RUNNING, after the command has ended */
+        uint64_t kill_at_ms;           /* STAGE_STOPPING */
+        uint32_t poll_pause_ms;        /* between two checks whether the last processes have ended */
+        uint64_t lock_memory_at_ms;    /* NEVER before the command begins, and once it is done */
+
+        enum lock_state lock;
+        /* These three are used once the lock is lost. */
+        uint64_t lost_at_ms;
+        char loss_reason[ERROR_BYTES / 2];
+        struct loss loss; /* asks the cluster when another client can get the lock */
+
+        const char *end_note;                /* as in struct run_result */
+        char leftovers[RUN_LEFTOVERS_BYTES]; /* the names of those that had to be stopped */
+};
+
+static uint64_t get_linger_ms(const struct run_plan *plan)
+{
+        return run_is_job(plan) ? LINGER_JOB_MS : LINGER_MS;
+}
+
+/* Unless a renewal moves the deadline, the stop must begin at this time. */
+static uint64_t get_latest_stop_ms(const struct supervision *run)
+{
+        return dlock_hold_get_deadline(run->hold) - time_to_stop_ms(run->plan);
+}
+
+static void share_deadline(const struct supervision *run)
+{
+        atomic_store(&run->plan->shared->deadline_ms, dlock_hold_get_deadline(run->hold));
+}
+
+/* The ending is RUN_END_UNUSED at first, RUN_END_STOPPED once the command begins, and RUN_END_EXITED if that ends by
+ * itself. A failed exec sets it back to RUN_END_UNUSED. */
+static void share_ending(const struct supervision *run, enum run_end_kind kind)
+{
+        struct run_end ending = { .kind = (uint8_t)kind, .signaled = run->child->end_signal != 0 };
+
+        if (kind == RUN_END_EXITED)
+                ending.status = (uint8_t)run->child->exit_status;
+        if (run->is_recorded)
+                atomic_store(&run->plan->shared->ending, ending);
+}
 
 /* --- waiting --- */
 
-static uint32_t lengthen_pause(struct guardian *guardian)
-{
-        guardian->pause_ms =
-                guardian->pause_ms < KILL_PAUSE_MS_MAX ? MAX(2 * guardian->pause_ms, 1U) : KILL_PAUSE_MS_MAX;
-        return guardian->pause_ms;
-}
-
 /* Returns when the guardian must wake up even if nothing happens. */
-static uint64_t plan_wake_up(struct guardian *guardian)
+static uint64_t plan_wake_up(struct supervision *run)
 {
-        uint64_t deadline_ms = dlock_hold_get_deadline(guardian->hold);
-        uint64_t stop_at_ms = deadline_ms - time_to_stop_ms(guardian->plan);
-        uint64_t latest_kill_ms = deadline_ms - guardian->plan->times.margin_ms;
+        const uint64_t latest_kill_ms = dlock_hold_get_deadline(run->hold) - run->plan->times.margin_ms;
 
-        if (guardian->stage == STAGE_KEEPING)
-                return MIN(guardian->keep_until_ms, latest_kill_ms);
+        if (run->stage == STAGE_KEEPING)
+                return MIN(run->keep_until_ms, latest_kill_ms);
         /* Poll in these two cases. The cgroup may have processes that are no descendants, whose end brings no SIGCHLD.
          * And SIGKILL is repeated until all processes are gone. */
-        if (tree_is_empty(&guardian->tree) || guardian->stage == STAGE_KILLING)
-                return clock_boottime_ms() + lengthen_pause(guardian);
-        if (guardian->stage == STAGE_RUNNING)
-                return guardian->command == COMMAND_ENDED ? MIN(stop_at_ms, guardian->stop_leftovers_at_ms)
-                                                          : stop_at_ms;
-        /* STAGE_STOPPING also wakes up for the questions of limit_grace_to_lock_delay(). */
-        const uint64_t kill_at_ms = MIN(latest_kill_ms, guardian->kill_at_ms);
+        if (tree_is_empty(&run->child->tree) || run->stage == STAGE_KILLING) {
+                run->poll_pause_ms = run_next_kill_pause_ms(run->poll_pause_ms);
+                return clock_boottime_ms() + run->poll_pause_ms;
+        }
+        if (run->stage == STAGE_STOPPING) {
+                const uint64_t kill_at_ms = MIN(latest_kill_ms, run->kill_at_ms);
 
-        return MIN(kill_at_ms, clock_boottime_ms() + LOSS_ASK_MS);
+                /* limit_grace_to_lock_delay() repeats its question that often. */
+                return MIN(kill_at_ms, clock_boottime_ms() + LOSS_ASK_MS);
+        }
+        if (run->child->state == CHILD_ENDED)
+                return MIN(get_latest_stop_ms(run), run->stop_leftovers_at_ms);
+        return get_latest_stop_ms(run);
 }
 
-static void wait_for_event(struct guardian *guardian)
+/* Sleeps once. Then it renews the lease if that is due, and reads the answers of the cluster and the parent's orders.
+ */
+static void wait_for_event(struct supervision *run)
 {
-        struct pollfd ready[] = { { .fd = dlock_get_fd(guardian->lease.dlock),
-                                    .events = (short)dlock_get_events(guardian->lease.dlock) },
-                                  { .fd = guardian->parent_fd, .events = POLLIN },
-                                  { .fd = guardian->sigchld_fd, .events = POLLIN },
-                                  { .fd = guardian->timer_fd, .events = POLLIN } };
-        struct signalfd_siginfo info;
+        struct dlock *dlock = run->lease->dlock;
+        struct pollfd ready[] = {
+                { .fd = dlock_get_fd(dlock), .events = (short)dlock_get_events(dlock) },
+                { .fd = run->parent->fd, .events = POLLIN },
+                { .fd = run->sigchld_fd, .events = POLLIN },
+                { .fd = run->timer_fd, .events = POLLIN },
+        };
+        struct signalfd_siginfo ignored;
         struct dlock_answer answer;
 
-        if (clock_boottime_ms() >= guardian->lock_memory_at_ms) {
-                guardian->lock_memory_at_ms = UINT64_MAX;
+        if (clock_boottime_ms() >= run->lock_memory_at_ms) {
+                run->lock_memory_at_ms = NEVER;
                 memory_lock(MEMORY_ALL);
         }
-        lease_set_timer(guardian->timer_fd, MIN(plan_wake_up(guardian), guardian->lock_memory_at_ms));
-        (void)poll(ready, ARRAY_SIZE(ready), dlock_get_timeout(guardian->lease.dlock));
-        while (read(guardian->sigchld_fd, &info, sizeof(info)) > 0) {
+        lease_set_timer(run->timer_fd, MIN(plan_wake_up(run), run->lock_memory_at_ms));
+        (void)poll(ready, ARRAY_SIZE(ready), dlock_get_timeout(dlock));
+
+        while (read(run->sigchld_fd, &ignored, sizeof(ignored)) > 0) {
         }
-        (void)dlock_process(guardian->lease.dlock);
-        while (dlock_next(guardian->lease.dlock, &answer) > 0)
-                (void)loss_hear(&guardian->loss, &answer);
-        guardian_read_orders(guardian);
+        (void)dlock_process(dlock);
+        while (dlock_next(dlock, &answer) > 0)
+                (void)loss_hear(&run->loss, &answer);
+        parent_link_read(run->parent);
 }
 
 /* --- the beginning --- */
 
-static void send_news(const struct guardian *guardian, enum run_news news)
+static bool has_parent_and_lock(const struct supervision *run)
 {
-        (void)send(guardian->parent_fd, &(struct run_report){ .news = news }, sizeof(struct run_report), MSG_NOSIGNAL);
+        return run->parent->state != PARENT_GONE && dlock_hold_get_state(run->hold) != DLOCK_LOST;
 }
 
-/* Moves the guardian into a session of its own, to protect a script that has called dlockctl.
- *
- * The command runs in the script's process group. While the guardian is in another group of the same session, the
- * kernel takes it for the shell that controls the script's group. When the command ends, that tie breaks, and the group
- * may become "orphaned". If one of its processes is stopped at that moment, all of them get SIGHUP. From another
- * session, there is no such tie. */
-static void leave_session(const struct run_plan *plan)
+/* Returns true if the command may begin. The wait can take long, because ^Z may have stopped the parent. */
+static bool wait_for_consent(struct supervision *run)
 {
-        /* setsid(2) refuses the leader of a group, which the guardian is. So it joins the script's group first. */
-        if (!plan->shares_group || setpgid(0, plan->group) < 0)
-                return;
-        if (setsid() < 0)
-                (void)setpgid(0, 0); /* back into a group of its own */
-}
+        enum run_phase expected = RUN_ASKING;
 
-/* Forks the process of the command, and asks the parent whether it may begin. The question is needed because a ^C
- * before the fork has reached only the parent, which then cancels the run. Later signals reach the new process too. */
-static int prepare_command(struct guardian *guardian)
-{
-        const struct run_plan *plan = guardian->plan;
-        const struct spawn command = { .file = plan->program,
-                                       .argv = plan->command,
-                                       .mask = &plan->mask,
-                                       .ignores_child = plan->ignores_child,
-                                       .group = plan->group,
-                                       .cgroup = run_cgroup(plan),
-                                       .output = -1 };
-        int r = environment_prepare(plan);
-
-        if (r == 0)
-                r = spawn_prepare(&command, &guardian->process);
-        if (r < 0)
-                return r;
-        leave_session(plan);
-        send_news(guardian, RUN_ASKS);
-        spawn_leave_files(STDOUT_FILENO + 1);
-        return 0;
-}
-
-static bool has_parent_and_lock(const struct guardian *guardian)
-{
-        return guardian->parent != PARENT_GONE && dlock_hold_get_state(guardian->hold) != DLOCK_LOST;
-}
-
-/* Returns 0, -ECANCELED if the lock or the parent is gone, or the -errno of prepare_command. */
-static int start_command(struct guardian *guardian)
-{
-        const struct run_plan *plan = guardian->plan;
-        enum run_phase asking = RUN_ASKING;
-
-        atomic_store(&plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
-        const int r = has_parent_and_lock(guardian) ? prepare_command(guardian) : -ECANCELED;
-
-        if (r < 0)
-                return r;
-        /* If the command's cgroup must be a scope unit, the watcher now asks systemd to move the process into one. That
-         * must happen before the command can start children. */
-        if (atomic_load(&plan->shared->takes_scope))
-                run_confine(plan, guardian->process.pid);
-        /* Wait for the parent's answer. That can take long, because ^Z may have stopped the parent. */
-        while (guardian->parent == PARENT_PREPARING && has_parent_and_lock(guardian)) {
-                wait_for_event(guardian);
-                atomic_store(&plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
+        while (run->parent->state == PARENT_PREPARING && has_parent_and_lock(run)) {
+                wait_for_event(run);
+                share_deadline(run);
         }
+        if (!has_parent_and_lock(run))
+                return false;
         /* After a signal, the parent cancels the run by setting RUN_WITHDRAWN. The first to change the phase wins. */
-        if (!has_parent_and_lock(guardian) ||
-            !atomic_compare_exchange_strong(&plan->shared->phase, &asking, RUN_HELD)) {
-                spawn_abandon(&guardian->process);
+        return atomic_compare_exchange_strong(&run->plan->shared->phase, &expected, RUN_HELD);
+}
+
+/* Returns 0, -ECANCELED if the lock or the parent is gone, or the -errno of the fork. */
+static int start_command(struct supervision *run)
+{
+        const struct run_plan *plan = run->plan;
+        const bool needs_systemd_scope = atomic_load(&plan->shared->takes_scope);
+
+        share_deadline(run);
+        if (!has_parent_and_lock(run))
+                return -ECANCELED;
+
+        const int r = child_fork(run->child);
+
+        if (r < 0)
+                return r;
+        /* Ask the parent whether the command may begin. A ^C before the fork has reached only the parent, which then
+         * cancels the run. Later signals reach the new process too. */
+        parent_link_send(run->parent, &(struct run_report){ .news = RUN_ASKS });
+        spawn_leave_files(STDOUT_FILENO + 1); /* only the command keeps standard input and output */
+        /* The watcher asks systemd to move the process into a cgroup. That must happen before it can start children. */
+        if (needs_systemd_scope)
+                run_confine(plan, run->child->process.pid);
+        if (!wait_for_consent(run)) {
+                child_abandon(run->child);
                 return -ECANCELED;
         }
-        environment_complete(plan->shared, guardian->process.pid, dlock_hold_get_deadline(guardian->hold));
-        /* The run counts as stopped unless record_own_end() replaces this. */
-        share_run_end(guardian, RUN_END_STOPPED, 0);
-        spawn_begin(&guardian->process);
-        guardian->command = COMMAND_RUNNING;
-        guardian->lock_memory_at_ms = clock_boottime_ms() + SHORT_RUN_MS;
-        /* This news makes the parent watch the deadline too. */
-        send_news(guardian, RUN_STARTS);
-        /* The watcher begins to watch the deadline at the call of run_confine(). So it is needed even without a scope,
-         * where it has nothing to move. */
-        if (!atomic_load(&plan->shared->takes_scope))
-                run_confine(plan, guardian->process.pid);
+
+        environment_complete(plan->shared, run->child->process.pid, dlock_hold_get_deadline(run->hold));
+        share_ending(run, RUN_END_STOPPED);
+        child_begin(run->child);
+        run->lock_memory_at_ms = clock_boottime_ms() + SHORT_RUN_MS;
+
+        /* The parent watches the deadline from this news on, and the watcher from run_confine() on. So that call is
+         * needed even if there is nothing to move. */
+        parent_link_send(run->parent, &(struct run_report){ .news = RUN_STARTS });
+        if (!needs_systemd_scope)
+                run_confine(plan, run->child->process.pid);
         return 0;
 }
 
 /* --- stopping --- */
 
-static void run_on_lost(struct guardian *guardian)
+static void begin_stop(struct supervision *run)
 {
-        char *argv[] = { "/bin/sh", "-c", phrase("%s", guardian->plan->on_lost), NULL };
-        const struct spawn command = {
-                .argv = argv, .mask = &guardian->plan->mask, .group = getpgrp(), .cgroup = "", .output = STDERR_FILENO
-        };
-        pid_t pid;
-
-        (void)setenv("DLOCK_PID", phrase("%d", guardian->process.pid), 1);
-        if (spawn(&command, &pid) < 0)
-                (void)tree_signal(&guardian->tree, SIGTERM);
-}
-
-/* Only the present processes get SIGTERM. Those that start later are there to clean up. */
-static void begin_stop(struct guardian *guardian)
-{
-        guardian->kill_at_ms = clock_boottime_ms() + guardian->plan->times.grace_ms;
-        guardian->stage = STAGE_STOPPING;
-        if (guardian->lock != LOCK_HELD && run_kills_at_once(guardian->plan))
-                guardian->stage = STAGE_KILLING;
-        else if (guardian->lock == LOCK_LOST_DURING_COMMAND && strcmp(guardian->plan->on_lost, "term") != 0)
-                run_on_lost(guardian);
-        else
-                (void)tree_signal(&guardian->tree, SIGTERM);
-}
-
-/* Shares the latest deadline with the parent and the watcher. If the lock is newly lost, this begins the stop. */
-static void stop_if_lock_is_lost(struct guardian *guardian)
-{
-        atomic_store(&guardian->plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
-        if (guardian->lock != LOCK_HELD || dlock_hold_get_state(guardian->hold) != DLOCK_LOST)
+        if (run->lock != LOCK_HELD && run_kills_at_once(run->plan)) {
+                run->stage = STAGE_KILLING;
                 return;
-        guardian->lock = guardian->command == COMMAND_ENDED ? LOCK_LOST_AFTER_COMMAND : LOCK_LOST_DURING_COMMAND;
-        guardian->lost_at_ms = clock_boottime_ms();
-        (void)snprintf(guardian->loss_reason, sizeof(guardian->loss_reason), "%s",
-                       dlock_hold_get_reason(guardian->hold));
-        if (guardian->stage == STAGE_RUNNING)
-                begin_stop(guardian);
+        }
+        run->stage = STAGE_STOPPING;
+        run->kill_at_ms = clock_boottime_ms() + run->plan->times.grace_ms;
+        if (run->lock == LOCK_LOST_DURING_COMMAND && strcmp(run->plan->on_lost, "term") != 0)
+                child_run_on_lost(run->child);
+        else
+                child_terminate_all(run->child);
 }
 
-/* Stops the processes that have outlived the command. That may cut some work short, so the record of a job names them.
- * It leaves out helpers such as ssh-agent, which only wait for their next use. */
-static void stop_leftovers(struct guardian *guardian)
+/* Shares the latest deadline. If the lock is newly lost, it gets the given state, and the stop begins. */
+static void check_lock(struct supervision *run, enum lock_state state_if_lost)
 {
-        struct run_end ending = atomic_load(&guardian->plan->shared->ending);
-        const char *workers = leftovers_name_workers(&guardian->tree, LIMIT_RUN_STATE_BYTES - strlen(NOTE_RUN_KILLED));
+        share_deadline(run);
+        if (run->lock != LOCK_HELD || dlock_hold_get_state(run->hold) != DLOCK_LOST)
+                return;
+        run->lock = state_if_lost;
+        run->lost_at_ms = clock_boottime_ms();
+        (void)snprintf(run->loss_reason, sizeof(run->loss_reason), "%s", dlock_hold_get_reason(run->hold));
+        if (run->stage == STAGE_RUNNING)
+                begin_stop(run);
+}
 
-        tree_list_names(&guardian->tree, guardian->leftovers, sizeof(guardian->leftovers));
-        ending.killed_processes = *workers && !guardian->plan->options->ignore_leftovers;
+/* To stop leftovers may cut some work short, so the record of a job names them. It leaves out helpers such as
+ * ssh-agent, which only wait for their next use. */
+static void note_leftovers(struct supervision *run)
+{
+        struct tree *tree = &run->child->tree;
+        struct run_end ending = atomic_load(&run->plan->shared->ending);
+        const char *workers = leftovers_name_workers(tree, LIMIT_RUN_STATE_BYTES - strlen(NOTE_RUN_KILLED));
+
+        tree_list_names(tree, run->leftovers, sizeof(run->leftovers));
+        ending.killed_processes = workers[0] != '\0' && !run->plan->options->ignore_leftovers;
         if (ending.killed_processes)
-                guardian->end_note = phrase(NOTE_RUN_KILLED "%s", workers);
-        atomic_store(&guardian->plan->shared->ending, ending);
-        begin_stop(guardian);
+                run->end_note = phrase(NOTE_RUN_KILLED "%s", workers);
+        atomic_store(&run->plan->shared->ending, ending);
 }
 
-/* After a loss, another client may get the lock before this host's deadline, as after "break --now". So this asks the
- * cluster when the lock-delay ends, and moves the SIGKILL before that. */
-static void limit_grace_to_lock_delay(struct guardian *guardian)
+/* Begins the stop for the reasons other than a lost lock. */
+static void stop_if_unwanted(struct supervision *run)
 {
-        uint64_t kill_at_ms =
-                MAX(loss_kill_ms(&guardian->loss, &guardian->plan->times), guardian->lost_at_ms + GRACE_MS_MIN);
-
-        guardian->kill_at_ms = MIN(guardian->kill_at_ms, kill_at_ms);
-        loss_ask(&guardian->loss, &guardian->lease, atomic_load(&guardian->plan->shared->token));
+        if (run->parent->state == PARENT_GONE) {
+                begin_stop(run);
+                return;
+        }
+        if (run->child->state != CHILD_ENDED)
+                return;
+        /* Only leftovers run now. After a signal such as SIGTERM, they get no time to end by themselves. */
+        if (run->parent->stop_signal != SIGNAL_NONE) {
+                begin_stop(run);
+        } else if (clock_boottime_ms() >= run->stop_leftovers_at_ms) {
+                note_leftovers(run);
+                begin_stop(run);
+        }
 }
 
-/* Moves on to the next stage when its time has come, and sends the signals of that stage. */
-static void decide_stage(struct guardian *guardian)
+/* The cluster gives a lost lock to nobody for a while, which is its lock-delay. That may end before this host's
+ * deadline, as after "dlockctl break --now". So this asks the cluster when it ends, and moves the SIGKILL before that.
+ */
+static void limit_grace_to_lock_delay(struct supervision *run)
 {
-        bool has_ended = guardian->command == COMMAND_ENDED;
+        const uint64_t kill_at_ms = MAX(loss_kill_ms(&run->loss, &run->plan->times), run->lost_at_ms + GRACE_MS_MIN);
 
-        stop_if_lock_is_lost(guardian);
-        if (guardian->stage == STAGE_RUNNING) {
-                if (guardian->parent == PARENT_GONE || (has_ended && guardian->stop_signal != SIGNAL_NONE))
-                        begin_stop(guardian);
-                else if (has_ended && clock_boottime_ms() >= guardian->stop_leftovers_at_ms)
-                        stop_leftovers(guardian);
-        }
-        if (guardian->stage == STAGE_STOPPING && guardian->lock != LOCK_HELD)
-                limit_grace_to_lock_delay(guardian);
-        if (guardian->stage == STAGE_STOPPING) {
-                uint64_t now_ms = clock_boottime_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold);
+        run->kill_at_ms = MIN(run->kill_at_ms, kill_at_ms);
+        loss_ask(&run->loss, run->lease, atomic_load(&run->plan->shared->token));
+}
 
-                if (now_ms >= guardian->kill_at_ms || now_ms + guardian->plan->times.margin_ms >= deadline_ms)
-                        guardian->stage = STAGE_KILLING;
-        }
-        if (guardian->stage == STAGE_KILLING) {
-                cgroup_kill(run_cgroup(guardian->plan));
-                tree_kill(&guardian->tree);
-                /* T23: tree_kill() needs memory and the kernel's lists of children. This kill works without them. */
-                if (!has_ended)
-                        (void)kill(guardian->process.pid, SIGKILL);
-        }
+static bool is_grace_over(const struct supervision *run)
+{
+        const uint64_t now_ms = clock_boottime_ms();
+        const bool is_deadline_near = now_ms + run->plan->times.margin_ms >= dlock_hold_get_deadline(run->hold);
+
+        return now_ms >= run->kill_at_ms || is_deadline_near;
+}
+
+/* Moves on to the next stage when its time has come, and sends its signals. One call can pass through several stages.
+ */
+static void decide_stage(struct supervision *run)
+{
+        check_lock(run, run->child->state == CHILD_ENDED ? LOCK_LOST_AFTER_COMMAND : LOCK_LOST_DURING_COMMAND);
+        if (run->stage == STAGE_RUNNING)
+                stop_if_unwanted(run);
+        if (run->stage == STAGE_STOPPING && run->lock != LOCK_HELD)
+                limit_grace_to_lock_delay(run);
+        if (run->stage == STAGE_STOPPING && is_grace_over(run))
+                run->stage = STAGE_KILLING;
+        if (run->stage == STAGE_KILLING)
+                child_kill_all(run->child);
 }
 
 /* --- the end of the command --- */
 
-/* The command did not start. r is the -errno of spawn_prepare or spawn_get_problem. */
-static void report_not_run(struct guardian *guardian, int r)
-{
-        const struct run_plan *plan = guardian->plan;
-
-        guardian->report.is_unused = true;
-        share_run_end(guardian, RUN_END_UNUSED, 0);
-        if (r == -ECANCELED)
-                guardian_report(guardian, LEASE_EXIT_UNKNOWN, "%s: the lock was granted too late, and nothing was run",
-                                plan->label);
-        else
-                guardian_report(guardian, program_status_of(-r), "%s cannot be run: %s", plan->command[0],
-                                strerror(-r));
-}
-
 /* Records the result of a command that has ended although the guardian did not stop it. */
-static void record_own_end(struct guardian *guardian)
+static void record_own_end(struct supervision *run)
 {
+        const bool was_signaled = run->child->end_signal != 0;
+
         /* The signal that has ended the command may have reached the parent too. Wait until the parent has passed it
-         * on. If it came later, it would count as SIGNAL_DURING_RELEASE, which cuts the release short. */
-        if (guardian->parent != PARENT_GONE)
-                signals_wait_for_parent(guardian->plan,
-                                        dlock_hold_get_deadline(guardian->hold) - time_to_stop_ms(guardian->plan));
-        guardian_read_orders(guardian);
+         * on. If it came later, it would cut the release of the lock short. */
+        if (run->parent->state != PARENT_GONE)
+                signals_wait_for_parent(run->plan, get_latest_stop_ms(run));
+        parent_link_read(run->parent);
+
         /* If a signal has ended the run while this host reboots, the record gives the reboot as the cause. */
-        if ((guardian->stop_signal != SIGNAL_NONE || guardian->was_signaled) && access(MARK_REBOOT, F_OK) == 0)
-                guardian->end_note = NOTE_RUN_REBOOT;
+        if ((run->parent->stop_signal != SIGNAL_NONE || was_signaled) && access(MARK_REBOOT, F_OK) == 0)
+                run->end_note = NOTE_RUN_REBOOT;
         /* If a signal has killed the parent too, the ending stays RUN_END_STOPPED. */
-        const bool died_with_parent = guardian->was_signaled && guardian->parent == PARENT_GONE;
-
-        if (!guardian->report.is_unused && !died_with_parent)
-                share_run_end(guardian, RUN_END_EXITED, guardian->exit_status);
+        if (was_signaled && run->parent->state == PARENT_GONE)
+                return;
+        if (run->child->exec_error == 0)
+                share_ending(run, RUN_END_EXITED);
 }
 
-static void handle_command_end(struct guardian *guardian, int wait_status)
+static void handle_command_end(struct supervision *run)
 {
-        const int exec_error = spawn_get_problem(&guardian->process);
-
-        /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. That must count
-         * as LOCK_LOST_DURING_COMMAND, so look at the lock before the command is marked as ended. */
-        if (WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGKILL)
-                stop_if_lock_is_lost(guardian);
-        guardian->command = COMMAND_ENDED;
-        guardian->was_signaled = WIFSIGNALED(wait_status);
-        guardian->exit_status = WIFSIGNALED(wait_status) ? 128 + WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
-        guardian->stop_leftovers_at_ms = clock_boottime_ms() + linger_ms(guardian);
-        if (exec_error < 0)
-                report_not_run(guardian, exec_error);
-        if (guardian->stage == STAGE_RUNNING)
-                record_own_end(guardian);
+        /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. */
+        if (run->child->end_signal == SIGKILL)
+                check_lock(run, LOCK_LOST_DURING_COMMAND);
+        run->stop_leftovers_at_ms = clock_boottime_ms() + get_linger_ms(run->plan);
+        if (run->child->exec_error < 0)
+                share_ending(run, RUN_END_UNUSED);
+        if (run->stage == STAGE_RUNNING)
+                record_own_end(run);
 }
 
-/* Returns when all processes have ended. */
-static void supervise_command(struct guardian *guardian)
+static void wait_for_all_processes(struct supervision *run)
 {
         for (;;) {
-                int wait_status;
-
-                if (tree_reap(&guardian->tree, guardian->process.pid, &wait_status))
-                        handle_command_end(guardian, wait_status);
-                if (tree_is_empty(&guardian->tree) && cgroup_is_empty(run_cgroup(guardian->plan)))
+                if (child_reap(run->child))
+                        handle_command_end(run);
+                if (child_is_all_gone(run->child))
                         return;
-                decide_stage(guardian);
-                wait_for_event(guardian);
+                decide_stage(run);
+                wait_for_event(run);
         }
 }
 
-/* --hold-at-least: hosts whose clocks are late must not find the lock free. The lease is renewed meanwhile. */
-static void hold_for_minimum_time(struct guardian *guardian)
+static bool must_keep_lock(const struct supervision *run)
 {
-        guardian->stage = STAGE_KEEPING;
-        atomic_store(&guardian->plan->shared->code, guardian->exit_status);
-        atomic_store(&guardian->plan->shared->phase, RUN_KEPT);
-        while (guardian->lock == LOCK_HELD && guardian->parent != PARENT_GONE && guardian->stop_signal == SIGNAL_NONE &&
-               clock_boottime_ms() < guardian->keep_until_ms) {
-                wait_for_event(guardian);
-                stop_if_lock_is_lost(guardian);
+        const bool is_told_to_end = run->parent->state == PARENT_GONE || run->parent->stop_signal != SIGNAL_NONE;
+
+        return run->lock == LOCK_HELD && !is_told_to_end && clock_boottime_ms() < run->keep_until_ms;
+}
+
+/* With --hold-at-least, hosts whose clocks are late must not find the lock free. The lease is renewed meanwhile. */
+static void hold_for_minimum_time(struct supervision *run)
+{
+        run->stage = STAGE_KEEPING;
+        atomic_store(&run->plan->shared->code, run->child->exit_status);
+        atomic_store(&run->plan->shared->phase, RUN_KEPT);
+        while (must_keep_lock(run)) {
+                wait_for_event(run);
+                check_lock(run, LOCK_LOST_AFTER_COMMAND);
         }
 }
 
-void guardian_supervise(struct guardian *guardian)
-{
-        const struct run_plan *plan = guardian->plan;
-        int r = start_command(guardian);
+/* --- the result --- */
 
-        if (r < 0)
-                report_not_run(guardian, r);
-        else
-                supervise_command(guardian);
-        if (guardian->report.is_unused)
-                return;
-        if (guardian->lock == LOCK_LOST_DURING_COMMAND) {
-                guardian_report(guardian, LEASE_EXIT_LOST, "%s: the lock was lost; %s%s%s", plan->label,
-                                run_describe_stop(plan, &guardian->tree), *guardian->loss_reason ? ": " : "",
-                                guardian->loss_reason);
-                return;
+/* start_error is the -errno for which the command was not run, or 0. */
+static struct conclusion conclude(const struct supervision *run, int start_error)
+{
+        const struct run_plan *plan = run->plan;
+
+        if (start_error == -ECANCELED)
+                return conclusion_make(LEASE_EXIT_UNKNOWN, "%s: the lock was granted too late, and nothing was run",
+                                       plan->label);
+        if (start_error < 0)
+                return conclusion_make(program_status_of(-start_error), "%s cannot be run: %s", plan->command[0],
+                                       strerror(-start_error));
+        if (run->lock == LOCK_LOST_DURING_COMMAND)
+                return conclusion_make(LEASE_EXIT_LOST, "%s: the lock was lost; %s%s%s", plan->label,
+                                       run_describe_stop(plan, &run->child->tree),
+                                       run->loss_reason[0] != '\0' ? ": " : "", run->loss_reason);
+        if (run->lock == LOCK_LOST_AFTER_COMMAND)
+                return conclusion_make(run->child->exit_status,
+                                       "%s: the lock was lost before --hold-at-least was over: %s", plan->label,
+                                       run->loss_reason);
+        return conclusion_without_text(run->child->exit_status);
+}
+
+static const char *describe_leftovers(const struct supervision *run)
+{
+        const struct run_plan *plan = run->plan;
+
+        if (run->leftovers[0] == '\0')
+                return NULL;
+
+        const char *verb = run_could_not_kill(plan, &run->child->tree) ? "was not permitted to kill all of" : "stopped";
+
+        return phrase("%s: %s what %s left behind, after %s: %s", plan->label, verb, plan->command[0],
+                      words_duration(get_linger_ms(plan)), run->leftovers);
+}
+
+struct run_result supervise_run(const struct supervision_setup *setup)
+{
+        struct supervision run = { *setup, .stage = STAGE_RUNNING, .lock = LOCK_HELD, .lock_memory_at_ms = NEVER };
+        int start_error = start_command(&run);
+
+        if (start_error == 0) {
+                wait_for_all_processes(&run);
+                start_error = run.child->exec_error;
         }
-        hold_for_minimum_time(guardian);
-        guardian->report.code = guardian->exit_status;
-        if (guardian->lock == LOCK_LOST_AFTER_COMMAND)
-                guardian_report(guardian, guardian->exit_status,
-                                "%s: the lock was lost before --hold-at-least was over: %s", plan->label,
-                                guardian->loss_reason);
+        if (start_error == 0 && run.lock != LOCK_LOST_DURING_COMMAND)
+                hold_for_minimum_time(&run);
+
+        return (struct run_result){
+                .conclusion = conclude(&run, start_error),
+                .is_unused = start_error < 0,
+                .is_lock_lost = run.lock != LOCK_HELD,
+                .end_note = run.end_note,
+                .leftovers = describe_leftovers(&run),
+        };
 }
