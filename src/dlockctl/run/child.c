@@ -127,7 +127,7 @@ void child_terminate_all(struct child *child)
 
 void child_run_on_lost(struct child *child)
 {
-        char *argv[] = { "/bin/sh", "-c", phrase("%s", child->plan->on_lost), NULL };
+        char *argv[] = { "/bin/sh", "-c", phrase("%s", child->plan->options->on_lost), NULL };
         const struct spawn command = {
                 .argv = argv, .mask = &child->plan->mask, .group = getpgrp(), .cgroup = "", .output = STDERR_FILENO
         };

@@ -204,7 +204,7 @@ static void begin_stop(struct supervision *run)
         }
         run->stage = STAGE_STOPPING;
         run->kill_at_ms = clock_boottime_ms() + run->plan->times.grace_ms;
-        if (run->lock == LOCK_LOST_DURING_COMMAND && strcmp(run->plan->on_lost, "term") != 0)
+        if (run->lock == LOCK_LOST_DURING_COMMAND && run->plan->on_lost == ON_LOST_SHELL)
                 child_run_on_lost(run->child);
         else
                 child_terminate_all(run->child);
