@@ -1,19 +1,27 @@
-/* keeper.h - keeps a lock for another process, such as the shell that runs a script, until that process ends. */
+/* keeper.h - "dlockctl lock --hold-for PID" keeps a lock for another process, until that process ends.
+ *
+ * Process PID is usually the shell that runs a script, so it is called the script here. dlockctl acquires the lock and
+ * exits. But the lock is a lease, which ends at a deadline unless it is renewed. So dlockctl leaves a background
+ * process behind, the keeper. It renews the lease, and releases it when the script ends.
+ *
+ * The lock is lost if the renewals fail, or if somebody other than the script releases it. The keeper then sends
+ * SIGTERM to the script and its descendants, because a shell runs its trap only when its command has ended. It never
+ * sends SIGKILL, because PID may be somebody's login shell. */
 #pragma once
 
 #include "lease.h"
 
-/* The caller sets the first four fields. */
+/* The caller sets the first four fields, and keeper_begin() the others. They do not change afterwards. */
 struct keeper {
-        const struct tool *tool;
-        const struct terms *terms;
-        pid_t pid;        /* of --hold-for */
-        const char *lock; /* the first, of several */
+        const struct tool *tool;   /* the global options */
+        const struct terms *terms; /* the options for the locks */
+        pid_t pid;                 /* of the script */
+        const char *lock;          /* the name of the lock, or of the first of several */
         struct lease_times times;
-        int process; /* pidfd: the number may belong to another process later */
+        int process; /* a pidfd of the script, whose number may belong to another process later */
 };
 
-/* Finds the process of --hold-for and plans the lease. 0, or what to exit with after a line on standard error. */
+/* Finds the script and plans the lease. Returns 0, or the exit status after a line on standard error. */
 int keeper_begin(struct keeper *keeper);
-/* Renews the granted lease in a process of its own, which has none of this one's files. 0, or -errno. */
+/* Starts the keeper for a lease that was granted to this client id. Returns 0, or the -errno of fork(2). */
 int keeper_start(const struct keeper *keeper, const char *client, const struct dlock_answer *granted);
