@@ -15,8 +15,8 @@ uint32_t times_read_service(const char *text);
  * options in effect, which the administrator may have changed. */
 int times_plan_service(const struct terms *terms, const char *added_options, struct lease_times *ret_times);
 
-/* Lengthens the ttl of a job to fit the time to its next run. grace_ms and margin_ms do not change (T11). late_after_ms
- * may be 0. */
+/* Lengthens the ttl of a job to fit the time to its next run. grace_ms and margin_ms do not change (SAFETY.md T11).
+ * late_after_ms may be 0. */
 void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uint64_t late_after_ms);
 
 /* For so long the cluster may be silent, and the holder goes on. Whole seconds. */

@@ -1,4 +1,5 @@
-/* mail.h - mails the end of a failed run's output to $MAILTO, for a job with a timer (L19).
+/* mail.h - mails the end of a failed run's output to $MAILTO, for a job with a timer.
+ * Only the host of that run sends a mail, and the mailer changes no result (SAFETY.md L19).
  *
  * The script job-mail copies the output to the journal, and keeps its end. Like dlockctl, it runs as the job's user.
  * A program of root could read the journal instead, but would get the job's variables, such as LD_LIBRARY_PATH. */
