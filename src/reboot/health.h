@@ -6,6 +6,9 @@
 /* dpkg cannot finish a package that lacks files or dependencies, and apt refuses to run after an interrupted dpkg. */
 #define REBOOT_DPKG_REPAIR "dpkg --configure -a; apt-get -f install"
 
+/* The owner of the host puts commands here that check its health. */
+#define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
+
 /* Finds a process that installs packages. */
 const char *reboot_find_installer(void);
 /* Finds a package that dpkg has not finished. The host may then be unable to boot: a kernel can lack its initrd. */

@@ -9,6 +9,8 @@
 
 #include "base/os/file.h"
 #include "base/phrase.h"
+#include "need.h"
+#include "stall.h"
 #include "trouble/report.h"
 #include "turns.h"
 
@@ -24,7 +26,7 @@ static const char help[] =
         "--check-config  read " SETTINGS_FILE
         ", and say what is wrong in it\n"
         "\n"
-        "The hosts of a dlock cluster reboot one at a time. Hosts with the file\n" TURNS_REQUIRED
+        "The hosts of a dlock cluster reboot one at a time. Hosts with the file\n" NEED_FILE_OF_PACKAGES
         " do so by themselves.\n"
         "\"dlockctl show reboot\" shows whose turn it is. See dlock-reboot(7).\n";
 
@@ -38,12 +40,12 @@ static int ask_for_reboot(const struct settings *settings)
 {
         if (geteuid() != 0)
                 return print_failure("only root can reboot this host");
-        (void)file_make_directory(TURNS_DIRECTORY, 0755);
-        if (!turns_create_file(TURNS_NOW))
-                return print_failure(phrase("cannot write " TURNS_NOW ": %s", strerror(errno)));
+        (void)file_make_directory(NEED_DIRECTORY, 0755);
+        if (!turns_create_file(NEED_FILE_OF_PERSON))
+                return print_failure(phrase("cannot write " NEED_FILE_OF_PERSON ": %s", strerror(errno)));
         /* NOLINTNEXTLINE(cert-env33-c): a fixed command */
         if (system("systemctl start --no-block dlock-reboot.service") != 0) {
-                (void)unlink(TURNS_NOW);
+                (void)unlink(NEED_FILE_OF_PERSON);
                 return print_failure("dlock-reboot.service does not start");
         }
         if (settings->has_window)
@@ -73,7 +75,7 @@ static void serve_reboots(void)
         while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
                 PHRASE_SCOPE;
 
-                turns_report(0, phrase("reboots are stopped: %s", error), NULL);
+                stall_report_stop(phrase("reboots are stopped: %s", error));
                 (void)sd_notifyf(0, "STATUS=%s", error);
                 if (strcmp(logged, error) != 0)
                         (void)print_failure(error);

@@ -1,18 +1,9 @@
-/* obstacle.c - decides whether this host may reboot now. An "obstacle" is a reason why it may not.
+/* obstacle.c - the check_ functions find an obstacle, and report nothing. update_report then acts on its kind.
  *
- * Most obstacles pass by themselves, such as a running installer. But one that stays would keep the host from its
- * reboot for ever, and nobody would notice. So it is reported as a trouble of this host, usually once the reboot is
- * "overdue": it has been needed for a day. There is only one such report, which each new one replaces. A report
- * has a delay, and is shown to people only when it has lasted that long.
- *
- * The first half of this file finds an obstacle, and reports nothing. The second half updates the report, according to
- * the kind of that obstacle.
- *
- * Two settings matter here. The "window" is the time of day in which a reboot may begin. The "patience" is how long a
- * host waits for something that should end by itself. */
-#include <fcntl.h>
+ * Each reboot_find_ function of health.h and nodes.h returns a reason for people, or NULL if it finds nothing. */
+#include "obstacle.h"
+
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 
 #include "base/diag.h"
@@ -20,13 +11,12 @@
 #include "base/phrase.h"
 #include "base/sanitize.h"
 #include "health.h"
-#include "internal.h"
+#include "holders.h"
+#include "need.h"
 #include "nodes.h"
 #include "report/jobs.h"
-#include "trouble/report.h"
+#include "status.h"
 
-/* A reboot is overdue so long after it was asked for. */
-#define OVERDUE_S 86400
 /* A unit or check may fail only for a moment, during a restart. So it is shown only after this time, which is longer
  * than the pause between two attempts to reboot. */
 #define FAULT_MS 15000
@@ -34,29 +24,33 @@
  * minutes. */
 #define JOBS_GAP_MS UINT64_C(600000)
 
+enum obstacle_kind {
+        OBSTACLE_NONE,      /* the report stays as it is, because the reboot itself may still fail */
+        OBSTACLE_RACE,      /* something has changed during the checks: the report stays until the next ones */
+        OBSTACLE_HARMLESS,  /* this host has no trouble: the report is withdrawn */
+        OBSTACLE_TEMPORARY, /* reported if the reboot is overdue, and shown after the patience */
+        OBSTACLE_FAULT,     /* reported if the reboot is overdue, and shown after FAULT_MS */
+        OBSTACLE_PACKAGE,   /* it never passes by itself: always reported, and shown after the patience */
+};
+
 struct obstacle {
-        enum obstacle_kind {
-                OBSTACLE_NONE,      /* the report stays as it is, because the reboot itself may still fail */
-                OBSTACLE_RACE,      /* something has changed during the checks: the report stays until the next ones */
-                OBSTACLE_HARMLESS,  /* this host has no trouble: the report is withdrawn */
-                OBSTACLE_TEMPORARY, /* reported if the reboot is overdue, and shown after the patience */
-                OBSTACLE_FAULT,     /* reported if the reboot is overdue, and shown after FAULT_MS */
-                OBSTACLE_PACKAGE,   /* never passes by itself: always reported, and shown after the patience (O19) */
-        } kind;
+        enum obstacle_kind kind;
         const char *reason; /* NULL for OBSTACLE_NONE */
 };
 
+static const struct obstacle no_obstacle = { .kind = OBSTACLE_NONE };
+
 /* --- finding an obstacle --- */
 
-/* If something creates TURNS_REQUIRED at each boot, the host would reboot for ever. Returns a message in that case, and
- * otherwise NULL. */
-static const char *find_reboot_loop(const struct turns *turns)
+/* If something creates NEED_FILE_OF_PACKAGES at each boot, the host would reboot for ever. Returns a message in that
+ * case, and otherwise NULL. */
+static const char *find_reboot_loop(const struct this_host *self)
 {
-        unsigned count = record_futile_reboots(&turns->record, reboot_find_time_of_need());
+        unsigned count = record_futile_reboots(&self->record, need_find_time());
 
         if (count == 0)
                 return NULL;
-        return phrase("stops rebooting: " TURNS_REQUIRED
+        return phrase("stops rebooting: " NEED_FILE_OF_PACKAGES
                       " is back after %u reboots in a row. Find what "
                       "creates it, and remove it; \"dlock-reboot now\" reboots all the same",
                       count);
@@ -77,35 +71,51 @@ static const char *describe_closed_window(const struct settings *settings)
         return phrase("waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
 }
 
-/* Checks whether this host itself is ready for a reboot. */
-static struct obstacle check_this_host(struct turns *turns)
+/* A host with an unfinished package may be unable to boot, so it must not reboot (SAFETY.md O19). */
+static const char *find_unfinished_package(struct obstacle_memory *memory)
 {
         /* Unfinished packages are normal while an installer runs, so they are not looked for then. But once an upgrade
          * has failed, the report must stay while apt tries again. */
-        const bool checks_packages = turns->apt_failed || !reboot_find_installer();
-        const char *reason = checks_packages ? reboot_find_unfinished_package() : NULL;
+        if (!memory->had_unfinished_package && reboot_find_installer())
+                return NULL;
 
-        turns->apt_failed = reason != NULL;
-        if (reason)
-                return (struct obstacle){ OBSTACLE_PACKAGE, reason };
-        if ((reason = reboot_find_activity()))
-                return (struct obstacle){ OBSTACLE_TEMPORARY, reason };
-        if ((reason = reboot_find_fault(CHECKS_DIRECTORY)))
-                return (struct obstacle){ OBSTACLE_FAULT, reason };
-        reason = reboot_find_lag(turns->settings->lock);
-        return (struct obstacle){ reason ? OBSTACLE_TEMPORARY : OBSTACLE_NONE, reason };
+        const char *reason = reboot_find_unfinished_package();
+        memory->had_unfinished_package = reason != NULL;
+        return reason;
 }
 
-/* Checks whether the other hosts allow a reboot. A host's "turn" is its hold of the reboot lock. "token" is that of
- * this host's turn, or 0. */
-static struct obstacle check_other_hosts(struct turns *turns, uint64_t token)
+/* Checks whether this host itself is ready for a reboot. */
+static struct obstacle check_this_host(const struct this_host *self, struct obstacle_memory *memory)
+{
+        const char *package = find_unfinished_package(memory);
+        if (package)
+                return (struct obstacle){ OBSTACLE_PACKAGE, package };
+
+        const char *activity = reboot_find_activity();
+        if (activity)
+                return (struct obstacle){ OBSTACLE_TEMPORARY, activity };
+
+        const char *fault = reboot_find_fault(CHECKS_DIRECTORY);
+        if (fault)
+                return (struct obstacle){ OBSTACLE_FAULT, fault };
+
+        const char *lagging_node = reboot_find_lag(self->settings->lock);
+        if (lagging_node)
+                return (struct obstacle){ OBSTACLE_TEMPORARY, lagging_node };
+        return no_obstacle;
+}
+
+/* Checks whether the other hosts allow a reboot. */
+static struct obstacle check_other_hosts(const struct this_host *self, uint64_t token)
 {
         struct holders holders;
         const char *complaint = NULL; /* says that another host is unhealthy after its reboot */
-        const char *failure = holders_review(turns, &holders) ?: holders_find_complaint(turns, &complaint);
+        const char *failure = holders_review(self, &holders);
 
+        if (!failure)
+                failure = holders_find_complaint(self, &complaint);
         if (failure) {
-                turns_log_status(turns, failure); /* now, because releasing the lock will wait for the cluster */
+                status_show(failure); /* now, because releasing the lock will wait for the cluster */
                 return (struct obstacle){ OBSTACLE_TEMPORARY, failure };
         }
         if (holders.late_message) /* the late host is listed as a problem of its own */
@@ -117,9 +127,12 @@ static struct obstacle check_other_hosts(struct turns *turns, uint64_t token)
 
         /* If another host has the only turn, its node may be down right now. So this host checks the majority only when
          * its own turn has come. */
-        const bool has_to_queue = turns->settings->hosts == 1 && holders.hosts_ahead > 0;
-        const char *danger = has_to_queue ? NULL : reboot_find_danger(holders.hosts_ahead);
-        return (struct obstacle){ danger ? OBSTACLE_TEMPORARY : OBSTACLE_NONE, danger };
+        if (self->settings->hosts == 1 && holders.hosts_ahead > 0)
+                return no_obstacle;
+        const char *danger = reboot_find_danger(holders.hosts_ahead);
+        if (danger)
+                return (struct obstacle){ OBSTACLE_TEMPORARY, danger };
+        return no_obstacle;
 }
 
 /* The search for a job that runs on this host. */
@@ -138,139 +151,116 @@ static void note_job_if_here(const struct job *job, void *data)
                 running->job = phrase("%s", job->name);
 }
 
-/* A reboot waits for the jobs that run on this host, but at most for patience_ms. That time starts again only after an
- * equally long time without jobs, or else frequent jobs could prevent all reboots. Returns NULL if this host need not
- * wait. */
-static const char *check_running_jobs(struct turns *turns)
+/* Returns the name of a job that runs on this host, or NULL. */
+static const char *find_running_job(const struct this_host *self)
 {
-        struct running running = { .host = turns->host, .node = "" };
-        uint64_t now_ms = clock_boottime_ms(), patience_ms = turns->settings->patience_ms;
+        struct running running = { .host = self->name, .node = "" };
         struct dlock_answer answer;
 
         /* Only a host with the key of a node can have a node of its own. */
-        if (turns->key_count > 0 && dlock_status(turns->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
+        if (self->key_count > 0 && dlock_status(self->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
                 running.node = phrase("%s", answer.status->node);
-        (void)jobs_ask(turns->dlock, NULL, false, note_job_if_here, &running, &answer);
-        if (!running.job)
-                return NULL;
-        sanitize_text(running.job);
-        if (turns->jobs_seen_at_ms == 0 || now_ms - turns->jobs_seen_at_ms > MAX(patience_ms, JOBS_GAP_MS))
-                turns->jobs_since_ms = now_ms;
-        turns->jobs_seen_at_ms = now_ms;
-        if (now_ms - turns->jobs_since_ms < patience_ms)
-                return phrase("waits for the job %s, which runs on this host", running.job);
-        diag_notice("waits no longer for the job %s: its patience is over", running.job);
-        return NULL;
+        (void)jobs_ask(self->dlock, /* name= */ NULL, /* consistent= */ false, note_job_if_here, &running, &answer);
+        if (running.job)
+                sanitize_text(running.job);
+        return running.job;
+}
+
+/* A reboot waits for the jobs that run on this host, but at most for patience_ms. That time starts again only after an
+ * equally long time without jobs, or else frequent jobs could prevent all reboots. */
+static struct obstacle check_running_jobs(const struct this_host *self, struct job_wait *wait)
+{
+        const uint64_t now_ms = clock_boottime_ms();
+        const uint64_t patience_ms = self->settings->patience_ms;
+        const char *job = find_running_job(self);
+
+        if (!job)
+                return no_obstacle;
+        if (!wait->has_begun || now_ms - wait->last_seen_ms > MAX(patience_ms, JOBS_GAP_MS))
+                *wait = (struct job_wait){ .has_begun = true, .began_ms = now_ms };
+        wait->last_seen_ms = now_ms;
+
+        if (now_ms - wait->began_ms >= patience_ms) {
+                diag_notice("waits no longer for the job %s: its patience is over", job);
+                return no_obstacle;
+        }
+        return (struct obstacle){ OBSTACLE_HARMLESS, phrase("waits for the job %s, which runs on this host", job) };
 }
 
 /* Runs the checks while the window is open, and returns the first obstacle. */
-static struct obstacle check_inside_window(struct turns *turns, uint64_t token)
+static struct obstacle check_inside_window(const struct this_host *self, uint64_t token, struct obstacle_memory *memory)
 {
-        struct obstacle obstacle = check_this_host(turns);
+        struct obstacle obstacle = check_this_host(self, memory);
 
         if (obstacle.kind == OBSTACLE_NONE)
-                obstacle = check_other_hosts(turns, token);
+                obstacle = check_other_hosts(self, token);
         if (obstacle.kind != OBSTACLE_NONE)
                 return obstacle;
 
         /* These checks can take minutes, so the window may have closed, or other work may have begun. */
-        if (!window_is_open(turns->settings))
-                return (struct obstacle){ OBSTACLE_RACE, describe_closed_window(turns->settings) };
+        if (!window_is_open(self->settings))
+                return (struct obstacle){ OBSTACLE_RACE, describe_closed_window(self->settings) };
         const char *reason = reboot_find_activity();
         if (reason)
                 return (struct obstacle){ OBSTACLE_RACE, reason };
-        reason = check_running_jobs(turns);
-        return (struct obstacle){ reason ? OBSTACLE_HARMLESS : OBSTACLE_NONE, reason };
+        return check_running_jobs(self, &memory->job_wait);
 }
 
 /* No reboot may begin while the window is closed. But if an obstacle is reported, the checks go on, so that the report
  * ends when the obstacle does. */
-static struct obstacle check_outside_window(struct turns *turns)
+static struct obstacle check_outside_window(const struct this_host *self, struct obstacle_memory *memory,
+                                            const struct stall *stall)
 {
         const struct obstacle only_window = { OBSTACLE_HARMLESS, "the window is closed" };
 
-        if (!turns->must_recheck_report)
+        if (!stall->is_reported)
                 return only_window;
-        const struct obstacle own = check_this_host(turns);
+        const struct obstacle own = check_this_host(self, memory);
         if (own.kind != OBSTACLE_NONE)
                 return own;
-        const char *danger = reboot_find_danger(0);
+        const char *danger = reboot_find_danger(/* others= */ 0);
         return danger ? (struct obstacle){ OBSTACLE_TEMPORARY, danger } : only_window;
 }
 
 /* --- the report --- */
 
-void turns_report(uint64_t after_ms, const char *text, const char *repair)
+static void update_report(struct stall *stall, struct obstacle obstacle, uint64_t patience_ms)
 {
-        const char *command = repair ?: "systemctl status dlock-reboot";
-
-        trouble_report((struct trouble_report){ TURNS_TROUBLE, command, "reboots-stopped", after_ms }, "%s", text);
-}
-
-/* Each upgrade may write TURNS_REQUIRED again. So this looks at the files that ask for a reboot, and
- * remembers the earliest time that they have had. */
-static void update_needed_since(struct turns *turns, int64_t now)
-{
-        static const char *const files[] = { TURNS_REQUIRED, TURNS_NOW };
-        struct statx status;
-
-        if (!reboot_is_needed() || turns->needed_since == 0)
-                turns->needed_since = now;
-        for (size_t i = 0; i < ARRAY_SIZE(files); i++)
-                if (statx(AT_FDCWD, files[i], 0, STATX_MTIME, &status) == 0)
-                        turns->needed_since = MIN(turns->needed_since, (int64_t)status.stx_mtime.tv_sec);
-}
-
-void obstacle_withdraw_report(struct turns *turns)
-{
-        update_needed_since(turns, time(NULL));
-        turns->must_recheck_report = false;
-        trouble_end(TURNS_TROUBLE);
-}
-
-void obstacle_report_if_overdue(struct turns *turns, const char *reason, uint64_t after_ms)
-{
-        const int64_t now = time(NULL);
-
-        update_needed_since(turns, now);
-        const bool is_overdue = now - turns->needed_since >= OVERDUE_S;
-        turns->must_recheck_report = is_overdue;
-        if (is_overdue)
-                turns_report(after_ms, phrase("a reboot has been needed for more than a day: %s", reason), NULL);
-        else
-                trouble_end(TURNS_TROUBLE);
-}
-
-static void update_report(struct turns *turns, struct obstacle obstacle)
-{
-        if (obstacle.kind == OBSTACLE_HARMLESS) {
-                obstacle_withdraw_report(turns);
-        } else if (obstacle.kind == OBSTACLE_TEMPORARY) {
-                obstacle_report_if_overdue(turns, obstacle.reason, turns->settings->patience_ms);
-        } else if (obstacle.kind == OBSTACLE_FAULT) {
-                obstacle_report_if_overdue(turns, obstacle.reason, FAULT_MS);
-        } else if (obstacle.kind == OBSTACLE_PACKAGE) {
-                turns->must_recheck_report = true;
-                turns_report(turns->settings->patience_ms, phrase("the reboot %s", obstacle.reason),
-                             REBOOT_DPKG_REPAIR);
+        switch (obstacle.kind) {
+        case OBSTACLE_NONE:
+        case OBSTACLE_RACE:
+                break;
+        case OBSTACLE_HARMLESS:
+                stall_withdraw(stall);
+                break;
+        case OBSTACLE_TEMPORARY:
+                stall_report_if_overdue(stall, obstacle.reason, patience_ms);
+                break;
+        case OBSTACLE_FAULT:
+                stall_report_if_overdue(stall, obstacle.reason, FAULT_MS);
+                break;
+        case OBSTACLE_PACKAGE:
+                stall_report_package(stall, obstacle.reason, patience_ms);
+                break;
         }
 }
 
-const char *obstacle_check_and_report(struct turns *turns, uint64_t token)
+const char *obstacle_check_and_report(const struct this_host *self, uint64_t token, struct obstacle_memory *memory,
+                                      struct stall *stall)
 {
-        const char *loop = find_reboot_loop(turns);
+        const char *loop = find_reboot_loop(self);
 
         /* A loop needs a person, so it is shown at once, at any time of the day. */
         if (loop) {
-                turns_report(0, "reboots are stopped, because it needs another one after each boot", NULL);
+                stall_report_stop("reboots are stopped, because it needs another one after each boot");
                 return loop;
         }
-        if (!window_is_open(turns->settings)) {
-                update_report(turns, check_outside_window(turns));
+        if (!window_is_open(self->settings)) {
+                update_report(stall, check_outside_window(self, memory, stall), self->settings->patience_ms);
                 /* The window may have opened meanwhile, but only the checks inside it can allow a reboot. */
-                return describe_closed_window(turns->settings);
+                return describe_closed_window(self->settings);
         }
-        const struct obstacle obstacle = check_inside_window(turns, token);
-        update_report(turns, obstacle);
+        const struct obstacle obstacle = check_inside_window(self, token, memory);
+        update_report(stall, obstacle, self->settings->patience_ms);
         return obstacle.reason;
 }
