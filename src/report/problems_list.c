@@ -113,6 +113,40 @@ void problems_add_verdict(struct problems *problems, enum problem_topic topic, c
                 (struct problem_subject){ .topic = topic, .verdict = verdict, .name = alloc_text(name, strlen(name)) };
 }
 
+void problems_clear(struct problems *problems)
+{
+        for (size_t i = 0; i < problems->count; i++) {
+                free((char *)problems->all[i].subject);
+                free((char *)problems->all[i].sentence);
+                free((char *)problems->all[i].command);
+                free((char *)problems->all[i].report);
+        }
+        for (size_t i = 0; i < problems->other_count; i++)
+                free(problems->others[i].name);
+        problems->count = problems->other_count = 0;
+        memset(problems->seen, 0, sizeof(problems->seen));
+}
+
+/* The order depends on no clock, so it is the same on all nodes. */
+static int compare_problems(const void *a, const void *b)
+{
+        const struct problem *one = a, *other = b;
+
+        if (one->is_of_user != other->is_of_user)
+                return one->is_of_user - other->is_of_user;
+        if (one->may_heal != other->may_heal)
+                return one->may_heal - other->may_heal;
+        if (one->kind != other->kind)
+                return (int)one->kind - (int)other->kind;
+        return strcmp(one->subject, other->subject);
+}
+
+void problems_sort(struct problems *problems)
+{
+        if (problems->count > 1)
+                qsort(problems->all, problems->count, sizeof(*problems->all), compare_problems);
+}
+
 /* False: the reading has not met this subject. */
 static bool find_verdict(const struct problems *problems, enum problem_topic topic, const char *subject,
                          enum problem_verdict *ret_verdict)
