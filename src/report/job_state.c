@@ -34,11 +34,16 @@
 #define UNRELIABLE_SERIES 3
 #define RELIABLE_SUCCESSES 10
 
+size_t job_last_ended_index(const struct job *job)
+{
+        return job->due.is_running ? 1 : 0;
+}
+
 const struct job_run *job_last_ended(const struct job *job)
 {
-        size_t at = job->due.is_running ? 1 : 0;
+        const size_t last = job_last_ended_index(job);
 
-        return at < job->run_count ? &job->runs[at] : NULL;
+        return last < job->run_count ? &job->runs[last] : NULL;
 }
 
 bool job_run_has_failed(const struct job_run *run)

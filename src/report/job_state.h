@@ -27,6 +27,8 @@ struct job_failures {
 void job_judge(struct job *job);
 /* The newest run that has ended; NULL: none. */
 const struct job_run *job_last_ended(const struct job *job);
+/* Returns the index of that run in job->runs. If there is none, it is not below job->run_count. */
+size_t job_last_ended_index(const struct job *job);
 /* The run failed, was stopped, or is lost. Accepts NULL. */
 bool job_run_has_failed(const struct job_run *run);
 /* For a job without a problem: it has succeeded, and was not just removed or reset. */
