@@ -35,7 +35,7 @@ static uint64_t guess_recent_entries(const struct service *service, uint64_t log
 
 static void begin_search(struct service_walk *walk, const struct service *service)
 {
-        const bool has_only_foreign_holder = service->holders.count == 0 && service->foreign.token != 0;
+        const bool has_only_foreign_holder = service->holders.count == 0 && service_has_foreign_holder(service);
 
         walk->service = service;
         walk->searches_left--;
