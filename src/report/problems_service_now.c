@@ -1,12 +1,5 @@
-/* problems_service_now.c - judges the present state of a service, if problems_service.c has found nothing worse. Begin
- * at problems_find_service_now, at the end.
- *
- * A struct service has the hold units that have its lock ("holders"), and those that wait for it ("next"). A holder
- * "serves" if clients can use the service there. Otherwise it is a "bad" holder.
- *
- * If a service gets here, and should serve but does not, it is listed at once. But restarts and moves are normal, so
- * their problem gets may_heal, and the alarm does not send it yet. That patience ends after five minutes
- * (OUTAGE_LIMIT_MS). */
+#include "report/problems_service_now.h"
+
 #include <inttypes.h>
 
 #include "base/os/clock.h"
@@ -14,16 +7,24 @@
 #include "report/job_words.h"
 #include "report/problems_internal.h"
 
-/* Returns the holder that needs a person most, or NULL if all of them serve. A failing one is the worst. The least bad
- * is one with PACE_TIMELY, which is stopping the service, and is not overdue. */
+/* A failing holder is the worst. The least bad is one with PACE_TIMELY, which stops the service and is not overdue. */
+static bool outranks(const struct service_host *host, const struct service_host *worst_so_far)
+{
+        return host->state.phase == SERVICE_FAILING || worst_so_far->state.pace == PACE_TIMELY;
+}
+
 const struct service_host *problems_worst_holder(const struct service *service)
 {
-        const struct service_host *end = service->holders.all + service->holders.count, *worst = NULL;
+        const struct service_host *worst = NULL;
 
-        for (const struct service_host *host = service->holders.all; host < end; host++)
-                if (!service_phase_serves(host->state.phase) &&
-                    (!worst || worst->state.pace == PACE_TIMELY || host->state.phase == SERVICE_FAILING))
+        for (size_t i = 0; i < service->holders.count; i++) {
+                const struct service_host *host = &service->holders.all[i];
+
+                if (service_phase_serves(host->state.phase))
+                        continue;
+                if (!worst || outranks(host, worst))
                         worst = host;
+        }
         return worst;
 }
 
@@ -45,7 +46,8 @@ static bool may_recover_soon(const struct service_host *host, const struct servi
 {
         const bool is_healthy = !client_id_is_unhealthy(host->client);
         /* good_run_ms is the length of the last run, or 0 if a start or a check has failed since. */
-        const bool has_run = outage->good_run_ms > 0, has_crashed = host->state.crashes > 0;
+        const bool has_run = outage->good_run_ms > 0;
+        const bool has_crashed = host->state.crashes > 0;
         const bool is_quick_restart = has_run && outage->phase_ms < OUTAGE_RESTART_MS;
 
         if (host->state.phase == SERVICE_STARTING)
@@ -71,34 +73,53 @@ static bool may_heal(const struct service *service, const struct service_outage 
         if (bad_holder)
                 return may_recover_soon(bad_holder, outage);
         /* No hold unit has the lock. A healthy one must be next, and no other client may be in its way. */
-        return service->next.count > 0 && !service->next.all->unhealthy && !service->blocked && !service->foreign.token;
+        if (service->blocked || service_has_foreign_holder(service))
+                return false;
+        return service->next.count > 0 && !service->next.all[0].unhealthy;
 }
 
 /* --- the problems. Each function gets a PROBLEM_SERVICE_NOWHERE, and changes the fields that differ --- */
 
-/* O17: a unit that stops slowly may be saving its data. Only a person can know that, so this advises no break. */
+static bool serves_anywhere(const struct service *service)
+{
+        for (size_t i = 0; i < service->holders.count; i++)
+                if (service_phase_serves(service->holders.all[i].state.phase))
+                        return true;
+        return false;
+}
+
+/* Returns a text such as "stopping on web1 (it waits for db.service)". */
+static const char *describe_bad_holder(const struct service_host *host, uint64_t phase_ms)
+{
+        char *text = phrase("%s on %s", service_phase_name(host->state.phase), problems_name_host(host->name));
+
+        if (host->state.reason[0] != '\0')
+                phrase_add(&text, " (%s)", host->state.reason);
+        if (host->state.phase == SERVICE_STOPPING)
+                phrase_add(&text, ", and has been for %s", words_duration(phase_ms));
+        return text;
+}
+
 static void add_bad_holder(struct problems *problems, const struct service *service, const struct service_host *host,
                            uint64_t phase_ms, struct problem problem)
 {
-        char *detail = "";
-        enum service_phase phase = host->state.phase;
-        bool serves_elsewhere = false;
+        const enum service_phase phase = host->state.phase;
+        const bool waits_for_unit = host->state.awaited[0] != '\0';
+        const char *detail = describe_bad_holder(host, phase_ms);
 
-        for (size_t i = 0; i < service->holders.count; i++)
-                serves_elsewhere = serves_elsewhere || service_phase_serves(service->holders.all[i].state.phase);
-        if (phase == SERVICE_FAILING || phase == SERVICE_UNKNOWN || serves_elsewhere)
-                problem.kind = PROBLEM_SERVICE_UNHEALTHY;
-        if (*host->state.reason)
-                phrase_add(&detail, " (%s)", host->state.reason);
-        if (phase == SERVICE_STOPPING)
-                phrase_add(&detail, ", and has been for %s", words_duration(phase_ms));
-        if (phase == SERVICE_STOPPING && *host->state.awaited)
+        /* A unit that stops slowly may be saving its data. Only a person can know that, so the advice is to look at it,
+         * and never to break the lock (SAFETY.md O17). */
+        if (phase == SERVICE_STOPPING && waits_for_unit)
                 problem.command = phrase("systemctl status %s", jobs_quote(host->state.awaited));
-        else if (phase == SERVICE_STARTING && *host->state.awaited && service->movable)
+        else if (phase == SERVICE_STARTING && waits_for_unit && service->movable)
                 problem.command = phrase("dlockctl service move %s", jobs_quote(service->name));
-        problems_add(problems, problem, "The service %s %s: it is %s on %s%s", service->name,
-                     problem.kind == PROBLEM_SERVICE_NOWHERE ? "runs nowhere" : "is unhealthy",
-                     service_phase_name(phase), problems_name_host(host->name), detail);
+
+        if (phase == SERVICE_FAILING || phase == SERVICE_UNKNOWN || serves_anywhere(service)) {
+                problem.kind = PROBLEM_SERVICE_UNHEALTHY;
+                problems_add(problems, problem, "The service %s is unhealthy: it is %s", service->name, detail);
+        } else {
+                problems_add(problems, problem, "The service %s runs nowhere: it is %s", service->name, detail);
+        }
 }
 
 /* The service runs despite "dlockctl service stop". A hold unit of an older version never sees that stop. */
@@ -117,7 +138,7 @@ static void add_foreign_holder(struct problems *problems, const struct service *
         problem.is_local = service->next.count == 0;
         problem.command = phrase("dlockctl break --token %" PRIu64 " --reason service %s", service->foreign.token,
                                  jobs_quote(service->lock));
-        /* O17: root may run a backup or a migration under this lock, and a break would kill it. */
+        /* Root may run a backup or a migration under this lock, and a break would kill it (SAFETY.md O17). */
         if (service->foreign.is_work_of_root)
                 problem.command = phrase("dlockctl show %s", jobs_quote(service->lock));
         problems_add(problems, problem, "The service %s runs nowhere: %s on %s holds its lock", service->name,
@@ -130,8 +151,11 @@ static void add_without_holder(struct problems *problems, const struct service *
 
         /* If no host waits for the lock, only the hosts that have the service set up can see this problem. */
         problem.is_local = service->next.count == 0;
-        if (service->next.count > 0 || service->blocked) {
-                why = service->blocked ? "another client waits for its lock" : "the next host waits for its lock";
+        if (service->blocked) {
+                why = "another client waits for its lock";
+                problem.command = phrase("dlockctl show %s", jobs_quote(service->lock));
+        } else if (service->next.count > 0) {
+                why = "the next host waits for its lock";
                 problem.command = phrase("dlockctl show %s", jobs_quote(service->lock));
         } else if (problems->services->drained.count > 0) {
                 why = "no host asks for it, and hosts are drained";
@@ -149,13 +173,12 @@ static bool was_removed(const struct problems *problems, const struct service *s
         return service->next.count == 0 && !services_is_enabled(problems->services, service->name);
 }
 
-/* Adds the problem that the service has at this moment. If it has none, a verdict tells the alarm how an earlier
- * problem has ended: the service is well, or it is gone because a person has stopped or removed it. */
 void problems_find_service_now(struct problems *problems, const struct service *service,
                                const struct service_outage *outage)
 {
         const struct service_host *bad_holder = problems_worst_holder(service);
-        bool is_stopped = service->stop.token != 0, is_well = problems_service_is_well(service);
+        const bool is_stopped = service_is_stopped_by_person(service);
+        const bool is_well = problems_service_is_well(service);
         struct problem problem = PROBLEM(PROBLEM_SERVICE_NOWHERE, service->name, "dlockctl service");
 
         problem.since_wall_ms = outage->since_wall_ms;
@@ -164,9 +187,11 @@ void problems_find_service_now(struct problems *problems, const struct service *
                 add_bad_holder(problems, service, bad_holder, outage->phase_ms, problem);
         else if (is_well && is_stopped)
                 add_ignored_stop(problems, service, problem);
-        else if (is_well || is_stopped || was_removed(problems, service))
-                problems_add_verdict(problems, TOPIC_SERVICE, service->name, is_well ? VERDICT_WELL : VERDICT_GONE);
-        else if (service->foreign.token != 0)
+        else if (is_well)
+                problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_WELL);
+        else if (is_stopped || was_removed(problems, service))
+                problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_GONE);
+        else if (service_has_foreign_holder(service))
                 add_foreign_holder(problems, service, problem);
         else
                 add_without_holder(problems, service, problem);
