@@ -4,7 +4,8 @@
  *   look.c      dlockctl jobs --alarm, which the timer starts: decides who sends, and when
  *   outage.c    announces a lost majority or a failed node, which the cluster cannot record
  *   told.c      remembers the problems that a program has announced ("told")
- *   changes.c   compares these with the list of problems, and writes the message
+ *   changes.c   compares these with the list of problems
+ *   message.c   puts the difference into words
  *   deliver.c   finds the programs, and runs one
  *   trial.c     passes a test message through the unit
  *
@@ -13,7 +14,7 @@
 #pragma once
 
 #include "dlockctl/host/host.h"
-#include "changes.h"
+#include "message.h"
 #include "format/rule.h"
 
 #define ALARM_SERVICE "dlock-alarm.service"

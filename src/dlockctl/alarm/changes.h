@@ -1,15 +1,10 @@
-/* changes.h - compares the present problems with those that were announced, and writes a message about the difference.
+/* changes.h - compares the present problems with those that were announced.
  *
  * An alarm program, such as mail, announces each problem twice: when it begins, and when it ends. In between, the
  * problem is called "told". The caller supplies both lists, so nothing here reads a file or sends a request. */
 #pragma once
 
 #include "report/problems.h"
-
-/* A message names at most this many problems of root, and as many of other users. */
-#define MESSAGE_NAMED_MAX 20
-/* A longer line is cut, because the kernel passes no variable of more than 128 KiB to a program. */
-#define MESSAGE_LINE_BYTES 1400
 
 /* An earlier message has announced this problem, and none has announced its end yet. The texts are phrases. */
 struct told {
@@ -60,10 +55,6 @@ struct changes {
         bool needs_message; /* look.c sets it: there is a change, or a reminder is due */
 };
 
-struct message {
-        const char *subject, *text; /* phrases */
-};
-
 /* Fills in the items for all problems except the two outages, which get messages of their own. An outage means that the
  * majority is lost (TOPIC_MAJORITY), or that the node of this host does not answer (TOPIC_READING). */
 void changes_find(struct changes *changes);
@@ -72,10 +63,11 @@ void changes_find(struct changes *changes);
 void changes_find_outage(struct changes *changes, const struct told *key, const struct problem *present, bool is_told);
 /* Returns true if a problem has begun or ended. */
 bool changes_exist(const struct changes *changes);
+/* Returns true if each told problem is over, and there is no other to tell of. */
+bool changes_leave_no_problem(const struct changes *changes);
 /* Returns the time from a message to its reminder. told_for_ms is the time from the announcement of the newest problem
  * to that message. So reminders become rarer while nothing new happens. */
 uint64_t changes_reminder_ms(uint64_t told_for_ms);
-/* There must be an item. Without a change, the message is a reminder. host: the sender. */
-struct message changes_write(const struct changes *changes, const char *host);
+/* Frees the items and the array of told problems. The list of present problems stays the caller's. */
 void changes_done(struct changes *changes);
 #define _cleanup_changes_ _cleanup_(changes_done)

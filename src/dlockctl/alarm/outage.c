@@ -88,7 +88,7 @@ int outage_announce_change(const struct look *look, enum outage outage, const st
 
         if (changes.count == 0 || is_too_soon_to_remind)
                 return EXIT_YES;
-        if (alarm_deliver(&(struct delivery){ look->program, .message = changes_write(&changes, host_own_name()) }))
+        if (alarm_deliver(&(struct delivery){ look->program, .message = message_write(&changes, host_own_name()) }))
                 return EXIT_NO;
         return outage_write_time(file, present ? now_ms : 0);
 }

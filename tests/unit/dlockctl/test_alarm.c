@@ -3,7 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/phrase.h"
-#include "dlockctl/alarm/changes.h"
+#include "dlockctl/alarm/message.h"
 #include "unit/suite.h"
 
 static struct problem listed[100];
@@ -42,7 +42,7 @@ static const char *subject(void)
         changes_find(&changes);
         if (!changes_exist(&changes))
                 return "";
-        message = changes_write(&changes, "web1");
+        message = message_write(&changes, "web1");
         return message.subject;
 }
 
@@ -64,7 +64,7 @@ TEST(told_problem_is_no_news_and_one_that_may_heal_waits)
         tell(TOPIC_JOB, "b");
         tell(TOPIC_SERVICE, "a");
         ck_assert_str_eq(subject(), "");
-        message = changes_write(&changes, "web1");
+        message = message_write(&changes, "web1");
         ck_assert_str_eq(message.subject, "Reminder: b (and 1 more problem)");
 }
 
