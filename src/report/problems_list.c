@@ -147,6 +147,14 @@ void problems_sort(struct problems *problems)
                 qsort(problems->all, problems->count, sizeof(*problems->all), compare_problems);
 }
 
+const struct problem *problems_first_of_topic(const struct problems *problems, enum problem_topic topic)
+{
+        for (size_t i = 0; i < problems->count; i++)
+                if (problems->all[i].topic == topic)
+                        return &problems->all[i];
+        return NULL;
+}
+
 /* False: the reading has not met this subject. */
 static bool find_verdict(const struct problems *problems, enum problem_topic topic, const char *subject,
                          enum problem_verdict *ret_verdict)

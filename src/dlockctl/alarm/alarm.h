@@ -1,7 +1,8 @@
 /* alarm.h - tells people when a problem begins and when it ends. README.md has the design.
  *
  *   command.c   dlockctl alarm: sets up a shipped program, tests it, removes it
- *   look.c      dlockctl jobs --alarm, which the timer starts: decides who sends, and when
+ *   look.c      dlockctl jobs --alarm, which the timer starts: serves each program in turn
+ *   announce.c  lets only one host send each message
  *   outage.c    announces a lost majority or a failed node, which the cluster cannot record
  *   told.c      remembers the problems that a program has announced ("told")
  *   changes.c   compares these with the list of problems
@@ -14,8 +15,10 @@
 #pragma once
 
 #include "dlockctl/host/host.h"
-#include "message.h"
 #include "format/rule.h"
+#include "look.h"
+#include "message.h"
+#include "outage.h"
 
 #define ALARM_SERVICE "dlock-alarm.service"
 #define ALARM_TIMER "dlock-alarm.timer"
@@ -25,39 +28,6 @@
 #define ALARM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
-
-/* --- look.c --- */
-
-/* A look is one start of the alarm by its timer. The alarm programs take turns in it. */
-struct look {
-        const struct tool *tool;
-        enum host_role role;          /* of this host's node; HOST_NO_NODE: it does not answer */
-        uint64_t node_failed_wall_ms; /* since when this host's node has failed; 0: it has not */
-        struct problems *problems;    /* NULL: not read since the last program ran */
-
-        /* These fields belong to the program whose turn it is. */
-        const char *program, *lock;
-};
-
-int alarm_look(struct tool *tool);
-/* The program has sent a test message. This ends its problem, and lets "join" name it to a new host. */
-void alarm_record_test(const struct tool *tool, const char *program);
-
-/* --- outage.c --- */
-
-enum outage { OUTAGE_MAJORITY, OUTAGE_NODE };
-
-/* These files have the time of a program's last message about an outage, or 0 once it has announced the end. */
-#define OUTAGE_MAJORITY_FILE "outage-%s"
-#define OUTAGE_NODE_FILE "node-%s"
-
-/* Call it once in each look. If this host's node is a voter that has failed in this look and in the one before, it
- * returns since when, and else 0. */
-uint64_t outage_track_node(enum host_role role);
-/* Lets look->program send a message if the outage has begun or ended, or if it lasts and a reminder is due. present is
- * its entry in look->problems, or NULL if there is no such outage now. */
-int outage_announce_change(const struct look *look, enum outage outage, const struct problem *present);
-int outage_write_time(const char *name, uint64_t wall_ms);
 
 /* --- told.c --- */
 

@@ -51,8 +51,6 @@ struct changes {
         struct change *items;
         size_t count, capacity;
         size_t counts[CHANGE_KINDS];
-
-        bool needs_message; /* look.c sets it: there is a change, or a reminder is due */
 };
 
 /* Fills in the items for all problems except the two outages, which get messages of their own. An outage means that the

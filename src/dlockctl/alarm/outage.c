@@ -1,8 +1,6 @@
-/* outage.c - announces that the cluster has lost its majority, or that the node of this host has failed.
- *
- * In such an outage, a host can neither take a lock nor record a message in the cluster. So each voter sends its own
- * messages, and keeps in files what it must remember from one look to the next. Each file has one wall time. A file is
- * "set" if it exists and that time is not 0. */
+/* outage.c - each of its files has one wall time. A file is "set" if it exists and that time is not 0. */
+#include "outage.h"
+
 #include <inttypes.h>
 
 #include "alarm.h"
@@ -14,6 +12,9 @@
 #define FILE_NO_VOTE "no-vote"
 /* This file is set while the node is failing. It has the time of the first look that saw the failure. */
 #define FILE_FIRST_FAILURE "first-failure"
+/* Each program has these two. They have the time of its last message about an outage, until it announces the end. */
+#define FILE_OF_MAJORITY "outage-%s"
+#define FILE_OF_NODE "node-%s"
 
 static uint64_t read_time(const char *name)
 {
@@ -24,7 +25,7 @@ static uint64_t read_time(const char *name)
         return file && fgets(text, sizeof(text), file) && parse_u64(text, &wall_ms) ? wall_ms : 0;
 }
 
-int outage_write_time(const char *name, uint64_t wall_ms)
+static int write_time(const char *name, uint64_t wall_ms)
 {
         return alarm_write_private(alarm_state_path(NULL), name, phrase("%" PRIu64, wall_ms));
 }
@@ -35,10 +36,10 @@ static void update_file(const char *file, bool must_be_set)
         const bool is_set = read_time(file) != 0;
 
         if (is_set != must_be_set)
-                (void)outage_write_time(file, must_be_set ? clock_wall_ms() : 0);
+                (void)write_time(file, must_be_set ? clock_wall_ms() : 0);
 }
 
-/* N6: only a failure that two looks in a row have seen is announced. */
+/* Only a failure that two looks in a row have seen is announced (SAFETY.md N6). */
 uint64_t outage_track_node(enum host_role role)
 {
         const uint64_t earlier_failure_wall_ms = read_time(FILE_FIRST_FAILURE); /* 0: the last look saw none */
@@ -47,7 +48,7 @@ uint64_t outage_track_node(enum host_role role)
         if (role != HOST_NO_NODE) {
                 /* The node answers. Remember whether it votes, because it cannot say that once it has failed. */
                 update_file(FILE_NO_VOTE, role != HOST_VOTER);
-                update_file(FILE_FIRST_FAILURE, false);
+                update_file(FILE_FIRST_FAILURE, /* must_be_set= */ false);
                 return 0;
         }
         /* The node is silent. If it was stopped on purpose, its unit is inactive, and is not in this list. */
@@ -71,24 +72,61 @@ static bool is_reminder_due(const struct problem *outage, uint64_t sent_at_ms, u
         return silence_ms >= changes_reminder_ms(told_for_ms);
 }
 
-int outage_announce_change(const struct look *look, enum outage outage, const struct problem *present)
-{
-        const char *file = phrase(outage == OUTAGE_NODE ? OUTAGE_NODE_FILE : OUTAGE_MAJORITY_FILE, look->program);
-        const uint64_t sent_at_ms = read_time(file), now_ms = clock_wall_ms();
-        const bool is_told = sent_at_ms != 0;
-        /* The list of problems has the outage under this key. A failed node shows there as a failure to read. */
-        const struct told key = { outage == OUTAGE_NODE ? TOPIC_READING : TOPIC_MAJORITY, .subject = "cluster" };
-        _cleanup_changes_ struct changes changes = { .problems = look->problems };
+/* What one program has last said about one kind of outage. */
+struct last_message {
+        const char *program;
+        enum problem_topic topic; /* under which the list of problems has the outage */
+        const char *file;         /* stores sent_at_ms */
+        uint64_t sent_at_ms;      /* 0: it has announced no outage, or also its end */
+};
 
-        /* Only voters announce a lost majority. A host that has lost its vote since then still announces the end. */
-        if (outage == OUTAGE_MAJORITY && look->role != HOST_VOTER && !is_told)
+static struct last_message read_last_message(const char *program, enum problem_topic topic, const char *file)
+{
+        return (struct last_message){ .program = program, .topic = topic, .file = file, .sent_at_ms = read_time(file) };
+}
+
+static int announce_if_due(const struct last_message *last, const struct problems *problems,
+                           const struct problem *present)
+{
+        const uint64_t now_ms = clock_wall_ms();
+        const bool is_told = last->sent_at_ms != 0;
+        const struct told key = { .topic = last->topic, .subject = "cluster" };
+        _cleanup_changes_ struct changes changes = { .problems = problems };
+
+        if (present && is_told && !is_reminder_due(present, last->sent_at_ms, now_ms))
                 return EXIT_YES;
         changes_find_outage(&changes, &key, present, is_told);
-        const bool is_too_soon_to_remind = present && is_told && !is_reminder_due(present, sent_at_ms, now_ms);
-
-        if (changes.count == 0 || is_too_soon_to_remind)
+        if (changes.count == 0)
                 return EXIT_YES;
-        if (alarm_deliver(&(struct delivery){ look->program, .message = message_write(&changes, host_own_name()) }))
+
+        const struct delivery delivery = { .program = last->program,
+                                           .message = message_write(&changes, host_own_name()) };
+        if (alarm_deliver(&delivery) != 0)
                 return EXIT_NO;
-        return outage_write_time(file, present ? now_ms : 0);
+        return write_time(last->file, present ? now_ms : 0);
+}
+
+int outage_announce_node(const char *program, const struct problems *problems, const struct problem *present)
+{
+        /* In the list of problems, a failed node shows as a failure to read. */
+        const struct last_message last = read_last_message(program, TOPIC_READING, phrase(FILE_OF_NODE, program));
+
+        return announce_if_due(&last, problems, present);
+}
+
+int outage_announce_majority(const char *program, const struct problems *problems, const struct problem *present,
+                             enum host_role role)
+{
+        const struct last_message last = read_last_message(program, TOPIC_MAJORITY, phrase(FILE_OF_MAJORITY, program));
+
+        /* Only voters announce a lost majority. A host that has lost its vote since then still announces the end. */
+        if (role != HOST_VOTER && last.sent_at_ms == 0)
+                return EXIT_YES;
+        return announce_if_due(&last, problems, present);
+}
+
+void outage_forget(const char *program)
+{
+        (void)write_time(phrase(FILE_OF_MAJORITY, program), 0);
+        (void)write_time(phrase(FILE_OF_NODE, program), 0);
 }
