@@ -19,6 +19,7 @@
 #include "look.h"
 #include "message.h"
 #include "outage.h"
+#include "told.h"
 
 #define ALARM_SERVICE "dlock-alarm.service"
 #define ALARM_TIMER "dlock-alarm.timer"
@@ -28,16 +29,6 @@
 #define ALARM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
-
-/* --- told.c --- */
-
-/* Reads the problems that the program has announced. The cluster stores them as locks. On the way, this breaks those
- * locks that an untrusted host may hold. */
-int told_clean_and_read(const struct tool *tool, const char *program_lock, const struct members *members,
-                        struct told_list *list);
-/* Makes the cluster remember the problems that began, and forget those that ended. */
-int told_write(const struct tool *tool, const char *program_lock, const struct changes *changes);
-int told_forget_all(const struct tool *tool, const char *program_lock);
 
 /* --- deliver.c --- */
 
