@@ -1,5 +1,8 @@
 /* calendar.h - the due times of a schedule that is written as in Debian's crontab(5).
  *
+ * A struct calendar is a parsed schedule. For each of the five fields, "values" has a bit for each value that matches,
+ * and "has_star" says whether the field begins with "*".
+ *
  * Times are seconds since 1970. A schedule may begin with its zone, as in "CRON_TZ=Europe/Paris @daily". Otherwise the
  * zone is that of /etc/localtime, whatever TZ says.
  *
@@ -12,33 +15,12 @@
 #include <stdint.h>
 
 #include "base/due.h"
+#include "format/cron_syntax.h"
 
-#define CALENDAR_TEXT_BYTES 256
-#define CALENDAR_PROBLEM_BYTES 200
-#define CALENDAR_ZONE_WORD "CRON_TZ="
-#define CALENDAR_ZONE_BYTES 64
-
-enum calendar_field {
-        CALENDAR_MINUTE,
-        CALENDAR_HOUR,
-        CALENDAR_DAY,
-        CALENDAR_MONTH,
-        CALENDAR_WEEKDAY,
-        CALENDAR_FIELDS,
-};
-
-struct calendar {
-        char text[CALENDAR_TEXT_BYTES];     /* as it was given, with one space between the fields */
-        uint64_t values[CALENDAR_FIELDS];   /* a bit for each value that matches; Sunday is 0 */
-        bool has_star[CALENDAR_FIELDS];     /* the field begins with "*" */
-        char own_zone[CALENDAR_ZONE_BYTES]; /* of CRON_TZ=; "": /etc/localtime */
-        const char *zone;                   /* a value for TZ that overrides own_zone; normally NULL */
-};
-
-/* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too.
- * problem may be NULL. */
+/* Returns false if the text is malformed, or the schedule never matches. "problem" then says so in one line, unless it
+ * is NULL. */
 bool calendar_parse(const char *text, struct calendar *ret_calendar, char problem[CALENDAR_PROBLEM_BYTES]);
-/* False: this host lacks the zone, so its due times would be those of UTC. "" is the zone of the host. */
+/* Returns false if this host lacks the zone, so its due times would be those of UTC. "" is the zone of the host. */
 bool calendar_check_zone(const char *zone, char problem[CALENDAR_PROBLEM_BYTES]);
 
 /* The first due time after time_s, and the last one up to time_s. 0: there is none after 1970, or within 41 years. */
