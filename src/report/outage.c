@@ -1,7 +1,7 @@
 /* outage.c - replays the history of a service's lock, and adds up the time in which the service was down.
  *
  * The holder of the lock records each phase of the service in an entry of the kind "state". An outage goes on even if
- * the service moves to another host (O16). For example:
+ * the service moves to another host (SAFETY.md O16). For example:
  *
  *   time       entry           from then on
  *   12:00:00   web1 running    up             a run begins
@@ -29,10 +29,12 @@
  * so worst_window_ms returns to 0 when the service has been up for five minutes. */
 static uint64_t add_to_windows(struct service_outage *outage, uint64_t from_ms, uint64_t until_ms)
 {
-        const uint64_t now_ms = clock_wall_ms(), old_down_ms = outage->window_down_ms[0];
+        const uint64_t now_ms = clock_wall_ms();
+        const uint64_t old_down_ms = outage->window_down_ms[0];
 
         for (size_t i = 0; i < OUTAGE_WINDOWS; i++) {
-                const uint64_t end_ms = now_ms - i * OUTAGE_STEP_MS, begin_ms = end_ms - OUTAGE_WINDOW_MS;
+                const uint64_t end_ms = now_ms - i * OUTAGE_STEP_MS;
+                const uint64_t begin_ms = end_ms - OUTAGE_WINDOW_MS;
                 /* This allows one step more, because hardly any window ends exactly at until_ms. */
                 const bool ends_while_down = from_ms < end_ms && end_ms < until_ms + OUTAGE_STEP_MS;
 
@@ -58,34 +60,53 @@ static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
         outage->longest_outage_ms = MAX(outage->longest_outage_ms, outage->present_outage_ms);
 }
 
+/* Returns the availability of the service in the time between two entries. */
+static enum availability judge_interval(struct outage_entry last, struct outage_entry next)
+{
+        /* If a holder has vanished during its stop, nobody knows how long that stop took. */
+        if (last.phase == SERVICE_STOPPING && next.token != last.token)
+                return AVAILABILITY_UNKNOWN;
+        return last.availability;
+}
+
+static void begin_run_or_outage(struct service_outage *outage, uint64_t wall_ms)
+{
+        outage->since_wall_ms = wall_ms;
+        outage->present_outage_ms = 0;
+}
+
 /* Accounts for the time between the last entry and the next one. Each entry passes through here. */
 static void advance_to_entry(struct service_outage *outage, struct outage_entry next)
 {
-        const struct outage_entry last = outage->last;
-        const uint64_t passed_ms = time_between(last.wall_ms, next.wall_ms);
-        /* If a holder has vanished during its stop, nobody knows how long that stop took. */
-        const bool vanished_in_stop = last.phase == SERVICE_STOPPING && next.token != last.token;
-        const bool was_down = last.availability == AVAILABILITY_DOWN && !vanished_in_stop;
-        const bool was_up = last.availability == AVAILABILITY_UP, is_up = next.availability == AVAILABILITY_UP;
+        const uint64_t passed_ms = time_between(outage->last.wall_ms, next.wall_ms);
+        const bool is_first_entry = outage->since_wall_ms == 0;
+        const bool is_up = next.availability == AVAILABILITY_UP;
 
-        if (was_down)
+        switch (judge_interval(outage->last, next)) {
+        case AVAILABILITY_UP:
+                outage->phase_ms = 0;
+                outage->good_run_ms = time_between(outage->since_wall_ms, next.wall_ms);
+                if (!is_up)
+                        begin_run_or_outage(outage, next.wall_ms);
+                break;
+        case AVAILABILITY_DOWN:
                 add_time_down(outage, next.wall_ms);
-        outage->phase_ms = was_down && next.phase == last.phase ? outage->phase_ms + passed_ms : 0;
+                outage->phase_ms = next.phase == outage->last.phase ? outage->phase_ms + passed_ms : 0;
+                if (is_up)
+                        begin_run_or_outage(outage, next.wall_ms);
+                break;
+        case AVAILABILITY_UNKNOWN:
+                outage->phase_ms = 0;
+                /* An outage goes on through a move. But a new one begins if nothing was known for longer than a move
+                 * takes: before the first entry, or while the service was stopped on purpose. */
+                if (is_up || passed_ms >= MOVE_MS)
+                        begin_run_or_outage(outage, next.wall_ms);
+                break;
+        }
 
         /* If the first entry is already a state, the grant is older than the history. Assume a very long run. */
-        const bool is_first_entry = outage->since_wall_ms == 0;
         if (is_first_entry && next.availability != AVAILABILITY_UNKNOWN)
                 outage->good_run_ms = UINT64_MAX;
-        else if (was_up)
-                outage->good_run_ms = time_between(outage->since_wall_ms, next.wall_ms);
-
-        /* A new run or outage begins when the service comes up or goes down. One also begins if nothing was known for
-         * longer than a move takes: before the first entry, or while the service was stopped on purpose. */
-        const bool was_long_unknown = !was_up && !was_down && passed_ms >= MOVE_MS;
-        if (is_up != was_up || was_long_unknown) {
-                outage->since_wall_ms = next.wall_ms;
-                outage->present_outage_ms = 0;
-        }
         outage->last = next;
 }
 
@@ -93,7 +114,12 @@ static struct outage_entry make_state_entry(uint64_t wall_ms, uint64_t token, en
 {
         const enum availability availability = service_phase_serves(phase) ? AVAILABILITY_UP : AVAILABILITY_DOWN;
 
-        return (struct outage_entry){ wall_ms, token, availability, phase };
+        return (struct outage_entry){
+                .wall_ms = wall_ms,
+                .token = token,
+                .availability = availability,
+                .phase = phase,
+        };
 }
 
 void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
@@ -126,7 +152,8 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
 
 void outage_follow_holder(struct service_outage *outage, const struct service_host *holder)
 {
-        const uint64_t now_ms = clock_wall_ms(), grant_ms = MAX(holder->since_wall_ms, outage->last.wall_ms);
+        const uint64_t now_ms = clock_wall_ms();
+        const uint64_t grant_ms = MAX(holder->since_wall_ms, outage->last.wall_ms);
         const bool has_reported =
                 holder->token == outage->last.token && outage->last.availability != AVAILABILITY_UNKNOWN;
         const bool is_in_orderly_stop = holder->state.pace == PACE_TIMELY; /* It stops, and is not overdue. */
@@ -146,7 +173,7 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
         outage->since_wall_ms = MIN(outage->since_wall_ms, phase_began_ms);
 }
 
-/* O16: a problem is not over while it is likely to return. */
+/* A problem is not over while it is likely to return, so the service must run steadily first (SAFETY.md O16). */
 bool outage_is_over(const struct service_outage *outage)
 {
         /* If one more outage like the longest would reach the limit, the service must run for five minutes. */
