@@ -28,6 +28,11 @@ static const char *open_handle(struct dlock **dlock, const char *servers)
 
 /* --- which nodes are of this host --- */
 
+static bool format_address(const struct sockaddr *address, socklen_t size, char text[NI_MAXHOST])
+{
+        return getnameinfo(address, size, text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0;
+}
+
 /* Connecting a UDP socket sends nothing, but makes the kernel choose a source address. If the destination is on this
  * host, the source is that same address, or 127.0.0.1. */
 static bool is_own_address(const struct addrinfo *address)
@@ -37,11 +42,14 @@ static bool is_own_address(const struct addrinfo *address)
         struct sockaddr_storage from;
         socklen_t size = sizeof(from);
 
-        return fd >= 0 && connect(fd, address->ai_addr, address->ai_addrlen) == 0 &&
-               getsockname(fd, (struct sockaddr *)&from, &size) == 0 &&
-               getnameinfo((struct sockaddr *)&from, size, from_text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0 &&
-               getnameinfo(address->ai_addr, address->ai_addrlen, to_text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0 &&
-               (strcmp(from_text, to_text) == 0 || strcmp(from_text, "127.0.0.1") == 0);
+        if (fd < 0 || connect(fd, address->ai_addr, address->ai_addrlen) < 0)
+                return false;
+        if (getsockname(fd, (struct sockaddr *)&from, &size) < 0)
+                return false;
+        if (!format_address((struct sockaddr *)&from, size, from_text) ||
+            !format_address(address->ai_addr, address->ai_addrlen, to_text))
+                return false;
+        return strcmp(from_text, to_text) == 0 || strcmp(from_text, "127.0.0.1") == 0;
 }
 
 enum place {
@@ -81,6 +89,14 @@ static void add_links_of_other_host(struct members *members, struct dlock *dlock
         members->has_links = false;
 }
 
+/* Takes the results of a request that has not got a yes. */
+static const char *describe_failure(struct dlock *dlock, int r, const struct dlock_answer *answer)
+{
+        const char *reason = r < 0 ? dlock_get_error(dlock) : answer->reason;
+
+        return phrase("no dlock node says which others are connected: %.160s", reason);
+}
+
 /* Reads the members and their links from a node of this host. If none can be reached, as on a host that has only a
  * witness, it asks the servers of client.ini, and members->has_links is false. Returns NULL if nobody answers, and
  * *ret_problem then says why. */
@@ -95,19 +111,17 @@ static struct members *read_members(const char **ret_problem)
 
         int r = dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer);
         _cleanup_answer_ struct dlock_answer *links = dlock_answer_keep(dlock); /* empty without a local node */
-        const bool has_local_node = r == 0 && answer.outcome == DLOCK_YES;
-        const bool needs_other_host = r == 0 && answer.outcome == DLOCK_UNREACHABLE;
 
-        if (needs_other_host)
-                *ret_problem = open_handle(&dlock, NULL);
+        if (r == 0 && answer.outcome == DLOCK_UNREACHABLE)
+                *ret_problem = open_handle(&dlock, /* servers= */ NULL);
+        else if (r < 0 || answer.outcome != DLOCK_YES)
+                *ret_problem = describe_failure(dlock, r, &answer);
         if (*ret_problem)
                 return NULL;
-        if (has_local_node || needs_other_host)
-                r = dlock_members(dlock, &answer);
-        /* If either request has failed, r and the answer are from that one. */
+
+        r = dlock_members(dlock, &answer);
         if (r < 0 || answer.outcome != DLOCK_YES) {
-                *ret_problem = phrase("no dlock node says which others are connected: %.160s",
-                                      r < 0 ? dlock_get_error(dlock) : answer.reason);
+                *ret_problem = describe_failure(dlock, r, &answer);
                 return NULL;
         }
         struct members *members = members_take(dlock);
@@ -141,13 +155,15 @@ static const char *check_own_voters_linked(void)
         const char *problem;
         _cleanup_members_ struct members *members = read_members(&problem);
 
-        for (size_t i = 0; members && i < members->count; i++) {
+        if (!members)
+                return problem;
+        for (size_t i = 0; i < members->count; i++) {
                 const struct member *member = &members->all[i];
 
                 if (member->voter && !member->linked && locate_node(member) == HERE)
                         return phrase("the dlock node %.64s of this host is not connected to the others", member->name);
         }
-        return problem;
+        return NULL;
 }
 
 const char *reboot_find_lag(const char *lock)
@@ -163,7 +179,8 @@ const char *reboot_find_lag(const char *lock)
 
 /* --- before a reboot --- */
 
-/* A cluster of two voting nodes goes on with one of them, because a node that is stopped gives up its vote (M5). */
+/* A cluster of two voting nodes goes on with one of them, because a node that is stopped gives up its vote
+ * (SAFETY.md M5). */
 static bool is_majority(unsigned left, unsigned voters)
 {
         return left >= voters / 2 + 1 || (voters == 2 && left == 1);
@@ -173,24 +190,29 @@ const char *reboot_find_danger(unsigned others)
 {
         const char *problem;
         _cleanup_members_ struct members *members = read_members(&problem);
-        unsigned voters = 0, here = 0, left = 0;
+        unsigned voters = 0, voters_here = 0, working_elsewhere = 0;
 
-        for (size_t i = 0; members && i < members->count; i++) {
-                const struct member *member = &members->all[i];
-                enum place place = locate_node(member);
-
-                voters += member->voter != 0;
-                here += member->voter && place == HERE;
-                left += member_is_working(member) && place != HERE; /* only voters count as working */
-                /* The list came from another host, so only the address could tell whether this voter runs here. */
-                if (member->voter && place == UNKNOWN && !members->has_links)
-                        return phrase("the dlock node %.64s may be on this host: cannot resolve its address %.100s",
-                                      member->name, member->address);
-        }
         if (!members)
                 return problem;
-        left -= MIN(left, others);
-        if (here == 0 || is_majority(left, voters))
+        for (size_t i = 0; i < members->count; i++) {
+                const struct member *member = &members->all[i];
+                const enum place place = locate_node(member);
+
+                if (!member->voter)
+                        continue;
+                /* The list came from another host, so only the address could tell whether this voter runs here. */
+                if (place == UNKNOWN && !members->has_links)
+                        return phrase("the dlock node %.64s may be on this host: cannot resolve its address %.100s",
+                                      member->name, member->address);
+                voters++;
+                if (place == HERE)
+                        voters_here++;
+                else if (member_is_working(member))
+                        working_elsewhere++;
+        }
+
+        const unsigned left = working_elsewhere - MIN(working_elsewhere, others);
+        if (voters_here == 0 || is_majority(left, voters))
                 return NULL;
         return phrase("without this host, the cluster has no majority: %u of %u voting nodes are left", left, voters);
 }
