@@ -16,6 +16,7 @@
 
 #include "dlockctl/host/host.h"
 #include "format/rule.h"
+#include "deliver.h"
 #include "look.h"
 #include "message.h"
 #include "outage.h"
@@ -29,29 +30,6 @@
 #define ALARM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
-
-/* --- deliver.c --- */
-
-struct delivery {
-        const char *program;
-        struct message message;
-        struct dlock *dlock;     /* its holds are renewed meanwhile; NULL: none */
-        struct dlock_hold *hold; /* of the program's lock; NULL: the message needs no lock */
-        uint64_t token;
-        int output; /* gets what the program prints; 0: standard output and error do */
-};
-
-/* These return phrases. name NULL: the directory itself. */
-const char *alarm_config_path(const char *directory, const char *name);
-const char *alarm_state_path(const char *name);
-/* Replaces a file that only root can read, and makes its directory. */
-int alarm_write_private(const char *directory, const char *name, const char *text);
-/* Returns the number of programs, and their sorted names. The caller frees the array. A missing directory is empty.
- * -1: it cannot be read, after a message. */
-int alarm_list_programs(const char ***ret_names);
-bool alarm_can_run(const char *program);
-/* Returns when the program and all its children have ended, with its exit status. 124: its time was over. */
-int alarm_deliver(const struct delivery *delivery);
 
 /* --- trial.c --- */
 
