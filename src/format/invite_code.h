@@ -24,9 +24,9 @@ char *invite_code_format(const struct invite_code *code, char buffer[INVITE_CODE
 /* Spaces, dashes and upper or lower case don't matter, and O, I and L are read as 0 and 1. False: it was mistyped. */
 bool invite_code_parse(const char *text, struct invite_code *ret_code);
 
-/* A member can make a code for the node that replaces it, its "successor" (K6). The secret of such a code is not
- * random: it has this many zero bytes, and then the first bytes of that member's key. So the request to join must also
- * be signed with that key. */
+/* A member can make a code for the node that replaces it, its "successor" (SAFETY.md K6). The secret of such a code is
+ * not random: it has this many zero bytes, and then the first bytes of that member's key. So the request to join must
+ * also be signed with that key. */
 #define INVITE_ZEROS 5
 
 /* Makes such a code. "own" is the key of the replaced member, and "asked" is that of the node that the successor

@@ -71,7 +71,7 @@ static void judge_gaps(struct problems *problems, const char *gaps)
                 problems_add(problems, problem, "The voters %s; " MISSING_LINK_DANGER, gaps);
 }
 
-/* O15: each warning is a problem. */
+/* Each warning of "dlockctl status" that lasts is also a problem (SAFETY.md O15). */
 void problems_find_warnings(struct problems *problems)
 {
         struct member_warning warning;
@@ -114,7 +114,7 @@ static enum problem_verdict judge_presence(const struct member *member)
 }
 
 /* A member that is absent for long is a problem even if it does not vote, because the clients of its host need it
- * (O14). Only a guest may come and go.
+ * (SAFETY.md O14). Only a guest may come and go.
  *
  * Returns false if it cannot judge: a voter is missing, and the answering node does not say for how long. */
 bool problems_find_absence(struct problems *problems, const struct member *member)
