@@ -1,7 +1,7 @@
 /* job_missed.h - lists the due times that a job has missed, and finds its next one.
  *
- * The cluster records only the first due time without a run. The later ones are computed here from the job's schedule.
- */
+ * The cluster records only the first due time without a run. The later ones are computed here from
+ * the job's schedule. */
 #pragma once
 
 #include "report/jobs.h"

@@ -58,8 +58,8 @@ bool services_is_hold(const struct dlock_row *row)
 {
         if (!hold_unit_parse(row->unit, NULL) || !principal_is_local(row->user))
                 return false;
-        /* No node has checked the claim, as before version 1.1.0. Trust only system users, as whom nobody can log in.
-         */
+        /* No node has checked the claim, as before version 1.1.0. Trust only system users, as whom nobody
+         * can log in. */
         if (row->host_verified == 0)
                 return principal_uid(row->user) < FIRST_LOGIN_UID;
         /* A node has checked it. That counts unless the node was removed from the cluster since. */

@@ -22,8 +22,8 @@ struct service_move {
 };
 
 /* Returns the lock of dlock-hold@NAME.service, as systemd-escape(1) translates NAME: "my-app" gives "my/app", and
- * "my\x2dapp" gives "my-app". The text lives until the caller's PHRASE_SCOPE ends. Returns NULL if it is no valid name.
- */
+ * "my\x2dapp" gives "my-app". The text lives until the caller's PHRASE_SCOPE ends. Returns NULL if it is
+ * no valid name. */
 char *services_lock_of(const char *name);
 /* Returns true if the client in this row is a hold unit, and its node vouches for that. */
 bool services_is_hold(const struct dlock_row *row);
