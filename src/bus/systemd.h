@@ -111,6 +111,10 @@ void systemd_cancel(struct systemd *systemd, uint32_t job);
 bool unit_has(struct systemd *systemd, const char *unit, const char *property, const char *value);
 /* Returns a property that is a number or a boolean, or 0 after an error. */
 uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *property);
+/* These return when the unit last became active, and when it last became inactive or failed. The time is on
+ * CLOCK_MONOTONIC. It is 0 if that has never happened, or after an error. */
+uint64_t unit_get_active_at_ms(struct systemd *systemd, const char *unit);
+uint64_t unit_get_off_at_ms(struct systemd *systemd, const char *unit);
 /* Returns true if the unit's name has this suffix, such as ".mount". */
 bool unit_is_kind(const char *unit, const char *suffix);
 /* Returns true if the unit is inactive or failed. */

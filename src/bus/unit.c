@@ -24,6 +24,16 @@ uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *
         return parse_u64(text, &number) ? number : 0;
 }
 
+uint64_t unit_get_active_at_ms(struct systemd *systemd, const char *unit)
+{
+        return unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") / 1000;
+}
+
+uint64_t unit_get_off_at_ms(struct systemd *systemd, const char *unit)
+{
+        return unit_get_number(systemd, unit, "InactiveEnterTimestampMonotonic") / 1000;
+}
+
 bool unit_is_kind(const char *unit, const char *suffix)
 {
         const char *dot = strrchr(unit, '.');

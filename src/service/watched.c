@@ -22,61 +22,77 @@ static void add_unit(struct units *units, const char *name)
         (void)snprintf(units->all[units->count++].name, UNIT_NAME_BYTES, "%s", name);
 }
 
-void watched_read_group(const struct supervisor *supervisor, struct units *ret_group)
+void watched_read_group(struct systemd *systemd, const struct service_units *names, struct group_snapshot *ret_group)
 {
-        ret_group->count = 0;
-        add_unit(ret_group, supervisor->hold);
-        FOREACH_LINE(member, unit_get(supervisor->systemd, supervisor->hold, "PropagatesStopTo"))
-                add_unit(ret_group, member);
-        systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
+        struct units *list = &ret_group->members;
+
+        /* The hold unit is in the list during the call to systemd, so that all phases are from the same moment. */
+        list->count = 0;
+        add_unit(list, names->hold);
+        FOREACH_LINE(member, unit_get(systemd, names->hold, "PropagatesStopTo"))
+                add_unit(list, member);
+        systemd_get_units(systemd, list->all, list->count);
+
+        ret_group->hold = list->all[0];
+        list->count--;
+        memmove(&list->all[0], &list->all[1], list->count * sizeof(list->all[0]));
 }
 
-/* Finds the members of the group that this unit pulls in, and adds them to the list "watched". Three kinds of member
- * are left out:
- * - The hold unit, which is the first element of group->all.
+static void add_parts(struct systemd *systemd, const char *service, struct units *watched)
+{
+        /* ConsistsOf lists the units that have PartOf= on the service. */
+        FOREACH_LINE(part, unit_get(systemd, service, "ConsistsOf"))
+                if (unit_has(systemd, service, "Wants", part) || unit_has(systemd, service, "Requires", part))
+                        add_unit(watched, part);
+}
+
+static void add_enabled_members(struct systemd *systemd, const struct units *members, struct units *watched)
+{
+        for (size_t i = 0; i < members->count; i++) {
+                const struct unit *member = &members->all[i];
+
+                if (has_unit(watched, member->name))
+                        continue;
+                if (unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
+                        add_unit(watched, member->name);
+        }
+}
+
+/* Adds the members of the group that this unit pulls in. Two kinds of member are left out:
  * - Mounts. If a mount fails, the unit that needs it cannot start, and the supervisor notices that instead.
  * - Oneshot tasks, because it is normal for them to be inactive. */
-static void add_dependencies(struct systemd *systemd, const struct units *group, const char *unit,
+static void add_dependencies(struct systemd *systemd, const struct units *members, const char *unit,
                              struct units *watched)
 {
         static const char *const properties[] = { "Wants", "Requires", "BindsTo" };
 
         for (size_t i = 0; i < ARRAY_SIZE(properties); i++)
                 FOREACH_LINE(other, unit_get(systemd, unit, properties[i]))
-                        if (has_unit(group, other) && strcmp(other, group->all->name) != 0 &&
-                            !unit_is_kind(other, ".mount") && !unit_is_task(systemd, other))
+                        if (has_unit(members, other) && !unit_is_kind(other, ".mount") && !unit_is_task(systemd, other))
                                 add_unit(watched, other);
 }
 
-void watched_read(const struct supervisor *supervisor, const struct units *group, struct units *ret_watched)
+void watched_read(struct systemd *systemd, const struct service_units *names, const struct units *members,
+                  struct units *ret_watched)
 {
-        struct systemd *systemd = supervisor->systemd;
-        const char *service = supervisor->service;
-
         ret_watched->count = 0;
-        add_unit(ret_watched, service);
-        if (supervisor->has_address)
-                add_unit(ret_watched, supervisor->address);
-        /* ConsistsOf lists the units that have PartOf= on the service. */
-        FOREACH_LINE(part, unit_get(systemd, service, "ConsistsOf"))
-                if (unit_has(systemd, service, "Wants", part) || unit_has(systemd, service, "Requires", part))
-                        add_unit(ret_watched, part);
-        /* The "+ 1" skips the hold unit. */
-        for (const struct unit *member = group->all + 1; member < group->all + group->count; member++)
-                if (!has_unit(ret_watched, member->name) &&
-                    unit_has(systemd, member->name, "UnitFileState", "enabled") && !unit_is_task(systemd, member->name))
-                        add_unit(ret_watched, member->name);
-        /* Most groups have only the hold unit and the service. They have no dependencies to add, so systemd is not
-         * asked for any. */
-        for (size_t i = 0; group->count > 2 && i < ret_watched->count; i++)
-                add_dependencies(systemd, group, ret_watched->all[i].name, ret_watched);
+        add_unit(ret_watched, names->service);
+        if (names->has_address)
+                add_unit(ret_watched, names->address);
+        add_parts(systemd, names->service, ret_watched);
+        add_enabled_members(systemd, members, ret_watched);
+        /* Most groups have only the service. They have no dependencies to add, so systemd is not asked for any. */
+        if (members->count > 1) {
+                /* The list grows during the loop, which so reaches the dependencies of dependencies. */
+                for (size_t i = 0; i < ret_watched->count; i++)
+                        add_dependencies(systemd, members, ret_watched->all[i].name, ret_watched);
+        }
         systemd_get_units(systemd, ret_watched->all, ret_watched->count);
 }
 
 static bool is_steady(struct systemd *systemd, const struct unit *unit, uint64_t now_ms)
 {
-        return unit->phase == UNIT_ACTIVE &&
-               now_ms >= unit_get_number(systemd, unit->name, "ActiveEnterTimestampMonotonic") / 1000 + STEADY_MS;
+        return unit->phase == UNIT_ACTIVE && now_ms >= unit_get_active_at_ms(systemd, unit->name) + STEADY_MS;
 }
 
 /* Returns true for a service that runs a daemon, or whose effect lasts until its stop command runs. Any other oneshot
@@ -87,17 +103,20 @@ static bool does_work(struct systemd *systemd, const char *unit)
                (!unit_has_type(systemd, unit, "oneshot") || unit_stops_by_command(systemd, unit));
 }
 
-bool watched_run_in_part(const struct supervisor *supervisor, const struct units *watched, uint64_t now_ms)
+bool watched_run_in_part(struct systemd *systemd, const struct service_units *names, const struct units *watched,
+                         uint64_t now_ms)
 {
-        struct systemd *systemd = supervisor->systemd;
-
-        /* watched_read puts the service into all[0], and its address unit into all[1]. */
-        if (!is_steady(systemd, &watched->all[0], now_ms) ||
-            (supervisor->has_address && !is_steady(systemd, &watched->all[1], now_ms)))
+        /* watched_read() puts the service into all[0], and its address unit into all[1]. */
+        if (!is_steady(systemd, &watched->all[0], now_ms))
                 return false;
-        for (const struct unit *unit = watched->all; unit < watched->all + watched->count; unit++)
-                if (strcmp(unit->name, supervisor->address) != 0 && is_steady(systemd, unit, now_ms) &&
-                    does_work(systemd, unit->name))
+        if (names->has_address && !is_steady(systemd, &watched->all[1], now_ms))
+                return false;
+        for (size_t i = 0; i < watched->count; i++) {
+                const struct unit *unit = &watched->all[i];
+                const bool is_address = strcmp(unit->name, names->address) == 0;
+
+                if (!is_address && is_steady(systemd, unit, now_ms) && does_work(systemd, unit->name))
                         return true;
+        }
         return false;
 }

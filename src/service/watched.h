@@ -5,16 +5,33 @@
  * unit depends on it. */
 #pragma once
 
-#include "supervisor.h"
+#include "group.h"
+
+#define UNITS_MAX (2 * GROUP_MAX)
+
+/* The names of the units that the service NAME has on each host. */
+struct service_units {
+        char service[UNIT_NAME_BYTES]; /* NAME.service */
+        char hold[UNIT_NAME_BYTES];    /* the "hold unit", which is active while this host has the service's lock */
+        char address[UNIT_NAME_BYTES]; /* the "address unit", which keeps the service's floating IP addresses */
+        bool has_address;              /* the service has such addresses, so the address unit is in use */
+};
 
 struct units {
-        struct unit all[2 * GROUP_MAX];
+        struct unit all[UNITS_MAX];
         size_t count;
 };
 
-/* Lists the group. The hold unit comes first. The units that systemd stops together with the hold unit follow. */
-void watched_read_group(const struct supervisor *supervisor, struct units *ret_group);
-/* Lists the watched units. The parameter group is the result of watched_read_group.
+/* The hold unit and the group, as they were at one moment. */
+struct group_snapshot {
+        struct unit hold;
+        struct units members; /* the units that systemd stops together with the hold unit */
+};
+
+/* The results of these functions are valid only if systemd->error is 0 afterwards. */
+
+void watched_read_group(struct systemd *systemd, const struct service_units *names, struct group_snapshot *ret_group);
+/* Lists the watched units. The members are those from watched_read_group().
  *
  * The list has these units, in this order:
  * - The service.
@@ -22,11 +39,13 @@ void watched_read_group(const struct supervisor *supervisor, struct units *ret_g
  * - Units that have PartOf= the service, if the service also wants or requires them.
  * - Enabled members of the group, except oneshot tasks.
  * - Members of the group that a watched unit pulls in, except oneshot tasks and mounts. */
-void watched_read(const struct supervisor *supervisor, const struct units *group, struct units *ret_watched);
+void watched_read(struct systemd *systemd, const struct service_units *names, const struct units *members,
+                  struct units *ret_watched);
 /* Returns true if the service runs at least in part. A unit counts as running here when it has been active for a few
  * seconds.
  *
  * The service must run, and so must its address unit, if it has one. That is not enough, because a service such as
  * openvpn.service only pulls in other units. So at least one watched unit that does real work must run too. That unit
  * may be the service itself, but not the address unit. */
-bool watched_run_in_part(const struct supervisor *supervisor, const struct units *watched, uint64_t now_ms);
+bool watched_run_in_part(struct systemd *systemd, const struct service_units *names, const struct units *watched,
+                         uint64_t now_ms);

@@ -267,14 +267,14 @@ static void step_supervisor(struct host *host)
         if (!is_calm || world.now_ms % 5000 < (supervisor->is_changing ? WORLD_STEP_MS : 1000)) {
                 supervisor_look(supervisor,
                                 &(struct supervisor_facts){ .now_ms = world.now_ms, .wall_ms = world.now_ms });
-                if (supervisor->mark != MARK_KEEP)
-                        host->marked_ms = supervisor->mark == MARK_HEALTHY ? 0 : world.now_ms;
+                if (supervisor->mark.action != MARK_KEEP)
+                        host->marked_ms = supervisor->mark.action == MARK_HEALTHY ? 0 : world.now_ms;
                 if (supervisor->holds) {
                         world.holder.state = supervisor->state;
                         tell_state();
                 }
         }
-        host->next_look_ms = MIN(world.now_ms + (supervisor->is_changing ? WORLD_STEP_MS : 1000), supervisor->due_ms);
+        host->next_look_ms = supervisor_next_look_ms(supervisor, world.now_ms);
 }
 
 static void drop_line(_unused_ enum diag_level level, _unused_ const char *text,

@@ -26,8 +26,8 @@ static void begin(void)
 {
         diag_set_sink(keep_line);
         supervisor_init(&supervisor, &fake_systemd, "app");
-        supervisor.every_ms = 5000;
-        supervisor.grace_ms = 90000;
+        supervisor.check.every_ms = 5000;
+        supervisor.check.grace_ms = 90000;
         facts = (struct supervisor_facts){ .now_ms = 1000000 };
         fake_set(HOLD, "PropagatesStopTo", APP);
         fake_unit(HOLD)->phase = UNIT_STARTING;
@@ -134,12 +134,12 @@ TEST(a_standby_reports_a_late_or_failed_stop_but_resets_a_failed_start_and_its_a
         change(APP, UNIT_INACTIVE);
         ck_assert_str_eq(look_after(100), "starting");
         change(APP, UNIT_FAILED);
-        supervisor.has_address = true;
-        change(supervisor.address, UNIT_FAILED);
+        supervisor.units.has_address = true;
+        change(supervisor.units.address, UNIT_FAILED);
         ck_assert_str_eq(look_after(100), "starting");
         ck_assert_str_eq(fake_actions(), "reset " APP ", reset dlock-address@app.service");
         change(APP, UNIT_INACTIVE);
-        change(supervisor.address, UNIT_RESTARTS);
+        change(supervisor.units.address, UNIT_RESTARTS);
         (void)look_after(100);
         ck_assert_str_eq(fake_actions(), "stop dlock-address@app.service");
 }
@@ -159,7 +159,7 @@ TEST(without_an_answer_of_systemd_nothing_is_stopped)
 
 TEST(a_grant_starts_the_address_the_service_and_the_enabled_members_once)
 {
-        supervisor.has_address = true;
+        supervisor.units.has_address = true;
         fake_set(HOLD, "PropagatesStopTo", APP " worker.service backup.service");
         fake_set("worker.service", "UnitFileState", "enabled");
         (void)look_after(0);
@@ -250,14 +250,14 @@ TEST(three_failures_in_ten_minutes_make_the_host_unhealthy_and_it_keeps_trying)
                 change(APP, UNIT_FAILED);
                 (void)look_after(4000);
                 ck_assert_str_eq(fake_actions(), "reset " APP ", " START);
-                ck_assert_int_eq(supervisor.mark, i < 3 ? MARK_KEEP : MARK_DOWN);
+                ck_assert_int_eq(supervisor.mark.action, i < 3 ? MARK_KEEP : MARK_DOWN);
         }
         change(APP, UNIT_ACTIVE);
         (void)look_after(0);
         (void)look_after(59999);
-        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        ck_assert_int_eq(supervisor.mark.action, MARK_KEEP);
         (void)look_after(1);
-        ck_assert_int_eq(supervisor.mark, MARK_HEALTHY);
+        ck_assert_int_eq(supervisor.mark.action, MARK_HEALTHY);
 }
 
 TEST(the_third_restart_by_systemd_makes_the_host_unhealthy)
@@ -265,10 +265,10 @@ TEST(the_third_restart_by_systemd_makes_the_host_unhealthy)
         get_lock_and_start();
         fake_set(APP, "Service.NRestarts", "2");
         (void)look_after(1000);
-        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        ck_assert_int_eq(supervisor.mark.action, MARK_KEEP);
         fake_set(APP, "Service.NRestarts", "3");
         (void)look_after(1000);
-        ck_assert_int_eq(supervisor.mark, MARK_DOWN);
+        ck_assert_int_eq(supervisor.mark.action, MARK_DOWN);
 }
 
 /* The service runs for six seconds, fails, and is started again. */
@@ -333,7 +333,8 @@ static bool restart_workers(uint64_t after_ms, unsigned restarts)
         for (size_t i = 0; i < ARRAY_SIZE(workers); i++) {
                 fake_set(workers[i], "Service.NRestarts", number);
                 (void)look_after(i == 0 ? after_ms : 1000);
-                is_marked = is_marked || (supervisor.mark != MARK_KEEP && supervisor.mark != MARK_HEALTHY);
+                is_marked =
+                        is_marked || (supervisor.mark.action != MARK_KEEP && supervisor.mark.action != MARK_HEALTHY);
         }
         return is_marked;
 }
@@ -348,12 +349,12 @@ TEST(a_missing_carrier_does_not_hide_that_the_service_is_down)
 {
         start_workers("exit-code");
         facts.dead_link = "10.0.0.9";
-        for (unsigned restarts = 1; restarts <= SUPERVISOR_FAILURES; restarts++)
+        for (unsigned restarts = 1; restarts <= REMEDY_FAILURES; restarts++)
                 (void)restart_workers(20000, restarts);
         (void)look_after(100);
-        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        ck_assert_int_eq(supervisor.mark.action, MARK_KEEP);
         (void)look_after(5000);
-        ck_assert_int_eq(supervisor.mark, MARK_UNHEALTHY);
+        ck_assert_int_eq(supervisor.mark.action, MARK_UNHEALTHY);
 }
 
 TEST(clean_exits_are_no_failures_unless_they_loop)
@@ -369,7 +370,7 @@ TEST(clean_exits_are_no_failures_unless_they_loop)
         while (restarts < 26)
                 ck_assert(!restart_workers(1000, ++restarts));
         ck_assert(restart_workers(1000, ++restarts));
-        ck_assert_str_eq(supervisor.mark_reason, "it keeps exiting, and systemd restarts it");
+        ck_assert_str_eq(supervisor.mark.reason, "it keeps exiting, and systemd restarts it");
 }
 
 TEST_LOOP(a_member_that_keeps_failing_takes_the_service_down_only_if_nothing_else_works, 0, 2)
@@ -380,12 +381,12 @@ TEST_LOOP(a_member_that_keeps_failing_takes_the_service_down_only_if_nothing_els
         get_lock_and_start();
         fake_set(HOLD, "PropagatesStopTo", APP " " PART);
         fake_set(PART, "UnitFileState", "enabled");
-        for (int i = 0; i < SUPERVISOR_FAILURES; i++) {
+        for (int i = 0; i < REMEDY_FAILURES; i++) {
                 change(PART, UNIT_FAILED);
                 (void)look_after(4000);
                 ck_assert_ptr_nonnull(strstr(fake_actions(), "start " PART));
         }
-        ck_assert_int_eq(supervisor.mark, is_umbrella ? MARK_DOWN : MARK_PART_FAILS);
+        ck_assert_int_eq(supervisor.mark.action, is_umbrella ? MARK_DOWN : MARK_PART_FAILS);
         change(PART, UNIT_STARTING);
         ck_assert_str_eq(look_after(100), is_umbrella ? "starting" : "failing; reason=" PART " keeps failing");
         change(PART, UNIT_ACTIVE);
@@ -396,7 +397,7 @@ TEST_LOOP(a_member_that_keeps_failing_takes_the_service_down_only_if_nothing_els
 
 TEST(failed_checks_count_after_the_first_success_and_three_make_the_host_unhealthy)
 {
-        supervisor.has_check = true;
+        supervisor.check.target = CHECK_SERVICE;
         get_lock_and_start();
         ck_assert_str_eq(look_after(0), "starting");
         ck_assert_str_eq(end_check("no"), "starting; reason=no");
@@ -407,7 +408,7 @@ TEST(failed_checks_count_after_the_first_success_and_three_make_the_host_unhealt
                 ck_assert(!supervisor.wants_check);
                 (void)look_after(10);
                 ck_assert_str_eq(end_check(i == 1 ? "first" : "later"), "failing; reason=first");
-                ck_assert_int_eq(supervisor.mark, i < 3 ? MARK_KEEP : MARK_UNHEALTHY);
+                ck_assert_int_eq(supervisor.mark.action, i < 3 ? MARK_KEEP : MARK_UNHEALTHY);
         }
         ck_assert_str_eq(fake_actions(), "");
 }
@@ -416,11 +417,11 @@ TEST(a_check_that_keeps_failing_restarts_the_service_after_growing_pauses)
 {
         static const uint64_t pauses_s[] = { 15, 30, 60, 120, 240, 480, 600, 600 };
 
-        supervisor.has_check = true;
-        supervisor.grace_ms = 0;
+        supervisor.check.target = CHECK_SERVICE;
+        supervisor.check.grace_ms = 0;
         get_lock_and_start();
         for (size_t i = 0; i < ARRAY_SIZE(pauses_s); i++) {
-                for (int failures = 0; failures < SUPERVISOR_FAILURES; failures++) {
+                for (int failures = 0; failures < REMEDY_FAILURES; failures++) {
                         (void)look_after(5000);
                         (void)end_check("no");
                 }
@@ -434,7 +435,7 @@ TEST(a_check_that_keeps_failing_restarts_the_service_after_growing_pauses)
 
 TEST(each_start_begins_a_new_grace_and_an_older_check_does_not_count)
 {
-        supervisor.has_check = true;
+        supervisor.check.target = CHECK_SERVICE;
         get_lock_and_start();
         (void)look_after(0);
         ck_assert_str_eq(end_check(""), "running");
@@ -454,19 +455,19 @@ TEST_LOOP(no_carrier_for_three_seconds_makes_any_host_unhealthy_until_it_is_back
         facts.dead_link = "10.0.0.9";
         ck_assert_str_eq(look_after(100), _i == 1 ? "failing; reason=the link of 10.0.0.9 has no carrier" : "starting");
         (void)look_after(2999);
-        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        ck_assert_int_eq(supervisor.mark.action, MARK_KEEP);
         (void)look_after(1);
-        ck_assert_int_eq(supervisor.mark, MARK_UNHEALTHY);
+        ck_assert_int_eq(supervisor.mark.action, MARK_UNHEALTHY);
         facts.dead_link = NULL;
         (void)look_after(1000);
-        ck_assert_int_eq(supervisor.mark, MARK_HEALTHY);
+        ck_assert_int_eq(supervisor.mark.action, MARK_HEALTHY);
 }
 
 /* --- with --check-standbys (V17) --- */
 
 TEST(a_host_whose_check_fails_starts_nothing_until_it_passes)
 {
-        supervisor.has_check = supervisor.checks_standbys = true;
+        supervisor.check.target = CHECK_HOST;
         ck_assert_str_eq(look_after(0), "starting");
         ck_assert_str_eq(end_check("no"), "starting; check=fails");
         change(HOLD, UNIT_ACTIVE);
@@ -478,7 +479,7 @@ TEST(a_host_whose_check_fails_starts_nothing_until_it_passes)
 
 TEST(a_holder_whose_check_has_never_passed_stops_what_somebody_else_has_started)
 {
-        supervisor.has_check = supervisor.checks_standbys = true;
+        supervisor.check.target = CHECK_HOST;
         (void)look_after(0);
         (void)end_check("no");
         change(HOLD, UNIT_ACTIVE);
@@ -490,7 +491,7 @@ TEST(a_holder_whose_check_has_never_passed_stops_what_somebody_else_has_started)
 
 TEST(a_standby_that_has_passed_starts_at_once_and_three_quick_failures_make_it_unfit)
 {
-        supervisor.has_check = supervisor.checks_standbys = true;
+        supervisor.check.target = CHECK_HOST;
         (void)look_after(0);
         (void)end_check("");
         change(HOLD, UNIT_ACTIVE);
