@@ -1,9 +1,3 @@
-/* users.c - signals the "users" of a disk: the processes that keep it busy after its service has stopped. dlock-disk
- * calls this file again and again until the disk is free, first with SIGTERM and later with SIGKILL.
- *
- * One kind of user needs care. "dlockctl run" holds a lock for a command. If dlockctl were killed first, the command
- * would go on without its lock. So the command is killed first, and dlockctl only in a later call, when the command has
- * been gone for a moment (V23). */
 #include "users.h"
 
 #include <string.h>
@@ -45,7 +39,7 @@ const char *user_describe(pid_t pid)
         return phrase("%s (process %d, %s)", *unit ? unit : "the host", pid, program);
 }
 
-/* The result is valid until the next call. */
+/* The result is valid until the next call, because the list moves when it grows. */
 static struct user *find_or_add_user(struct users *users, pid_t pid)
 {
         for (size_t i = 0; i < users->count; i++)
@@ -59,98 +53,167 @@ static struct user *find_or_add_user(struct users *users, pid_t pid)
         return &users->all[users->count++];
 }
 
+static int choose_signal(const struct users_pass *pass)
+{
+        return pass->urgency == URGENCY_TERM ? SIGTERM : SIGKILL;
+}
+
 /* Each process gets SIGTERM at most once, but SIGKILL at each call. Only the first signal of each kind is logged.
  * "cause" is only for that message, and says what the process did. */
-static void send_signal(struct users *users, pid_t pid, int pidfd, const char *cause)
+static void send_signal(const struct users_pass *pass, pid_t pid, int pidfd, const char *cause)
 {
-        struct user *user = find_or_add_user(users, pid);
-        const char *who = user_describe(pid);
-        bool is_repeated = user->last_signal == users->signal;
+        struct user *user = find_or_add_user(pass->known, pid);
+        const char *who = user_describe(pid); /* after the signal, the process may be gone */
+        const int number = choose_signal(pass);
+        const bool is_repeated = user->last_signal == number;
 
-        if (is_repeated && users->signal != SIGKILL)
+        if (is_repeated && number == SIGTERM)
                 return;
-        user->last_signal = users->signal;
-        if (pidfd_send_signal(pidfd, users->signal, NULL, 0) == 0 && !is_repeated)
-                diag_warning("sent SIG%s to %s, which %s %s of the service %s busy", sigabbrev_np(users->signal), who,
-                             cause, users->system->device, users->service);
+        user->last_signal = number;
+        if (pidfd_send_signal(pidfd, number, NULL, 0) < 0)
+                return;
+        if (!is_repeated)
+                diag_warning("sent SIG%s to %s, which %s %s of the service %s busy", sigabbrev_np(number), who, cause,
+                             pass->disk->device, pass->service);
 }
 
-static void signal_descendant(pid_t pid, int pidfd, void *users)
-{
-        send_signal(users, pid, pidfd, "ran under a dlockctl that kept the disk");
-}
+/* --- a dlockctl and its command --- */
 
-/* The result of one pass over the processes of a command. */
-struct kill_attempt {
-        struct users *users;
-        bool has_found_process;
-        bool has_survivor; /* a process still exists although it has had SIGKILL before */
+/* What is left of the command of a dlockctl. */
+enum command_state {
+        COMMAND_GONE,
+        COMMAND_MAY_RUN,  /* it has a process that has only now got SIGKILL, or the search may have missed one */
+        COMMAND_SURVIVES, /* it has a process that still exists after an earlier SIGKILL */
 };
+
+/* The data of the two callbacks for tree_visit_below(), which visits all descendants of a process. */
+struct tree_search {
+        const struct users_pass *pass;
+        enum command_state found; /* kill_unless_dlockctl() sets it */
+};
+
+static void signal_descendant(pid_t pid, int pidfd, void *data)
+{
+        const struct tree_search *search = data;
+
+        send_signal(search->pass, pid, pidfd, "ran under a dlockctl that kept the disk");
+}
 
 /* "dlockctl run" consists of several processes, and the one that holds the lock is a child. All of them are spared. */
 static void kill_unless_dlockctl(pid_t pid, int pidfd, void *data)
 {
-        struct kill_attempt *attempt = data;
+        struct tree_search *search = data;
 
         if (process_is_dlockctl(pid))
                 return;
-        attempt->has_found_process = true;
-        if (find_or_add_user(attempt->users, pid)->last_signal == SIGKILL)
-                attempt->has_survivor = true;
-        signal_descendant(pid, pidfd, attempt->users);
+        if (find_or_add_user(search->pass->known, pid)->last_signal == SIGKILL)
+                search->found = COMMAND_SURVIVES;
+        else if (search->found == COMMAND_GONE)
+                search->found = COMMAND_MAY_RUN;
+        signal_descendant(pid, pidfd, search);
 }
 
 /* Kills the whole command of a dlockctl, also the processes that do not use the disk. dlockctl adopts the command's
- * orphans, so they are all below it. Returns true if dlockctl has had its time, and may now be killed too. */
-static bool kill_command(struct users *users, pid_t dlockctl)
+ * orphans, so they are all below it. */
+static enum command_state kill_command(const struct users_pass *pass, pid_t dlockctl)
 {
-        struct kill_attempt attempt = { .users = users };
-        const bool has_searched_all = tree_visit_below(dlockctl, kill_unless_dlockctl, &attempt);
-        struct user *user = find_or_add_user(users, dlockctl);
-        const uint64_t now_ms = clock_monotonic_ms();
+        struct tree_search search = { .pass = pass, .found = COMMAND_GONE };
+        const bool has_searched_all = tree_visit_below(dlockctl, kill_unless_dlockctl, &search);
 
-        if (user->wait_began_ms == 0)
-                user->wait_began_ms = now_ms;
-        if (attempt.has_survivor) {
-                /* A process that outlasts SIGKILL restarts the wait any number of times. */
-                user->wait_began_ms = now_ms;
-        } else if ((attempt.has_found_process || !has_searched_all) && user->extensions < EXTENSIONS_MAX) {
-                /* The command has a new process, or the search may have missed one. */
-                user->wait_began_ms = now_ms;
-                user->extensions++;
-        }
-        return now_ms - user->wait_began_ms >= (users->must_hurry ? CONFIRM_MS : RELEASE_MS);
+        if (search.found == COMMAND_GONE && !has_searched_all)
+                return COMMAND_MAY_RUN;
+        return search.found;
 }
 
-/* The pid may belong to another process by now. So this opens a pidfd first, and then checks again that the process
- * uses the disk. Processes of the group get no signal here. The hold unit kills them, because it knows which of them
- * are stop commands that must be allowed to finish (V9). */
-void users_signal_one(pid_t pid, void *data)
+/* The respite counts from the last sign of the command. */
+static void update_respite(struct respite *respite, enum command_state command, uint64_t now_ms)
+{
+        if (!respite->has_begun)
+                *respite = (struct respite){ .has_begun = true, .begun_at_ms = now_ms };
+        switch (command) {
+        case COMMAND_GONE:
+                break;
+        case COMMAND_MAY_RUN:
+                if (respite->extensions < EXTENSIONS_MAX) {
+                        respite->begun_at_ms = now_ms;
+                        respite->extensions++;
+                }
+                break;
+        case COMMAND_SURVIVES:
+                /* This has no limit, because a process that outlasts SIGKILL still needs its lock. */
+                respite->begun_at_ms = now_ms;
+                break;
+        }
+}
+
+static bool is_respite_over(const struct respite *respite, enum urgency urgency, uint64_t now_ms)
+{
+        const uint64_t length_ms = urgency == URGENCY_HURRY ? CONFIRM_MS : RELEASE_MS;
+
+        return now_ms - respite->begun_at_ms >= length_ms;
+}
+
+/* Before a dlockctl gets a signal for the first time, all processes below it get that signal. */
+static void signal_dlockctl(const struct users_pass *pass, pid_t pid, int pidfd)
+{
+        const int number = choose_signal(pass);
+        const bool is_first_time = find_or_add_user(pass->known, pid)->last_signal != number;
+
+        if (is_first_time && number == SIGKILL) {
+                const enum command_state command = kill_command(pass, pid);
+                struct respite *respite = &find_or_add_user(pass->known, pid)->respite;
+                const uint64_t now_ms = clock_monotonic_ms();
+
+                update_respite(respite, command, now_ms);
+                if (!is_respite_over(respite, pass->urgency, now_ms))
+                        return; /* a later pass kills dlockctl */
+        }
+        if (is_first_time)
+                (void)tree_visit_below(pid, signal_descendant, &(struct tree_search){ .pass = pass });
+        send_signal(pass, pid, pidfd, "kept the disk");
+}
+
+/* --- a pass --- */
+
+void users_signal_one(const struct users_pass *pass, pid_t pid)
 {
         PHRASE_SCOPE;
+        /* The pid may belong to another process by now. So open a pidfd first, and then check the process again. */
         _cleanup_close_ int pidfd = pidfd_open(pid, 0);
-        struct users *users = data;
 
-        if (pid == 1 || !file_system_confirm_user(users->system, pid) || group_has(users->group, user_find_unit(pid)))
+        if (pid == 1 || !file_system_confirm_user(pass->disk, pid))
                 return;
-        /* Before a dlockctl gets a signal for the first time, all processes below it get that signal. */
-        if (process_is_dlockctl(pid) && find_or_add_user(users, pid)->last_signal != users->signal) {
-                /* SIGKILL goes to the command alone, until a later call finds that it has ended. */
-                if (users->signal == SIGKILL && !kill_command(users, pid))
-                        return;
-                (void)tree_visit_below(pid, signal_descendant, users);
-        }
-        send_signal(users, pid, pidfd, "kept the disk");
+        /* "dlockctl hold" kills the service's own processes, because it knows which of them are stop commands that must
+         * be allowed to finish (SAFETY.md V9). */
+        if (group_has(pass->group, user_find_unit(pid)))
+                return;
+        if (process_is_dlockctl(pid))
+                signal_dlockctl(pass, pid, pidfd);
+        else
+                send_signal(pass, pid, pidfd, "kept the disk");
 }
 
-bool users_signal_known(struct users *users)
+bool users_signal_known(const struct users_pass *pass)
 {
         bool has_users = false;
 
-        for (size_t i = 0; i < users->count; i++)
-                if (file_system_is_used_by(users->system, users->all[i].pid)) {
-                        users_signal_one(users->all[i].pid, users);
+        for (size_t i = 0; i < pass->known->count; i++) {
+                const pid_t pid = pass->known->all[i].pid;
+
+                if (file_system_is_used_by(pass->disk, pid)) {
+                        users_signal_one(pass, pid);
                         has_users = true;
                 }
+        }
         return has_users;
+}
+
+static void signal_found_user(pid_t pid, void *pass)
+{
+        users_signal_one(pass, pid);
+}
+
+pid_t users_signal_all(const struct users_pass *pass)
+{
+        return file_system_visit_users(pass->disk, signal_found_user, (void *)pass);
 }

@@ -59,10 +59,22 @@ static _Noreturn void run_command(enum parent parent, int *descriptor)
         _exit((int)sleep(60));
 }
 
+static void kill_in_a_hurry(struct users *users)
+{
+        const struct users_pass pass = {
+                .service = "app",
+                .group = &(struct group){ 0 },
+                .disk = &(struct file_system){ .device = "disk" },
+                .urgency = URGENCY_HURRY,
+                .known = users,
+        };
+
+        users_signal_one(&pass, dlockctl);
+}
+
 TEST_LOOP(dlockctl_is_killed_only_after_its_whole_command_has_ended, 0, PARENTS)
 {
-        struct users users = { "app", &(struct group){ 0 }, &(struct file_system){ .device = "disk" }, SIGKILL,
-                               .must_hurry = true };
+        struct users users = { 0 };
         struct pollfd ended = { .events = POLLIN };
         pid_t worker;
         int ends[2];
@@ -76,10 +88,10 @@ TEST_LOOP(dlockctl_is_killed_only_after_its_whole_command_has_ended, 0, PARENTS)
         }
         ck_assert(read(ends[0], &worker, sizeof(worker)) > 0);
         ended.fd = pidfd_open(worker, 0);
-        users_signal_one(dlockctl, &users);
+        kill_in_a_hurry(&users);
         ck_assert(poll(&ended, 1, 10000) == 1 && users.all->pid == dlockctl && users.all->last_signal == 0);
         while (waitpid(dlockctl, NULL, WNOHANG) == 0)
-                users_signal_one(dlockctl, &users);
+                kill_in_a_hurry(&users);
         free(users.all);
 }
 
@@ -99,8 +111,7 @@ TEST(only_a_system_service_gets_a_report)
 
 TEST(a_dlockctl_that_keeps_starting_processes_is_killed_all_the_same)
 {
-        struct users users = { "app", &(struct group){ 0 }, &(struct file_system){ .device = "disk" }, SIGKILL,
-                               .must_hurry = true };
+        struct users users = { 0 };
         int ends[2], status;
         char sign;
 
@@ -113,7 +124,7 @@ TEST(a_dlockctl_that_keeps_starting_processes_is_killed_all_the_same)
         }
         (void)close(ends[1]);
         while (read(ends[0], &sign, 1) > 0)
-                users_signal_one(dlockctl, &users);
+                kill_in_a_hurry(&users);
         ck_assert(waitpid(dlockctl, &status, 0) == dlockctl && WTERMSIG(status) == SIGKILL);
         free(users.all);
 }
