@@ -1,0 +1,83 @@
+#include "result_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/diag.h"
+#include "base/phrase.h"
+#include "format/mark.h"
+
+#define NO_SUFFIX ""
+
+struct result_files result_files_open(const char *directory, const char *name)
+{
+        return (struct result_files){
+                .directory = open(directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
+                .name = name,
+        };
+}
+
+/* Replaces a file. The file's name is NAME followed by the suffix. mark_format makes its content from the
+ * parameters line and kind.
+ *
+ * In version 1.1.0, the check command could write to the directory, and may have left a symbolic link or a file of
+ * its own there. So this function always creates a new file. It never opens an existing file, and does not copy the old
+ * file's owner. */
+static void write_file(const struct result_files *files, const char *suffix, const char *line, enum mark_kind kind)
+{
+        const char *name = phrase("%s%s", files->name, suffix), *unfinished = phrase(".%s", name);
+        char text[MARK_BYTES];
+
+        (void)unlinkat(files->directory, unfinished, 0);
+
+        _cleanup_close_ int fd = openat(files->directory, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+        if (fd < 0 || fchmod(fd, 0644) < 0 || dprintf(fd, "%s", mark_format(line, kind, text)) < 0 ||
+            renameat(files->directory, unfinished, files->directory, name) < 0)
+                diag_error("cannot write the file %s: %s", name, strerror(errno));
+}
+
+bool result_files_put_state(struct result_files *files, const struct service_state *state)
+{
+        char text[SERVICE_STATE_BYTES];
+        const bool has_changed = strcmp(service_state_format(state, text), files->state) != 0;
+
+        if (has_changed ||
+            faccessat(files->directory, phrase("%s" MARK_STATE, files->name), F_OK, AT_SYMLINK_NOFOLLOW) < 0)
+                write_file(files, MARK_STATE, text, MARK_KIND_PLAIN);
+        (void)strcpy(files->state, text);
+        return has_changed;
+}
+
+void result_files_put_not_watched(const struct result_files *files)
+{
+        write_file(files, MARK_STATE, service_phase_name(SERVICE_NOT_WATCHED), MARK_KIND_PLAIN);
+}
+
+void result_files_put_mark(const struct result_files *files, const struct mark_choice *mark)
+{
+        switch (mark->action) {
+        case MARK_KEEP:
+                break;
+        case MARK_HEALTHY:
+                if (unlinkat(files->directory, files->name, 0) == 0)
+                        diag_notice("%s is healthy again on this host", files->name);
+                break;
+        case MARK_UNHEALTHY:
+                write_file(files, NO_SUFFIX, mark->reason, MARK_KIND_PLAIN);
+                break;
+        case MARK_PART_FAILS:
+                write_file(files, NO_SUFFIX, mark->reason, MARK_KIND_PART);
+                break;
+        case MARK_DOWN:
+                write_file(files, NO_SUFFIX, mark->reason, MARK_KIND_DOWN);
+                break;
+        }
+}
+
+void result_files_put_tried(const struct result_files *files, const char *check_result)
+{
+        write_file(files, MARK_TRIED, check_result, MARK_KIND_PLAIN);
+}
