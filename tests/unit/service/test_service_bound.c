@@ -1,7 +1,7 @@
 /* Which units a hold finds, where their processes are, and what it knows after a look that fails (V8, V9). */
 #include <string.h>
 
-#include "dlockctl/hold/bound.h"
+#include "dlockctl/hold/bound_stop.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 

@@ -1,0 +1,43 @@
+/* bound_unit.h - reads from systemd what "dlockctl hold" must know in order to stop one unit in time.
+ *
+ * "dlockctl hold" keeps a lock for the units that are "bound" to its own unit, the "main unit" (bound.h). When the
+ * lease runs out, it kills their processes, which ends the work of a daemon. But some work needs no process: a file
+ * system stays mounted, and the network interface of wg-quick@ stays up. Only the stop command of the unit undoes such
+ * work. So a unit without a daemon is "spared": it is not killed, and its stop command can finish (SAFETY.md V9).
+ *
+ * The units are read again and again, and one such pass is a "look". A result is valid only if systemd->error is 0
+ * afterwards. After the first error, further questions return at once, so no single answer needs a check. */
+#pragma once
+
+#include "bus/systemd.h"
+
+/* A bound unit, as it was at the last look. */
+struct bound_unit {
+        char name[UNIT_NAME_BYTES];
+        char *cgroup; /* path below the root of cgroups; NULL: the unit has no processes */
+
+        /* Its settings. */
+        uint64_t stop_us; /* TimeoutStopSec=; UINT64_MAX: infinity; 0: the unit has none */
+        bool by_command;  /* it is a service that stays active without a process, until its stop command has run */
+        bool loose;       /* it stops if somebody stops the main unit, but not if the main unit fails */
+        bool told;        /* hold.c has checked these settings, and need not warn of them again */
+
+        /* Its state. */
+        bool active; /* it has not finished stopping */
+        bool stop_has_begun;
+        bool stop_failed; /* its stop command has failed, which is checked only if by_command is set */
+        bool is_spared;   /* it must not be killed, because it runs nothing but its stop command */
+};
+
+/* A look makes a new struct with the unit's name, and calls these three functions in this order. */
+
+/* Sets "active" and stop_has_begun. stopping_main is the name of the main unit if that is stopping, and else NULL. */
+void bound_unit_read_state(struct systemd *systemd, struct bound_unit *unit, const char *stopping_main);
+/* Sets "cgroup", also for a unit that has not started yet. The caller frees it. */
+void bound_unit_read_cgroup(struct systemd *systemd, struct bound_unit *unit);
+/* Finds out how the unit stops, and sets stop_us, by_command, is_spared and stop_failed. "before" is the same unit at
+ * the last look, or NULL if it is new. */
+void bound_unit_read_stop(struct systemd *systemd, struct bound_unit *unit, const struct bound_unit *before);
+
+/* Returns true if a unit with this ActiveState= is stopping, or has stopped. */
+bool bound_unit_has_stop_begun(const char *active_state);
