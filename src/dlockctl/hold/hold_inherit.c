@@ -1,4 +1,4 @@
-/* hold_inherit.c - after an upgrade, replaces the main process of a hold unit while the service runs (V12).
+/* hold_inherit.c - after an upgrade, replaces the main process of a hold unit while the service runs (SAFETY.md V12).
  *
  * The new process is called the heir. The old process takes no part in this, so it may be of any version.
  *
@@ -97,7 +97,7 @@ static bool run_heir(struct hold *hold, int old, int pipe)
         hold->granted_at_ms = clock_boottime_ms();
         /* A person may have stopped the service's supervisor for maintenance. With this flag, the heir keeps the lock
          * although no supervisor runs. */
-        hold->supervisor_has_run = true;
+        hold->standing.supervisor_has_run = true;
         /* A hold deletes its gate file when it begins to stop. If the old process has done so, the heir completes that
          * stop. */
         if (!hold_gate_is_open(hold))

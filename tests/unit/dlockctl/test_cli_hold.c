@@ -232,7 +232,7 @@ TEST(a_host_whose_check_fails_leaves_for_one_that_passes_even_if_it_was_chosen_o
 TEST(without_a_supervisor_a_standby_is_unhealthy_but_a_holder_stays)
 {
         write_file("app.state", "not watched\n", 10000);
-        ck_assert(hold_read_marks(&hold) && hold.standing == HOLD_UNHEALTHY);
+        ck_assert(hold_read_marks(&hold) && hold.standing.health == HOLD_UNHEALTHY);
         write_file("app.state", "running; address=none\n", 10000);
         ck_assert(!leaves_for("other", 20000));
         write_file("app.state", "not watched\n", 10000);
