@@ -6,14 +6,13 @@
 #include <string.h>
 
 #include "base/diag.h"
+#include "dlockctl/hold/move_rules.h"
 #include "report/problems_internal.h"
 #include "service/supervisor.h"
 
 #define APP "app.service"
 #define FIRST_MS UINT64_C(1000000000)
-/* As in hold_move.c, hold_standing.c and marks.c. */
-#define STAY_DOWN_MS 10000
-#define DOWN_MS 6000
+/* As in marks.c. */
 #define UNHEALTHY_MS 600000
 /* A reading gets the entries of this time, as in a busy cluster. */
 #define HISTORY_MS 1200000
@@ -235,11 +234,22 @@ static void grant_to_next(void)
         (void)strcpy(world.holder.client, is_unhealthy(host) ? "ill-hold" : "hold");
 }
 
+/* The service has one unit and no check, so each mark says that it is down. */
+static bool has_better_host(const struct host *host)
+{
+        static struct hold_standing standing = { .mark.kind = MARK_KIND_DOWN };
+
+        standing.health = is_unhealthy(host) ? HOLD_UNHEALTHY : HOLD_HEALTHY;
+        standing.mark.age_ms = world.now_ms - host->marked_ms;
+
+        const enum yield yield = move_rules_choose_yield(&standing, world.now_ms - host->granted_ms);
+
+        return yield == YIELD_TO_ANY || (yield == YIELD_TO_HEALTHY && has_healthy_waiter());
+}
+
 static void step_hold(struct host *host)
 {
-        bool is_down = world.now_ms < host->marked_ms + DOWN_MS && world.now_ms >= host->granted_ms + STAY_DOWN_MS;
-
-        if (world.behaviour->hosts > 1 && (is_down || (is_unhealthy(host) && has_healthy_waiter())))
+        if (world.behaviour->hosts > 1 && has_better_host(host))
                 host->hold = UNIT_STOPPING;
         if (host->hold != UNIT_STOPPING)
                 return;

@@ -58,7 +58,7 @@ static bool renew_lease(struct hold *hold)
                 return false;
         adopt_times(hold, answer.rows);
         service_state_parse(dlock_answer_state(&answer, 0), &state);
-        hold->was_moved_here = state.was_chosen;
+        hold->move.was_moved_here = state.was_chosen;
         request = (struct dlock_request){ .operation = DLOCK_OP_RENEW,
                                           .session = answer.rows->session,
                                           .ttl_ms = hold->times.ttl_ms,

@@ -53,11 +53,11 @@ static bool leaves_for(const char *client, uint64_t held_ms)
         const struct dlock_row row = { .owner = client, .unit = options.unit, .user = waiter, .host_verified = true };
 
         hold.granted_at_ms = clock_boottime_ms() - held_ms;
-        hold.leaves = false;
+        hold.move.leaves = false;
         (void)hold_read_marks(&hold);
         hold_hear(&hold, &(struct dlock_answer){
                                  .operation = DLOCK_OP_QUEUE, .outcome = DLOCK_YES, .rows = &row, .count = 1 });
-        return hold.leaves;
+        return hold.move.leaves;
 }
 
 static void hear_of_move(const char *user, const char *note)
@@ -210,7 +210,7 @@ TEST(only_root_moves_a_service_and_only_from_the_named_holder_to_the_named_waite
 
 TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
 {
-        hold.was_moved_here = true;
+        hold.move.was_moved_here = true;
         write_file("app", "the check fails\n", 30000);
         ck_assert(!leaves_for("other", 20000));
         write_file("app", "the check fails\n", 0);
@@ -219,8 +219,8 @@ TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
 
 TEST(a_host_whose_check_fails_leaves_for_one_that_passes_even_if_it_was_chosen_or_has_just_passed_the_lock_on)
 {
-        hold.was_moved_here = true;
-        hold.stay_until_ms = UINT64_MAX;
+        hold.move.was_moved_here = true;
+        hold.move.stay_until_ms = UINT64_MAX;
         write_file("app.state", "stopped; address=none; check=fails\n", 0);
         ck_assert(leaves_for("other", 0) && !leaves_for(unhealthy_client(), 20000));
         waiter = "uid:996\0starting; check=passes";

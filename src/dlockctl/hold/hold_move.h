@@ -1,0 +1,46 @@
+/* hold_move.h - decides when a hold unit gives its service up to another host (SAFETY.md V6).
+ *
+ * Each host runs a hold unit for the service, which this file calls a hold. One has the lock, and the others wait in
+ * its queue. The "standing" says whether this host is healthy, unhealthy or drained. The queue shows that of the
+ * others: an unhealthy hold says so in its request, and a drained one stays out of the queue.
+ *
+ * A hold searches the queue for a better host at two times:
+ *
+ * - At the grant. The cluster grants the lock in the order of the queue, whatever the health of the waiters. So before
+ *   the service starts, hold_decide_to_pass_on() checks whether a better host waits behind this one.
+ * - While the service runs. hold.c regularly calls hold_ask_for_successor(), which does not wait. hold_hear() gets the
+ *   answers, and may set hold->move.leaves.
+ *
+ * An operator can also choose the next host. "dlockctl service move" then acquires a separate lock, the move lock, in
+ * which it names the chosen waiter and the holder that shall leave. */
+#pragma once
+
+#include "dlock.h"
+#include "move_rules.h"
+
+/* The whole state of "dlockctl hold" (hold.h). These functions change only its fields "move" and "standing". They read
+ * the lock's name, the client id and the token from "record", and ask the cluster through lease.dlock. */
+struct hold;
+
+struct hold_move {
+        bool leaves; /* the result: the hold must stop the service and release the lock */
+
+        /* What "dlockctl service move" has asked for. */
+        char target[DLOCK_CLIENT_MAX + 1]; /* the client id of another hold that it has chosen; "": none */
+        bool was_moved_here;               /* it has chosen this hold */
+
+        /* Two reasons for an unhealthy host to keep the lock, so that the service does not move in circles. */
+        uint64_t stay_until_ms;       /* it has just passed the lock on, and keeps it until then if it comes back */
+        bool stays_with_failing_part; /* a part of the service fails here, but all other hosts were unhealthy too */
+};
+
+/* Updates hold->standing, and drops the reasons to stay that no longer apply. It returns true if the health of
+ * this host has changed. */
+bool hold_read_marks(struct hold *hold);
+/* Call this after the grant, before the service starts. It waits for the cluster. Returns true if the caller must
+ * release the lock, because a better host waits. */
+bool hold_decide_to_pass_on(struct hold *hold);
+/* Asks who could take the lock over, and does not wait. */
+void hold_ask_for_successor(struct hold *hold);
+/* Takes any answer that the holder gets. It hands those about "dlockctl service stop" to hold_stop.c. */
+void hold_hear(struct hold *hold, const struct dlock_answer *answer);
