@@ -15,7 +15,7 @@ struct trouble_units {
         /* The time from which that silence is counted: when systemd last listed its units. If it never has, this is the
          * time of the first timeout. It is 0 before either has happened, as on a host without a system bus. */
         uint64_t answered_ms;
-        struct restarts *seen; /* the restart count of each service at the last look */
+        struct restart_count *seen; /* the restart count of each service at the last look */
         size_t seen_count;
 };
 
