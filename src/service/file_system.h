@@ -1,7 +1,7 @@
 /* file_system.h - finds the processes that use the file system of a block device, by searching /proc.
  *
- * Such processes keep the disk of a service from being unmounted, so dlock-disk ends them (V19). They are called the
- * "users" of the file system here.
+ * Such processes keep the disk of a service from being unmounted, so dlock-disk ends them (SAFETY.md V19). They are
+ * called the "users" of the file system here.
  *
  * A file is on the file system if the file has the file system's device number. Paths prove nothing, because the same
  * path can lead to different files in different mount namespaces. But btrfs gives each subvolume a different device
@@ -11,12 +11,14 @@
  * bind-mounted on /srv/data/log. An open file /srv/data/log/a then keeps the disk busy. The same file does not if it
  * was opened as /var/log/a, so only the mount can tell the two apart.
  *
- * The caller needs CAP_SYS_PTRACE, which also shows the processes that hidepid= hides. All texts are phrases
- * (base/phrase.h). */
+ * The caller needs CAP_SYS_PTRACE, which also shows the processes that hidepid= hides. Nobody frees the lists: they
+ * last until the PHRASE_SCOPE ends (base/phrase.h). */
 #pragma once
 
 #include <stdbool.h>
 #include <sys/types.h>
+
+#include "id_list.h"
 
 struct file_system {
         const char *device;
@@ -24,9 +26,9 @@ struct file_system {
         /* The process with the lowest pid that sees a mount of the file system. If it is 1, the host itself has the
          * file system mounted. It is 0 if no such process was found. */
         pid_t viewer;
-        const char *mounts;    /* the ids of its mounts that the viewer sees, such as " 31  58 " */
-        const char *submounts; /* the ids of the submounts that the host has */
-        const char *sockets;   /* the Unix sockets that are bound on it (see list_sockets); NULL or "": none */
+        struct id_list mounts;    /* the ids of its mounts that the viewer sees */
+        struct id_list submounts; /* the ids of the submounts that the host has */
+        struct id_list sockets;   /* the Unix sockets that are bound on it */
 };
 
 /* Finds the file system of this device. Returns false if the device is gone, or if the host itself runs from that file

@@ -103,7 +103,7 @@ TEST(only_a_mount_that_somebody_has_added_by_hand_ends_with_the_service)
 
 TEST(a_process_uses_a_file_system_only_while_it_has_a_file_open_or_mapped)
 {
-        struct file_system system = { .mounts = "", .submounts = "" };
+        struct file_system system = { .mounts.text = "", .submounts.text = "" };
         int fd = open("/dev/shm", O_TMPFILE | O_RDWR, 0600);
         struct stat status, parent;
         void *mapping;
