@@ -110,8 +110,9 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
                unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED;
 }
 
-/* O18: records how a run of the unit has ended. That takes several D-Bus signals, so the facts are collected in
- * signals->coming:
+/* Records how a run of the unit has ended. An end that somebody has asked for is no crash (SAFETY.md O18).
+ *
+ * That takes several D-Bus signals, so the facts are collected in signals->coming:
  * 1. A start clears them.
  * 2. When the unit ceases to be active, this judges whether somebody has asked for the end. It cannot wait, because a
  *    later job or timeout is only an effect of the end.

@@ -5,7 +5,7 @@
  *
  * The supervisor's unit may set User=. The supervisor itself still runs as root, because its ExecStart= begins with
  * "!". It runs only the check as that user. If the unit sets no User=, the check runs as root too. In both cases the
- * check inherits neither the supervisor's capabilities nor its file descriptors (V7). */
+ * check inherits neither the supervisor's capabilities nor its file descriptors (SAFETY.md V7). */
 #pragma once
 
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-/* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service (V5).
+/* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service (SAFETY.md V5).
  *
  * A restart after a crash is a failure. One after an expected end is not, because many workers end after each batch or
  * deployment. But if the unit keeps ending soon after its start, the fifth such end in a row is a failure, and so is

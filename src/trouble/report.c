@@ -49,7 +49,7 @@ const char *trouble_command(const char *verb, const char *unit, char command[TRO
 
 /* Creates a new file, locks it, writes the report, and renames the file into place. mkostemp creates the file with mode
  * 0600, and it becomes readable for all only after it is locked. Otherwise another user could take a read lock first.
- * The write lock would then fail, and there would be no report (O6).
+ * The write lock would then fail, and there would be no report (SAFETY.md O6).
  *
  * The report's previous file is unlocked even if the write fails, for example because /run is full. So readers then see
  * no report, rather than an outdated one. */
