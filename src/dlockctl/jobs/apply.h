@@ -32,7 +32,6 @@ struct apply_plan {
 void apply_make_plan(struct apply_plan *plan, char **paths);
 /* Reads the job from the cluster, and compares its units. */
 struct declaration apply_read_job(const struct apply_plan *plan, const struct apply_step *step);
-void apply_get_command(const struct job_setup *setup, struct job_command *ret_command);
 
 /* The links in this directory enable the timers. */
 #define APPLY_LINKS SERVICES_UNITS "/timers.target.wants/"

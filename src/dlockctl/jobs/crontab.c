@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "dlockctl/options.h"
 #include "command.h"
+#include "shell.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -109,7 +110,7 @@ static const char *read_variable(struct crontab *file, const char *name, const c
 {
         char problem[CALENDAR_PROBLEM_BYTES];
 
-        if (!*name || isdigit((unsigned char)*name) || name[strspn(name, VARIABLE_LETTERS)])
+        if (!shell_is_variable_name(name))
                 return "invalid variable: expected letters, digits and _ in its name";
         if (value && (*value == '"' || *value == '\'')) {
                 if (strchr(value + 1, *value) != value + strlen(value) - 1)
