@@ -1,98 +1,101 @@
-/* crontab.c - reads the lines of a file for "job apply", and writes them for "job export". */
+/* crontab.c - reads the lines of a file for "job apply", and writes them for "job export".
+ *
+ * Each read_ function returns NULL, or a message that says what is wrong. It must accept what the format_ function
+ * beside it writes. tests/fuzz/fuzz_crontab.c checks that. */
 #include "crontab.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <unictype.h>
 #include <unistr.h>
 
 #include "base/name.h"
 #include "base/text.h"
-#include "dlockctl/options.h"
 #include "command.h"
 #include "shell.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-/* --- variables --- */
-
-const char *crontab_get(const struct crontab_variables *variables, const char *name)
-{
-        size_t size = strcspn(name, "=");
-
-        for (size_t i = 0; i < variables->count; i++)
-                if (strncmp(variables->all[i], name, size) == 0 && variables->all[i][size] == '=')
-                        return variables->all[i] + size + 1;
-        return NULL;
-}
-
-/* Keeps the variables sorted: it takes the old item out, and inserts the new one in its place. */
-bool crontab_set(struct crontab_variables *variables, const char *name, const char *value)
-{
-        const char *item = phrase("%s=%s", name, value ?: ""), **all = variables->all;
-        size_t at = 0, key_size = strlen(name) + strlen("=");
-
-        while (at < variables->count && strncmp(all[at], item, key_size) < 0)
-                at++;
-        if (at < variables->count && strncmp(all[at], item, key_size) == 0) {
-                variables->count--;
-                (void)memmove(all + at, all + at + 1, (variables->count - at) * sizeof(*all));
-        }
-        if (!value)
-                return true;
-        if (variables->count == CRONTAB_VARIABLES_MAX)
-                return false;
-        (void)memmove(all + at + 1, all + at, (variables->count - at) * sizeof(*all));
-        all[at] = item;
-        variables->count++;
-        return true;
-}
-
-/* --- reading: a function whose name has "read" returns what is wrong with the text, or NULL --- */
+/* --- lines and words --- */
 
 const char *crontab_next_line(struct crontab *file)
 {
-        const char *line = text_after(file->rest, BYTE_ORDER_MARK) ?: file->rest, *end = line + strcspn(line, "\r\n");
+        const char *line = text_after(file->rest, BYTE_ORDER_MARK) ?: file->rest;
+        const char *end = line + strcspn(line, "\r\n");
 
-        if (!*line)
+        if (line[0] == '\0')
                 return NULL;
-        file->rest = *end ? end + 1 : end;
+
         if (text_after(end, "\r\n"))
-                file->rest++;
+                file->rest = end + 2;
+        else if (end[0] != '\0')
+                file->rest = end + 1;
+        else
+                file->rest = end;
         file->number++;
+
         return phrase("%.*s", (int)(end - line), line);
+}
+
+static bool is_blank(char letter)
+{
+        return letter == ' ' || letter == '\t';
+}
+
+static bool is_quote(char letter)
+{
+        return letter == '"' || letter == '\'';
+}
+
+static const char *skip_blanks(const char *text)
+{
+        return text + strspn(text, BLANKS);
+}
+
+/* Returns a copy without the blanks at its ends. */
+static const char *trim_blanks(const char *text)
+{
+        const char *begin = skip_blanks(text);
+        size_t length = strlen(begin);
+
+        while (length > 0 && is_blank(begin[length - 1]))
+                length--;
+
+        return phrase("%.*s", (int)length, begin);
 }
 
 char *crontab_take_word(const char **text)
 {
-        const char *at = *text + strspn(*text, BLANKS);
         char *word = phrase("%s", "");
+        char open_quote = '\0';
+        const char *at;
 
-        for (char quote = 0; *at && (quote || !strchr(BLANKS, *at)); at++) {
-                bool is_escape = *at == '\\' && at[1] && quote != '\'';
+        for (at = skip_blanks(*text); *at != '\0'; at++) {
+                const bool is_quoted = open_quote != '\0';
+                const bool escapes_next = at[0] == '\\' && at[1] != '\0' && open_quote != '\'';
 
-                if (*at == quote)
-                        quote = 0;
-                else if (!quote && strchr("'\"", *at))
-                        quote = *at;
-                else
-                        phrase_add(&word, "%c", is_escape ? *++at : *at);
+                if (!is_quoted && is_blank(*at))
+                        break;
+
+                if (escapes_next) {
+                        at++;
+                        phrase_add(&word, "%c", *at);
+                } else if (*at == open_quote) {
+                        open_quote = '\0';
+                } else if (!is_quoted && is_quote(*at)) {
+                        open_quote = *at;
+                } else {
+                        phrase_add(&word, "%c", *at);
+                }
         }
-        *text = at + strspn(at, BLANKS);
+
+        *text = skip_blanks(at);
         return word;
 }
 
-/* Without the blanks at its ends. is_command: a blank behind a backslash stays, because the shell may need it. */
-static char *trim_blanks(const char *text, bool is_command)
-{
-        char *copy = phrase("%s", text + strspn(text, BLANKS));
-        size_t size = strlen(copy);
+/* --- variables --- */
 
-        while (size > 1 && strchr(BLANKS, copy[size - 1]) && !(is_command && copy[size - 2] == '\\'))
-                copy[--size] = 0;
-        return copy;
-}
+#define INVALID_VARIABLE "invalid variable: expected letters, digits and _ in its name"
 
 /* systemd ignores a whole file of variables if one value is not UTF-8, or has a noncharacter such as U+FFFE. */
 static bool is_clean_utf8(const char *text)
@@ -105,74 +108,100 @@ static bool is_clean_utf8(const char *text)
         return letter == 0; /* otherwise the loop has stopped at an invalid byte */
 }
 
-/* value NULL: the line unsets it. */
-static const char *read_variable(struct crontab *file, const char *name, const char *value)
+static bool is_plain_absolute_path(const char *text)
+{
+        return text[0] == '/' && !strpbrk(text, "%\\") && !strstr(text, "/..");
+}
+
+/* An empty zone means that of the host. */
+static const char *read_zone(struct crontab *file, const char *zone)
 {
         char problem[CALENDAR_PROBLEM_BYTES];
 
+        if (!calendar_check_zone(zone, problem))
+                return phrase("%s", problem);
+
+        file->zone = zone[0] != '\0' ? zone : NULL;
+        return NULL;
+}
+
+static const char *read_unset(struct crontab *file, const char *name)
+{
         if (!shell_is_variable_name(name))
-                return "invalid variable: expected letters, digits and _ in its name";
-        if (value && (*value == '"' || *value == '\'')) {
-                if (strchr(value + 1, *value) != value + strlen(value) - 1)
+                return INVALID_VARIABLE;
+        if (strcmp(name, "CRON_TZ") == 0)
+                return read_zone(file, "");
+
+        crontab_unset(&file->variables, name);
+        return NULL;
+}
+
+static const char *read_assignment(struct crontab *file, const char *name, const char *value)
+{
+        if (!shell_is_variable_name(name))
+                return INVALID_VARIABLE;
+
+        if (is_quote(value[0])) {
+                const char *closing_quote = strchr(value + 1, value[0]);
+
+                if (!closing_quote || closing_quote[1] != '\0')
                         return phrase("the value of %s begins with a quote: expected the next one at its end", name);
                 value = phrase("%.*s", (int)strlen(value) - 2, value + 1);
         }
-        if (value && !is_clean_utf8(value))
+
+        if (!is_clean_utf8(value))
                 return phrase("invalid value of %s: expected UTF-8 without control characters", name);
-        if (value && TEXT_IS_ONE_OF(name, "HOME", "SHELL") &&
-            (*value != '/' || strpbrk(value, "%\\") || strstr(value, "/..")))
+        /* These two become paths in the job's systemd service. */
+        if (TEXT_IS_ONE_OF(name, "HOME", "SHELL") && !is_plain_absolute_path(value))
                 return phrase("invalid %s: expected an absolute path without %%, \\ and ..", name);
-        if (strcmp(name, "CRON_TZ") == 0) {
-                if (!calendar_check_zone(value ?: "", problem))
-                        return phrase("%s", problem);
-                file->zone = value && *value ? phrase(CALENDAR_ZONE_WORD "%s ", value) : NULL;
-                return NULL;
-        }
-        /* cron lets no crontab change LOGNAME. */
-        if (strcmp(name, "LOGNAME") == 0 || crontab_set(&file->variables, name, value))
-                return NULL;
-        return phrase("too many variables: expected up to %d", CRONTAB_VARIABLES_MAX);
-}
 
-/* Returns NULL for @reboot. */
-static const char *take_schedule(const struct crontab *file, const char **text)
-{
-        const char *zone = file->zone ?: "";
-        char *schedule = crontab_take_word(text);
+        if (strcmp(name, "CRON_TZ") == 0)
+                return read_zone(file, value);
+        if (strcmp(name, "LOGNAME") == 0)
+                return NULL; /* cron lets no crontab change it either */
+        if (!crontab_set(&file->variables, name, value))
+                return phrase("too many variables: expected up to %d", CRONTAB_VARIABLES_MAX);
 
-        if (text_after(schedule, CALENDAR_ZONE_WORD)) {
-                zone = phrase("%s ", schedule);
-                schedule = crontab_take_word(text);
-        }
-        for (int field = 1; field < CALENDAR_FIELDS && *schedule != '@'; field++)
-                phrase_add(&schedule, " %s", crontab_take_word(text));
-        return strcmp(schedule, "@reboot") == 0 ? NULL : phrase("%s%s", zone, schedule);
-}
-
-const char *crontab_read_options(const char **text, char *take_word(const char **text), struct job_options *options)
-{
-        while (text_after(*text, "--")) {
-                char *value = take_word(text) + strlen("--");
-                const char *name = strsep(&value, "=");
-                const struct command_option *option = options_find(&job_command, name);
-
-                if (!*name && !value)
-                        break; /* "--" ends the options */
-                if (!TEXT_IS_ONE_OF(name, "exact-name", "ignore-leftovers", "late-after", "server", "standby", "ttl",
-                                    "until-success"))
-                        return phrase("unknown option --%.40s: expected one such as --standby or --late-after=3h",
-                                      name);
-                /* Without "=", the next word is the value. Only a flag has none, and so no option->word in the help. */
-                if (!value)
-                        value = option->word ? take_word(text) : "yes";
-                if (strcmp(name, "server") == 0)
-                        options->servers = value;
-                else if (!value_parse(&option->value, value, options))
-                        return phrase("invalid --%s %.40s: expected %s", name, value,
-                                      option->value.expected ?: "no value");
-        }
         return NULL;
 }
+
+static const char *format_value(const char *value)
+{
+        const bool has_outer_blanks = strcmp(trim_blanks(value), value) != 0;
+        const bool needs_quotes = value[0] == '\0' || is_quote(value[0]) || has_outer_blanks;
+
+        if (!needs_quotes)
+                return value;
+        if (strchr(value, '"'))
+                return phrase("'%s'", value);
+        return phrase("\"%s\"", value);
+}
+
+/* Each item of the two lists is "NAME=VALUE". */
+static const char *format_variables(const struct crontab_variables *before, const struct crontab_variables *after)
+{
+        char *text = "";
+
+        for (size_t i = 0; i < before->count; i++) {
+                const char *item = before->all[i];
+
+                if (!crontab_get(after, item))
+                        phrase_add(&text, "unset %.*s\n", (int)strcspn(item, "="), item);
+        }
+
+        for (size_t i = 0; i < after->count; i++) {
+                const char *item = after->all[i];
+                const char *value = strchr(item, '=') + 1;
+                const char *old_value = crontab_get(before, item);
+
+                if (!old_value || strcmp(old_value, value) != 0)
+                        phrase_add(&text, "%.*s=%s\n", (int)strcspn(item, "="), item, format_value(value));
+        }
+
+        return text;
+}
+
+/* --- the command of a job --- */
 
 /* As in cron, a backslash escapes only a percent sign and a backslash. */
 static bool is_cron_escape(const char *text)
@@ -180,94 +209,176 @@ static bool is_cron_escape(const char *text)
         return text[0] == '\\' && (text[1] == '%' || text[1] == '\\');
 }
 
-static const char *read_command(const char *text, struct job_setup *job)
+/* Returns a copy without the blanks at its ends. A blank behind a backslash stays, because the shell may need it. */
+static char *trim_command(const char *text)
 {
-        char *line = trim_blanks(text, true), *to = line;
+        const char *begin = skip_blanks(text);
+        size_t length = strlen(begin);
 
-        for (const char *from = line; *from; from++) {
+        while (length > 1 && is_blank(begin[length - 1]) && begin[length - 2] != '\\')
+                length--;
+
+        return phrase("%.*s", (int)length, begin);
+}
+
+/* *ret_line is also set for an empty command. */
+static const char *read_command(const char *text, const char **ret_line)
+{
+        char *line = trim_command(text);
+        size_t length = 0;
+
+        /* The escapes are removed in place. */
+        for (const char *from = line; *from != '\0'; from++) {
                 if (*from == '%')
                         return "cron would end the command at %: expected \\% for a percent sign, or a pipe";
                 if (is_cron_escape(from))
                         from++;
-                *to++ = *from;
+                line[length++] = *from;
         }
-        *to = 0;
-        job->line = line;
-        return *line ? NULL : "the command is missing";
+        line[length] = '\0';
+
+        *ret_line = line;
+        return length > 0 ? NULL : "the command is missing";
+}
+
+static const char *format_command(const char *line)
+{
+        char *text = "";
+
+        if (text_after(line, "--"))
+                phrase_add(&text, "-- "); /* or else it would be taken for an option */
+
+        for (const char *at = line; *at != '\0'; at++) {
+                if (*at == '%' || is_cron_escape(at))
+                        phrase_add(&text, "\\");
+                phrase_add(&text, "%c", *at);
+        }
+
+        return text;
+}
+
+/* --- the line of a job --- */
+
+struct schedule_words {
+        const char *zone;  /* from the job's line, or else from the file; or NULL */
+        const char *times; /* "30 2 * * *" or "@daily" */
+};
+
+static struct schedule_words take_schedule(const struct crontab *file, const char **text)
+{
+        char *times = crontab_take_word(text);
+        const char *zone = text_after(times, CALENDAR_ZONE_WORD);
+
+        if (zone)
+                times = crontab_take_word(text);
+        else
+                zone = file->zone;
+
+        if (times[0] != '@')
+                for (int field = 1; field < CALENDAR_FIELDS; field++)
+                        phrase_add(&times, " %s", crontab_take_word(text));
+
+        return (struct schedule_words){ .zone = zone, .times = times };
+}
+
+static const char *read_schedule(const struct schedule_words *words, struct calendar *ret_calendar)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        const char *text = words->times;
+
+        if (words->zone)
+                text = phrase(CALENDAR_ZONE_WORD "%s %s", words->zone, words->times);
+        if (!calendar_parse(text, ret_calendar, problem) || !calendar_check_zone(ret_calendar->own_zone, problem))
+                return phrase("%s", problem);
+
+        return NULL;
+}
+
+/* label is "NAME:". The name of a job is also that of its lock. */
+static const char *read_name(const char *label, const char **ret_name)
+{
+        const size_t length = strlen(label);
+        struct lock_name lock;
+
+        if (length == 0 || label[length - 1] != ':')
+                return "expected NAME=VALUE, or a job as in \"backup: 30 2 * * * root backup.sh\", with a space after "
+                       "its name; dlockctl job export --from CRONTAB suggests names";
+
+        const char *name = phrase("%.*s", (int)length - 1, label);
+        if (!lock_name_set(&lock, name, strlen(name)))
+                return "invalid name: expected 1 to 255 bytes of UTF-8 without control characters";
+
+        *ret_name = name;
+        return NULL;
+}
+
+/* Reads all that follows the schedule: the user, the options and the command. */
+static const char *read_work(const struct crontab *file, const char *text, struct job_setup *job)
+{
+        job->user = file->user;
+        if (!job->user)
+                job->user = crontab_take_word(&text);
+
+        const char *problem = job_read_options(&text, crontab_take_word, &job->options);
+        if (problem)
+                return problem;
+
+        return read_command(text, &job->line);
 }
 
 static const char *read_job(const struct crontab *file, const char *text, struct job_setup *job)
 {
-        char *name = crontab_take_word(&text), schedule_problem[CALENDAR_PROBLEM_BYTES];
-        const char *schedule = take_schedule(file, &text);
-        size_t size = strlen(name);
+        const char *label = crontab_take_word(&text);
+        const struct schedule_words schedule = take_schedule(file, &text);
+        const char *name = NULL;
 
-        if (!schedule || strcmp(name, "@reboot") == 0)
+        /* A line that was copied from cron has no label, and begins with its schedule. */
+        if (strcmp(schedule.times, "@reboot") == 0 || strcmp(label, "@reboot") == 0)
                 return "@reboot concerns each host, so leave this line to cron";
-        if (size == 0 || name[size - 1] != ':')
-                return "expected NAME=VALUE, or a job as in \"backup: 30 2 * * * root backup.sh\", with a space after "
-                       "its name; dlockctl job export --from CRONTAB suggests names";
-        name[size - 1] = 0;
-        if (!lock_name_set(&(struct lock_name){ 0 }, name, strlen(name)))
-                return "invalid name: expected 1 to 255 bytes of UTF-8 without control characters";
+
+        const char *name_problem = read_name(label, &name);
+        if (name_problem)
+                return name_problem;
+
         /* A wrong schedule is reported first. But the user and the command are read even then, because cron.c needs
          * them for lines whose schedule only cron accepts. */
-        job->user = file->user ?: crontab_take_word(&text);
-        const char *problem = crontab_read_options(&text, crontab_take_word, &job->options) ?: read_command(text, job);
-        if (!calendar_parse(schedule, &job->calendar, schedule_problem) ||
-            !calendar_check_zone(job->calendar.own_zone, schedule_problem))
-                return phrase("%s", schedule_problem);
-        job->name = problem ? NULL : name;
-        return problem;
+        const char *work_problem = read_work(file, text, job);
+        const char *schedule_problem = read_schedule(&schedule, &job->calendar);
+        if (schedule_problem)
+                return schedule_problem;
+        if (work_problem)
+                return work_problem;
+
+        job->name = name;
+        return NULL;
 }
 
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job)
 {
-        const char *line = text + strspn(text, BLANKS);
+        const char *line = skip_blanks(text);
         const char *first_word = phrase("%.*s", (int)strcspn(line, BLANKS "='\""), line);
-        const char *rest = line + strlen(first_word);
+        const char *rest = skip_blanks(line + strlen(first_word));
 
         *ret_job = (struct job_setup){ .variables = file->variables, .is_applied = true, .sets_shell = true };
-        rest += strspn(rest, BLANKS);
-        if (!*line || *line == '#')
+
+        if (line[0] == '\0' || line[0] == '#')
                 return NULL;
         if (strlen(line) >= JOB_UNIT_TEXT_BYTES)
                 return "the line is too long: put it into a script";
-        if (*rest == '=')
-                return read_variable(file, first_word, trim_blanks(rest + 1, false));
+
+        if (rest[0] == '=')
+                return read_assignment(file, first_word, trim_blanks(rest + 1));
         if (strcmp(first_word, "unset") == 0)
-                return read_variable(file, trim_blanks(rest, false), NULL);
+                return read_unset(file, trim_blanks(rest));
         return read_job(file, line, ret_job);
-}
-
-/* --- writing --- */
-
-static const char *format_variable(const char *item)
-{
-        const char *value = strchr(item, '=') + 1, *quote = "";
-
-        if (!*value || strchr("\"'", *value) || strcmp(trim_blanks(value, false), value) != 0)
-                quote = strchr(value, '"') ? "'" : "\"";
-        return phrase("%.*s%s%s%s\n", (int)(value - item), item, quote, value, quote);
 }
 
 const char *crontab_format(const struct crontab_variables *before, const struct job_setup *job)
 {
-        const struct crontab_variables *after = &job->variables;
-        char *text = "";
+        char *text = phrase("%s", format_variables(before, &job->variables));
 
-        for (size_t i = 0; i < before->count; i++)
-                if (!crontab_get(after, before->all[i]))
-                        phrase_add(&text, "unset %.*s\n", (int)strcspn(before->all[i], "="), before->all[i]);
-        for (size_t i = 0; i < after->count; i++) {
-                const char *old_value = crontab_get(before, after->all[i]), *value = strchr(after->all[i], '=') + 1;
+        phrase_add(&text, "%s: %s %s", words_quote(job->name), job->calendar.text, words_quote(job->user));
+        phrase_add(&text, "%s %s\n", job_format_options(&job->options, words_quote), format_command(job->line));
 
-                if (!old_value || strcmp(old_value, value) != 0)
-                        phrase_add(&text, "%s", format_variable(after->all[i]));
-        }
-        phrase_add(&text, "%s: %s %s%s %s", words_quote(job->name), job->calendar.text, words_quote(job->user),
-                   job_format_options(&job->options, words_quote), text_after(job->line, "--") ? "-- " : "");
-        for (const char *at = job->line; *at; at++)
-                phrase_add(&text, *at == '%' || is_cron_escape(at) ? "\\%c" : "%c", *at);
-        return phrase_add(&text, "\n");
+        return text;
 }

@@ -1,0 +1,41 @@
+/* setup.h - all that a host knows about one of its jobs.
+ *
+ * It is written down in two forms: as systemd units (units.c), and as a line of a file for "job apply" (crontab.c).
+ * This module has the parts that both share: the job's environment variables, and its options.
+ *
+ * All strings that these functions make are phrases, which nobody frees (base/phrase.h). */
+#pragma once
+
+#include "format/calendar.h"
+#include "jobs.h"
+
+#define CRONTAB_VARIABLES_MAX 128
+#define CRONTAB_SHELL "/bin/sh"
+
+struct crontab_variables {
+        size_t count;
+        const char *all[CRONTAB_VARIABLES_MAX]; /* "NAME=VALUE", sorted */
+};
+
+struct job_setup {
+        const char *name, *user;
+        struct calendar calendar;
+        struct job_options options;
+        struct crontab_variables variables;
+        const char *line;       /* the command, for the job's shell */
+        const char *exec_words; /* the program and its arguments, as ExecStart= has them */
+        bool is_applied;        /* it belongs to "job apply" */
+        bool sets_shell;        /* SHELL is CRONTAB_SHELL by default, as under cron, and not the user's login shell */
+};
+
+/* Returns the value of a variable, or NULL. name may also be a whole "NAME=VALUE", of which only NAME counts. */
+const char *crontab_get(const struct crontab_variables *variables, const char *name);
+/* Copies the name and the value. Returns false if there would be too many variables. */
+bool crontab_set(struct crontab_variables *variables, const char *name, const char *value);
+void crontab_unset(struct crontab_variables *variables, const char *name);
+
+/* Returns the options that a job passes on to "dlockctl run", each with a space before it: " --ttl 1min --standby". */
+const char *job_format_options(const struct job_options *options, const char *quote(const char *word));
+/* Reads such options at the start of *text, and moves *text behind them. take_word must undo the quoting: it returns a
+ * copy of the next word, and moves *text on. Returns NULL, or a message that says what is wrong. */
+const char *job_read_options(const char **text, char *take_word(const char **text), struct job_options *options);
