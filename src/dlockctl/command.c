@@ -50,6 +50,8 @@ const struct command *const commands[] = {
         NULL,
 };
 
+const struct command *const default_command = &status_command;
+
 /* Words of other tools, such as etcdctl, consul, redis-cli, terraform and systemctl. Each has a space on both sides. */
 static const struct {
         const char *meant; /* NULL: suggest nothing */

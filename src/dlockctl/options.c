@@ -1,18 +1,6 @@
-/* options.c - reads the command line word by word. Begin with options_read(), at the end. A line has one of two
- * forms:
+/* options.c - reads the command line word by word. Begin with options_read(), at the end.
  *
- *   dlockctl [OPTIONS] [COMMAND] [OPTIONS and OPERANDS] [-- OPERANDS]
- *   dlockctl [OPTIONS] run [OPTIONS] [--] NAME [OPTIONS] [--] PROGRAM [ARGUMENTS]
- *
- * The second form is that of all commands that start a program. Options may follow NAME, even if "--" stood before
- * it. All words after PROGRAM belong to that program.
- *
- * A line without a command means "status". So --problems and --verbose of status (may_precede) are accepted before
- * any command is known. They are called "early options". If a command follows after all, it must have the option
- * too.
- *
- * People often forget NAME, as in "run -- sync -j". Then "sync" becomes the name, and -j an option of dlockctl. The
- * section "a forgotten name" explains how that is reported. */
+ * options_table.c finds an option by its name, and usage.c explains most errors. Nobody frees a phrase(). */
 #include "options.h"
 
 #include <string.h>
@@ -21,19 +9,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "duration.h"
-#include "suggest.h"
-
-/* --- the options of all commands --- */
-
-/* Returns the command. If it is not read yet, as in "--help run", this looks ahead for it. NULL: there is none. */
-static const struct command *guess_command(const struct command_line *line)
-{
-        const struct command *command = line->tool.command;
-
-        for (char **word = line->next; !command && *word; word++)
-                command = command_find(*word);
-        return command;
-}
+#include "usage.h"
 
 static int count_word(char **words, const char *word)
 {
@@ -44,159 +20,23 @@ static int count_word(char **words, const char *word)
         return count;
 }
 
-static int print_help_or_version(struct command_line *line, const struct command_option *option,
-                                 _unused_ const char *text)
+/* Returns the command, or NULL. If it is not read yet, as in "--help run", this looks ahead for it. */
+static const struct command *guess_command(const struct command_line *line)
 {
-        if (option->letter == 'V')
-                (void)printf("dlockctl %s\n", dlock_version());
-        else
-                help_print(guess_command(line), count_word(line->next, "--all") > 0);
-        return EXIT_YES;
-}
+        if (line->tool.command)
+                return line->tool.command;
 
-#define IN(member) VALUE_IN(struct tool, member)
-static const struct command_option common_options[] = {
-        OPTION({ "server", VALUE_POINTER, IN(servers),
-                 .expected = "the path of a socket, ssh://user@host, host:port or local" },
-               "ADDRESS[,ADDRESS...]",
-               "servers to try in turn: a socket's path, ssh://user@host, host:port, or local for the sockets in "
-               "/run/dlock (default: $DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
-               .letter = 's', .is_in_tool = true, .complete = complete_servers),
-        OPTION({ "client", VALUE_POINTER, IN(client) }, .is_in_tool = true, .letter = 'c', .word = "ID",
-               "act as this client; '' gets a new id from the leader (default: "
-               "$DLOCK_CLIENT, else an id kept for you)"),
-        TIMEOUT_OPTION("how long to wait for an answer (default: 10s)"),
-        OPTION({ "json", VALUE_FLAG, IN(json) }, .is_in_tool = true, .letter = 'j',
-               .help = "print JSON, one object on a line"),
-        OPTION({ "help", .kind = VALUE_FLAG }, .help = "show this help, or that of a command", 'h',
-               .take = print_help_or_version),
-        OPTION({ "version", .kind = VALUE_FLAG }, .help = "show the version", 'V', .take = print_help_or_version),
-};
+        for (char **word = line->next; *word; word++) {
+                const struct command *command = command_find(*word);
 
-/* --- finding an option --- */
-
-const struct command_option *options_at(const struct command *command, size_t index)
-{
-        /* index counts down with each option that is passed. A row without a name is no option: it only describes an
-         * operand in the help. */
-        for (size_t i = 0; command && i < command->option_count; i++)
-                if (command->options[i].value.name && index-- == 0)
-                        return &command->options[i];
-        return index < ARRAY_SIZE(common_options) ? &common_options[index] : NULL;
-}
-
-/* As options_at, but while there is no command yet, the list begins with the early options. */
-static const struct command_option *accepted_at(const struct command *command, size_t index)
-{
-        for (size_t i = 0; !command && i < status_command.option_count; i++)
-                if (status_command.options[i].may_precede && index-- == 0)
-                        return &status_command.options[i];
-        return options_at(command, index);
-}
-
-/* If an abbreviation fits several options, the one from the oldest version wins. So a new option breaks no script. */
-const struct command_option *options_find(const struct command *command, const char *name)
-{
-        const struct command_option *option, *oldest = NULL;
-        bool is_ambiguous = false;
-
-        for (size_t i = 0; (option = accepted_at(command, i)); i++) {
-                if (strcmp(option->value.name, name) == 0)
-                        return option;
-                if (!text_after(option->value.name, name))
-                        continue;
-                if (!oldest || option->since < oldest->since) {
-                        oldest = option;
-                        is_ambiguous = false;
-                } else if (option->since == oldest->since && strcmp(option->value.name, oldest->value.name) != 0) {
-                        is_ambiguous = true;
-                }
+                if (command)
+                        return command;
         }
-        return is_ambiguous ? NULL : oldest;
+
+        return NULL;
 }
 
-/* As options_find, but takes no abbreviation. */
-static const struct command_option *find_exact(const struct command *command, const char *name)
-{
-        const struct command_option *option = options_find(command, name);
-
-        return option && strcmp(option->value.name, name) == 0 ? option : NULL;
-}
-
-/* Many options are also good names for a lock, such as "shared" or "server=web1". So a word counts only if its
- * option takes a duration, or if it has a value and its option is specific to the command (not is_in_tool). */
-bool options_lacks_dashes(const struct command *command, const char *word)
-{
-        const struct command_option *option = find_exact(command, phrase("%.*s", (int)strcspn(word, "="), word));
-
-        return option && (option->value.kind == VALUE_DURATION || (!option->is_in_tool && strchr(word, '=')));
-}
-
-const struct command_option *options_find_letter(const struct command *command, char letter)
-{
-        const struct command_option *option;
-
-        for (size_t i = 0; (option = options_at(command, i)); i++)
-                if (option->letter == letter)
-                        break;
-        return option;
-}
-
-/* Returns the bit of tool->given that stands for this option, or 0 if the option is not in the command's own table. */
-static uint64_t given_bit_of(const struct command *command, const struct command_option *option)
-{
-        for (size_t i = 0; command && i < command->option_count; i++)
-                if (&command->options[i] == option)
-                        return UINT64_C(1) << i;
-        return 0;
-}
-
-bool options_is_given(const struct tool *tool, const char *name)
-{
-        return tool->given & given_bit_of(tool->command, options_find(tool->command, name));
-}
-
-/* typed: "-q" or "--quiet". */
-static bool has_option(const struct command *command, const char *typed)
-{
-        return typed[1] == '-' ? find_exact(command, typed + 2) : options_find_letter(command, typed[1]);
-}
-
-/* --- a forgotten name --- */
-
-/* A name is suspect if it follows "--" and looks like a program. note_name_or_program() stores it in line->program.
- * The words after it were then probably meant for that program, so an error in them is reported as a missing name:
- *
- *   run -- ls --color      dlockctl has no such option
- *   run -- sync            an operand is missing
- *   run -- sh -c date      dlockctl has -c too, but it is more likely that of sh
- *
- * A line without an error is accepted, even with a suspect name. */
-
-/* Returns "dlockctl run NAME -- sync -j" for the line "run -- sync -j". */
-static const char *format_line_with_name(const struct command_line *line)
-{
-        const char *synopsis = line->tool.command->operands; /* its first word goes before the first "--" */
-        char *text = phrase("dlockctl");
-
-        for (char **word = line->words; *word; word++) {
-                if (synopsis && strcmp(*word, "--") == 0) {
-                        phrase_add(&text, " %.*s", (int)strcspn(synopsis, " "), synopsis);
-                        synopsis = NULL;
-                }
-                phrase_add(&text, " %s", words_quote(*word));
-        }
-        return text;
-}
-
-static int refuse_missing_name(const struct command_line *line)
-{
-        return tool_fail(EXIT_USAGE, "the name of the %s is missing: expected %s", line->tool.command->noun,
-                         format_line_with_name(line));
-}
-
-/* Prints a usage error. If the name seems to be forgotten, that is the likely cause, so it is reported instead. */
-#define REFUSE(line, ...) ((line)->program ? refuse_missing_name(line) : tool_fail(EXIT_USAGE, __VA_ARGS__))
+/* --- a forgotten name, as in "run -- sync -j" --- */
 
 /* True if an option that dlockctl knows was probably meant for the program. That is not so in a line with a second
  * "--", such as "run -- sync -j -- true". There, the user has marked where the program begins. */
@@ -207,164 +47,286 @@ static bool may_be_for_program(const struct command_line *line)
 
 const char *options_doubt_name(const struct command_line *line)
 {
-        /* "run -- backup /usr/bin/backup" names the lock after its program. */
-        if (!line->program || (line->operands[1] && strcmp(basename(line->operands[1]), line->program) == 0))
+        if (!line->program)
                 return NULL;
-        return format_line_with_name(line);
+        /* "run -- backup /usr/bin/backup" names the lock after its program. */
+        if (line->operands[1] && strcmp(basename(line->operands[1]), line->program) == 0)
+                return NULL;
+
+        return usage_insert_name(line);
 }
 
-/* --- wrong options --- */
-
-/* The arguments that show all options of this command. */
-static const char *help_words(const struct command_line *line)
-{
-        if (!line->tool.command)
-                return "--help";
-        return phrase(line->tool.command->short_help ? "help --all %s" : "%s --help", line->tool.command->name);
-}
-
-/* Names the commands that have the option. */
-static int refuse_option(const struct command_line *line, const char *typed)
-{
-        const char *last = NULL;
-        char *others = "";
-
-        for (size_t at = 0; commands[at]; at++) {
-                if (!has_option(commands[at], typed))
-                        continue;
-                if (last)
-                        phrase_join(&others, ", ", last);
-                last = commands[at]->name;
-        }
-        if (!last)
-                return REFUSE(line, "unknown option %s: dlockctl %s lists the options", typed, help_words(line));
-        return REFUSE(line, "misplaced option %s: expected after %s%s%s", typed, others, *others ? " or " : "", last);
-}
-
-/* Returns the full name of an option of any command that begins with this name, or NULL. An exact match wins. */
-static const char *find_in_any_command(const char *name)
-{
-        const struct command_option *option;
-        const char *found = NULL;
-
-        for (size_t at = 0; commands[at]; at++)
-                for (size_t i = 0; (option = options_at(commands[at], i)); i++)
-                        if (text_after(option->value.name, name) && (!found || strcmp(option->value.name, name) == 0))
-                                found = option->value.name;
-        return found;
-}
-
-/* Explains why options_find() has failed: the name is ambiguous, mistyped, or belongs to another command. */
-static int refuse_long_option(const struct command_line *line, const char *name)
-{
-        const struct command *command = line->tool.command;
-        const char *misplaced = find_in_any_command(name);
-        const struct command_option *option;
-        struct suggest_guess guess = { .typed = name };
-
-        for (size_t i = 0; (option = accepted_at(command, i)); i++) {
-                if (text_after(option->value.name, name))
-                        return REFUSE(line, "ambiguous option --%s: dlockctl %s lists the options", name,
-                                      help_words(line));
-                suggest_compare(&guess, option->value.name);
-        }
-        /* flock(1) has these names for --try. */
-        if (TEXT_IS_ONE_OF(name, "nb", "nonblock", "nonblocking") && has_option(command, "--try"))
-                return REFUSE(line, "unknown option --%s: did you mean --try?", name);
-        if (!misplaced && guess.word)
-                return REFUSE(line, "unknown option --%s: did you mean --%s?", name, guess.word);
-        if (misplaced && strcmp(misplaced, "force") == 0 && command && command->force_refusal)
-                return REFUSE(line, "%s", command->force_refusal);
-        return refuse_option(line, phrase("--%s", misplaced ?: name));
-}
-
-/* --- options and their values --- */
+/* --- the value of an option --- */
 
 bool options_has_weeks(const char *word)
 {
         return strchr(word, 'w');
 }
 
+static int store_value(struct command_line *line, const struct command_option *option, const char *text)
+{
+        const struct value *value = &option->value;
+        void *target = option->is_in_tool ? &line->tool : line->options;
+        char expected[VALUE_EXPECTED_BYTES];
+
+        if (value_parse(value, text, target))
+                return OPTIONS_GO_ON;
+        if (may_be_for_program(line))
+                return usage_refuse_missing_name(line);
+
+        const char *shown = text[0] != '\0' ? text : "''";
+        const char *hint = value->kind == VALUE_DURATION ? duration_hint(option, text) : "";
+
+        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, shown,
+                         value_describe(value, expected), hint);
+}
+
+/* In "--ttl 5 min", the duration arrives as two words. "min" must not become the name of a lock. */
+static bool is_split_duration(const char *text, const char *next_word)
+{
+        char joined[64];
+        uint64_t ms;
+
+        if (!next_word || options_has_weeks(next_word))
+                return false;
+        if (snprintf(joined, sizeof(joined), "%s %s", text, next_word) >= (int)sizeof(joined))
+                return false;
+
+        return parse_duration_ms(joined, &ms);
+}
+
+static int store_duration(struct command_line *line, const struct command_option *option, const char *text)
+{
+        const char *next_word = *line->next;
+
+        if (is_split_duration(text, next_word))
+                return tool_fail(EXIT_USAGE,
+                                 "--%s %s %s: expected quotes around a duration with a space, or -- before a "
+                                 "lock name such as %s",
+                                 option->value.name, text, next_word, next_word);
+
+        const int code = store_value(line, option, text);
+        if (code != OPTIONS_GO_ON)
+                return code;
+
+        /* "--every 24" is valid, but means 24 seconds. */
+        const char *warning = duration_doubt(&option->value, text, next_word);
+        if (warning)
+                line->warning = warning;
+
+        return OPTIONS_GO_ON;
+}
+
 int options_take_value(struct command_line *line, const struct command_option *option, const char *text)
 {
         const struct value *value = &option->value;
-        const char *next = *line->next;
-        char both[64], expected[VALUE_EXPECTED_BYTES];
-        bool is_duration = value->kind == VALUE_DURATION;
+        const bool refuses_empty_text = value->kind == VALUE_POINTER && value->expected;
 
         if (!text)
                 text = "yes";
-        /* In "--ttl 5 min", the duration arrives as two words. "min" must not become the name of a lock. */
-        if (is_duration && next && snprintf(both, sizeof(both), "%s %s", text, next) < (int)sizeof(both) &&
-            parse_duration_ms(both, &(uint64_t){ 0 }) && !options_has_weeks(next))
-                return tool_fail(EXIT_USAGE,
-                                 "--%s %s: expected quotes around a duration with a space, or -- before a "
-                                 "lock name such as %s",
-                                 value->name, both, next);
-        if (value->kind == VALUE_POINTER && value->expected && !*text)
+        if (refuses_empty_text && text[0] == '\0')
                 return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name,
                                  value->expected);
-        if (value_parse(value, text, option->is_in_tool ? &line->tool : line->options)) {
-                if (is_duration)
-                        line->warning = duration_doubt(value, text, next) ?: line->warning;
-                return OPTIONS_GO_ON;
-        }
-        if (may_be_for_program(line))
-                return refuse_missing_name(line);
-        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, *text ? text : "''",
-                         value_describe(value, expected), is_duration ? duration_hint(option, text) : "");
+
+        if (value->kind == VALUE_DURATION)
+                return store_duration(line, option, text);
+        return store_value(line, option, text);
 }
 
+/* --- options --- */
+
+/* An option takes a value if the help has a word for that, such as TIME. */
+static bool takes_value(const struct command_option *option)
+{
+        return option->word != NULL;
+}
+
+/* text is the option's value, or NULL if it has none. */
 static int take_option(struct command_line *line, const struct command_option *option, const char *text)
 {
+        const struct command *command = line->tool.command ? line->tool.command : default_command;
         /* All commands have these letters, but in "sh -c" or "df -h" they are meant for the program. */
-        if (may_be_for_program(line) && option->letter && strchr("chVj", option->letter))
-                return refuse_missing_name(line);
-        line->tool.given |= given_bit_of(line->tool.command ?: &status_command, option);
-        return option->take ? option->take(line, option, text) : options_take_value(line, option, text);
+        const bool has_popular_letter = option->letter != '\0' && strchr("chVj", option->letter);
+
+        if (has_popular_letter && may_be_for_program(line))
+                return usage_refuse_missing_name(line);
+
+        if (strcmp(option->value.name, "help") == 0) {
+                help_print(guess_command(line), /* all= */ count_word(line->next, "--all") > 0);
+                return EXIT_YES;
+        }
+        if (strcmp(option->value.name, "version") == 0) {
+                (void)printf("dlockctl %s\n", dlock_version());
+                return EXIT_YES;
+        }
+
+        line->tool.given |= options_given_bit(command, option);
+        if (option->take)
+                return option->take(line, option, text);
+        return options_take_value(line, option, text);
 }
 
-static int take_next_word(struct command_line *line, const struct command_option *option)
+static int take_option_with_next_word(struct command_line *line, const struct command_option *option, const char *typed)
 {
-        if (*line->next)
-                return take_option(line, option, *line->next++);
-        return REFUSE(line, "option %s needs a value: dlockctl %s shows which", line->next[-1], help_words(line));
+        const char *value = *line->next;
+
+        if (!value)
+                return usage_refuse_missing_value(line, typed);
+
+        line->next++;
+        return take_option(line, option, value);
 }
 
-/* word: "ttl" or "ttl=5s". */
+/* Reads "--json", "--ttl=5s" or "--ttl 5s". */
 static int read_long_option(struct command_line *line, const char *word)
 {
-        const char *equals = strchr(word, '='), *name = phrase("%.*s", (int)strcspn(word, "="), word);
+        const char *after_dashes = word + strlen("--");
+        const char *name = phrase("%.*s", (int)strcspn(after_dashes, "="), after_dashes);
+        const char *equals = strchr(word, '=');
         const struct command_option *option = options_find(line->tool.command, name);
 
         if (!option)
-                return refuse_long_option(line, name);
-        if (equals && !option->word)
-                return REFUSE(line, "option --%s takes no value", option->value.name);
-        /* An option takes a value if it has a word for it in the help, such as TIME. */
-        if (!equals && option->word && !option->may_lack_value)
-                return take_next_word(line, option);
-        return take_option(line, option, equals ? equals + 1 : NULL);
+                return usage_refuse_long_option(line, name);
+        if (equals && !takes_value(option))
+                return usage_refuse_needless_value(line, option);
+
+        if (equals)
+                return take_option(line, option, equals + 1);
+        if (takes_value(option) && !option->may_lack_value)
+                return take_option_with_next_word(line, option, word);
+        return take_option(line, option, NULL);
 }
 
-/* Letters may share a dash, and a value may follow its letter at once. */
-static int read_short_options(struct command_line *line, const char *letters)
+/* Reads "-j", "-jq", "-jt5s" or "-jt 5s". */
+static int read_short_options(struct command_line *line, const char *word)
 {
-        int code = OPTIONS_GO_ON;
-
-        for (; *letters && code == OPTIONS_GO_ON; letters++) {
-                const struct command_option *option = options_find_letter(line->tool.command, *letters);
+        for (const char *letter = word + 1; *letter != '\0'; letter++) {
+                const struct command_option *option = options_find_letter(line->tool.command, *letter);
+                const char *rest = letter + 1;
 
                 if (!option)
-                        return refuse_option(line, phrase("-%c", *letters));
-                if (option->word)
-                        return letters[1] ? take_option(line, option, letters + 1) : take_next_word(line, option);
-                code = take_option(line, option, NULL);
+                        return usage_refuse_option(line, phrase("-%c", *letter));
+                if (takes_value(option) && rest[0] != '\0')
+                        return take_option(line, option, rest);
+                if (takes_value(option))
+                        return take_option_with_next_word(line, option, word);
+
+                const int code = take_option(line, option, NULL);
+                if (code != OPTIONS_GO_ON)
+                        return code;
         }
-        return code;
+
+        return OPTIONS_GO_ON;
 }
 
 /* --- the command and its operands --- */
+
+/* Replaces line->options by a struct with the defaults of this command. */
+static void set_defaults(struct command_line *line, const struct command *command)
+{
+        free(line->options);
+        line->options = alloc_zeroed(1, command->options_size + 1); /* the size is 0 for a command without options */
+        if (command->defaults)
+                memcpy(line->options, command->defaults, command->options_size);
+
+        line->tool.options = line->options;
+        line->tool.given = 0;
+        /* An earlier --timeout stays. */
+        if (line->tool.timeout_ms == 0)
+                line->tool.timeout_ms = command->timeout_ms;
+}
+
+/* Until now, the line was taken for one of the default command, so that "dlockctl --problems" works. If it had such
+ * options, the real command must have them too. */
+static int check_early_options(const struct command_line *line)
+{
+        for (size_t i = 0; i < default_command->option_count; i++) {
+                const struct command_option *option = &default_command->options[i];
+
+                if (!(line->tool.given & options_given_bit(default_command, option)))
+                        continue;
+
+                const char *typed = phrase("--%s", option->value.name);
+                if (!options_include(line->tool.command, typed))
+                        return usage_refuse_option(line, typed);
+        }
+
+        return OPTIONS_GO_ON;
+}
+
+static int read_command(struct command_line *line, const char *name)
+{
+        line->only_operands = false; /* options may follow the command, even if "--" stood before it */
+        line->tool.command = command_find(name);
+        if (!line->tool.command) {
+                /* The exit status of a usage error depends on the command. In "dlockctl typo run", guess_command()
+                 * must not find "run", which has its own status. So help, which has the usual one, stands in. */
+                line->tool.command = &help_command;
+                return command_refuse_unknown(name);
+        }
+
+        const int code = check_early_options(line);
+        if (code != OPTIONS_GO_ON)
+                return code;
+
+        /* The default command has its defaults already, and an early option may have changed them. */
+        if (line->tool.command != default_command)
+                set_defaults(line, line->tool.command);
+
+        return OPTIONS_GO_ON;
+}
+
+/* The first operand may be a verb. In "job apply FILE...", files follow it instead of NAME and PROGRAM. */
+static bool expects_file(const struct command_line *line)
+{
+        return command_takes_files(line->tool.command, line->operands[0]);
+}
+
+enum operand_role {
+        OPERAND_PLAIN,
+        OPERAND_NAME,
+        OPERAND_PROGRAM,
+};
+
+static enum operand_role find_role_of_next_operand(const struct command_line *line)
+{
+        /* name_at and program_at count from 1, and are 0 for a command that starts no program. */
+        const int position = line->count + 1;
+
+        if (expects_file(line))
+                return OPERAND_PLAIN;
+        if (position == line->tool.command->name_at)
+                return OPERAND_NAME;
+        if (position == line->tool.command->program_at)
+                return OPERAND_PROGRAM;
+        return OPERAND_PLAIN;
+}
+
+static bool is_suspect_name(const struct command_line *line, const char *name)
+{
+        const struct command *command = line->tool.command;
+        const bool follows_dashes = line->only_operands;
+
+        return follows_dashes && command->is_misplaced_program && command->is_misplaced_program(&line->tool, name);
+}
+
+static void add_operand(struct command_line *line, char *word)
+{
+        switch (find_role_of_next_operand(line)) {
+        case OPERAND_NAME:
+                if (is_suspect_name(line, word))
+                        line->program = word;
+                line->only_operands = false; /* options may follow NAME */
+                break;
+        case OPERAND_PROGRAM:
+                line->only_operands = true; /* the rest belongs to PROGRAM */
+                break;
+        case OPERAND_PLAIN:
+                break;
+        }
+
+        line->operands[line->count++] = word;
+}
 
 /* An option that was pasted from a page may have another dash. */
 static bool begins_with_dash(const char *word)
@@ -379,122 +341,99 @@ static bool begins_with_dash(const char *word)
         return false;
 }
 
-static void set_defaults(struct command_line *line, const struct command *command)
+static bool may_begin_with_dash(const struct command_line *line, const char *word)
 {
-        line->tool.given = 0;
-        free(line->options);
-        line->tool.options = line->options = alloc_zeroed(1, command->options_size + 1);
-        if (command->defaults)
-                memcpy(line->options, command->defaults, command->options_size);
-        if (line->tool.timeout_ms == 0)
-                line->tool.timeout_ms = command->timeout_ms;
-}
+        if (line->only_operands)
+                return true;
+        if (line->tool.command && line->tool.command->takes_dash)
+                return true;
 
-static int read_command(struct command_line *line, const char *name)
-{
-        line->only_operands = false; /* options may follow the command, even if "--" stood before it */
-        line->tool.command = command_find(name);
-        if (!line->tool.command) {
-                /* The exit status of a usage error depends on the command. In "dlockctl typo run", guess_command()
-                 * must not find "run", which has its own status. So help, which has the usual one, stands in. */
-                line->tool.command = &help_command;
-                return command_refuse_unknown(name);
-        }
-        /* So far, tool.given has a bit for each early option. The real command must have these options too. */
-        for (size_t i = 0; i < status_command.option_count; i++) {
-                const char *option = phrase("--%s", status_command.options[i].value.name);
-
-                if ((line->tool.given >> i & 1) && !has_option(line->tool.command, option))
-                        return refuse_option(line, option);
-        }
-        /* The defaults of status are set already, and an early option may have changed them. */
-        if (line->tool.command != &status_command)
-                set_defaults(line, line->tool.command);
-        return OPTIONS_GO_ON;
-}
-
-/* For the second form of a line, name_at and program_at say which operands are NAME and PROGRAM. They count from 1,
- * and are 0 for other commands. */
-static void note_name_or_program(struct command_line *line, char *word)
-{
-        const struct command *command = line->tool.command;
-        const bool follows_dashes = line->only_operands;
-
-        if (line->count == command->name_at) {
-                if (follows_dashes && command->is_misplaced_program && command->is_misplaced_program(&line->tool, word))
-                        line->program = word;
-                line->only_operands = false; /* options may follow NAME */
-        }
-        if (line->count == command->program_at)
-                line->only_operands = true; /* the rest belongs to PROGRAM */
-}
-
-/* The first word that is no option is the command. The others are its operands. */
-static int read_command_or_operand(struct command_line *line, char *word)
-{
-        const struct command *command = line->tool.command;
-        /* The first operand may be a verb. In "job apply FILE...", files follow it instead of NAME and PROGRAM. */
-        const bool is_file = command_takes_files(command, line->operands[0]);
-        const bool may_have_dash = (command && command->takes_dash) || (is_file && strcmp(word, "-") == 0);
-
-        if (!line->only_operands && !may_have_dash && begins_with_dash(word))
-                return tool_fail(EXIT_USAGE,
-                                 "invalid argument %s: expected '-' in an option, or -- before a name "
-                                 "that begins with a dash",
-                                 word);
-        if (!command)
-                return read_command(line, word);
-        line->operands[line->count++] = word;
-        if (!is_file)
-                note_name_or_program(line, word);
-        return OPTIONS_GO_ON;
+        return expects_file(line) && strcmp(word, "-") == 0;
 }
 
 static int read_word(struct command_line *line)
 {
         char *word = *line->next++;
 
-        if (line->only_operands || word[0] != '-' || !word[1])
-                return read_command_or_operand(line, word);
-        if (word[1] != '-')
-                return read_short_options(line, word + 1);
-        if (word[2])
-                return read_long_option(line, word + 2);
-        line->only_operands = true; /* the word is "--" */
+        if (!line->only_operands) {
+                if (strcmp(word, "--") == 0) {
+                        line->only_operands = true;
+                        return OPTIONS_GO_ON;
+                }
+                if (text_after(word, "--"))
+                        return read_long_option(line, word);
+                if (word[0] == '-' && word[1] != '\0')
+                        return read_short_options(line, word);
+        }
+
+        if (begins_with_dash(word) && !may_begin_with_dash(line, word))
+                return tool_fail(EXIT_USAGE,
+                                 "invalid argument %s: expected '-' in an option, or -- before a name "
+                                 "that begins with a dash",
+                                 word);
+
+        /* The first word that is no option is the command. The others are its operands. */
+        if (!line->tool.command)
+                return read_command(line, word);
+
+        add_operand(line, word);
         return OPTIONS_GO_ON;
 }
+
+/* --- the whole line --- */
 
 static int check_line(struct command_line *line)
 {
         const struct command *command = line->tool.command;
-        int code = command->check ? command->check(line) : OPTIONS_GO_ON;
+        const int code = command->check ? command->check(line) : OPTIONS_GO_ON;
 
-        if (code != OPTIONS_GO_ON || (line->count >= command->operands_min && line->count <= command->operands_max))
+        if (code != OPTIONS_GO_ON)
                 return code;
-        return REFUSE(line, "%s for %s: expected dlockctl %s [OPTIONS]%s%s",
-                      line->count < command->operands_min ? "missing argument" : "too many arguments", command->name,
-                      command->name, *command->operands ? " " : "", command->operands);
+        if (line->count < command->operands_min || line->count > command->operands_max)
+                return usage_refuse_operand_count(line);
+
+        if (line->warning)
+                tool_warn("%s", line->warning);
+        return OPTIONS_GO_ON;
+}
+
+static int read_all_words(struct command_line *line)
+{
+        /* A line without a command means the default one, "status". */
+        set_defaults(line, default_command);
+
+        while (*line->next) {
+                const int code = read_word(line);
+
+                if (code != OPTIONS_GO_ON)
+                        return code;
+        }
+
+        if (!line->tool.command)
+                line->tool.command = default_command;
+        return check_line(line);
 }
 
 int options_read(struct command_line *line, int argc, char **argv)
 {
-        int code = OPTIONS_GO_ON;
+        char **words = argc > 0 ? argv + 1 : argv;
 
-        *line = (struct command_line){ .operands = alloc_zeroed((size_t)argc + 1, sizeof(*argv)) };
-        line->words = line->next = argv + (argc > 0);
-        /* A line without a command means "status". */
-        set_defaults(line, &status_command);
-        while (code == OPTIONS_GO_ON && *line->next)
-                code = read_word(line);
-        if (code == OPTIONS_GO_ON) {
-                line->tool.command = line->tool.command ?: &status_command;
-                code = check_line(line);
-        }
-        if (code == OPTIONS_GO_ON && line->warning)
-                tool_warn("%s", line->warning);
-        /* Some commands have their own exit status for a usage error. */
+        *line = (struct command_line){
+                .operands = alloc_zeroed((size_t)argc + 1, sizeof(*argv)),
+                .words = words,
+                .next = words,
+        };
+
+        const int code = read_all_words(line);
+        if (code != EXIT_USAGE)
+                return code;
+
+        /* A command that passes on the exit status of its program has another one for a usage error. */
         const struct command *command = guess_command(line);
-        return code == EXIT_USAGE && command && command->usage_status ? command->usage_status : code;
+        if (command && command->usage_status != 0)
+                return command->usage_status;
+
+        return EXIT_USAGE;
 }
 
 void options_done(struct command_line *line)
