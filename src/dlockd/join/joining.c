@@ -18,58 +18,95 @@
 #define NEW_CODE "; run \"dlockctl invite\" on a member for a new one"
 #define NEW_NODE ": empty its state directory to let it join as a new node"
 
+void joining_abandon(struct joining *joining)
+{
+        if (joining->state == JOINING_ASKING)
+                joining->state = JOINING_PAUSED;
+}
+
 void joining_fail(struct joining *joining, const char *reason, bool is_permanent)
 {
-        joining->dialling = false;
-        joining->next = joining->now + (is_permanent ? REFUSED_MS : AGAIN_MS);
+        joining_abandon(joining);
+        joining->due_at = joining->now + (is_permanent ? REFUSED_MS : AGAIN_MS);
         joining->failed(joining->context, reason, is_permanent);
+}
+
+void joining_hurry(struct joining *joining, uint64_t now)
+{
+        joining->due_at = now;
 }
 
 void joining_go_to(struct joining *joining, const char *address, const struct digest *key)
 {
-        /* The caller may pass joining->at itself, and snprintf must not copy a buffer onto itself. */
-        if (address != joining->at)
-                (void)snprintf(joining->at, sizeof(joining->at), "%s", address);
-        joining->pin.size = key && !digest_is_null(key) ? sizeof(key->bytes) : 0;
-        if (key)
-                memcpy(joining->pin.bytes, key->bytes, sizeof(key->bytes));
-        joining->dialling = false;
-        joining->is_chosen = true;
-        joining->next = joining->now;
+        struct joining_target target = {}; /* "address" may point into the old target */
+
+        (void)snprintf(target.address, sizeof(target.address), "%s", address);
+        if (key && !digest_is_null(key)) {
+                memcpy(target.pin.bytes, key->bytes, sizeof(key->bytes));
+                target.pin.size = sizeof(key->bytes);
+        }
+        joining->target = target;
+        joining->state = JOINING_TARGET_SET;
+        joining->due_at = joining->now;
+}
+
+void joining_reject_target(struct joining *joining)
+{
+        joining->state = JOINING_PAUSED;
+}
+
+static void dial_target(struct joining *joining, struct peer_hub *hub)
+{
+        joining->state = JOINING_ASKING;
+        joining->due_at = joining->now + ANSWER_MS;
+        peer_hub_join(hub, joining->target.address, &joining->target.pin);
+}
+
+static void choose_and_dial(struct joining *joining, struct peer_hub *hub)
+{
+        struct joining_target target = {};
+
+        if (!joining->choose(joining->context, &target))
+                return;
+        joining->target = target;
+        dial_target(joining, hub);
 }
 
 void joining_tick(struct joining *joining, struct peer_hub *hub, uint64_t now)
 {
         joining->now = now;
-        if (now < joining->next)
+        if (now < joining->due_at)
                 return;
-        if (joining->dialling) {
-                joining_fail(joining, PEER_REASON_SILENT, false);
-                return;
+
+        switch (joining->state) {
+        case JOINING_PAUSED:
+                choose_and_dial(joining, hub);
+                break;
+        case JOINING_TARGET_SET:
+                dial_target(joining, hub);
+                break;
+        case JOINING_ASKING:
+                joining_fail(joining, PEER_REASON_SILENT, /* is_permanent= */ false);
+                break;
         }
-        if (!joining->is_chosen) {
-                joining->pin.size = 0;
-                if (!joining->choose(joining->context))
-                        return;
-        }
-        joining->is_chosen = false;
-        joining->dialling = true;
-        joining->next = now + ANSWER_MS;
-        peer_hub_join(hub, joining->at, &joining->pin);
 }
 
 bool joining_accept_welcome(struct joining *joining, const struct peer_hello *welcome)
 {
+        if (joining->state != JOINING_ASKING)
+                return false;
         /* A node gets its id when it becomes a member, so the id 0 means that the dialled node is in no cluster. */
-        if (joining->dialling && welcome->node == 0)
-                joining_fail(joining, "it is not in a cluster itself yet", false);
-        return joining->dialling;
+        if (welcome->node == 0) {
+                joining_fail(joining, "it is not in a cluster itself yet", /* is_permanent= */ false);
+                return false;
+        }
+        return true;
 }
 
 void joining_on_down(struct joining *joining, const char *reason)
 {
-        if (joining->dialling)
-                joining_fail(joining, reason, false);
+        if (joining->state == JOINING_ASKING)
+                joining_fail(joining, reason, /* is_permanent= */ false);
 }
 
 void joining_ask(struct peer_hub *hub, const struct node_message *request)
@@ -82,17 +119,22 @@ void joining_ask(struct peer_hub *hub, const struct node_message *request)
 
 bool joining_read(struct joining *joining, const void *data, size_t size, struct node_message *ret_reply)
 {
-        if (!node_message_get(data, size, ret_reply) ||
-            (ret_reply->kind != NODE_JOIN_REPLY && ret_reply->kind != NODE_ENTER_REPLY))
-                joining_fail(joining, "this version does not know the answer; upgrade dlock-server on this host", true);
-        else if (ret_reply->join == JOIN_LATER)
+        const bool is_reply = node_message_get(data, size, ret_reply) &&
+                              (ret_reply->kind == NODE_JOIN_REPLY || ret_reply->kind == NODE_ENTER_REPLY);
+
+        if (!is_reply) {
+                joining_fail(joining, "this version does not know the answer; upgrade dlock-server on this host",
+                             /* is_permanent= */ true);
+                return false;
+        }
+        if (ret_reply->join == JOIN_LATER) {
                 joining_fail(joining,
                              "the cluster has no leader, is changing another member, "
                              "or was linked to a node of this name a moment ago",
-                             false);
-        else
-                return true;
-        return false;
+                             /* is_permanent= */ false);
+                return false;
+        }
+        return true;
 }
 
 static const char *describe_used_code(const struct node_message *reply, char text[ERROR_BYTES])
@@ -144,5 +186,5 @@ void joining_refused(struct joining *joining, const struct node_message *reply, 
 {
         char text[ERROR_BYTES];
 
-        joining_fail(joining, describe_refusal(reply, has_code, text), true);
+        joining_fail(joining, describe_refusal(reply, has_code, text), /* is_permanent= */ true);
 }

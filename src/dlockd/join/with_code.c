@@ -68,14 +68,14 @@ static void end_exchange(struct exchange *exchange, enum with_code_outcome outco
 /* Chooses the node to dial after a failure, and at the start. That is always the member at options->address, because
  * the leader may have changed meanwhile. The "pin" comes from the code: it is the first bytes of the hash of that
  * member's public key. */
-static bool choose_first_member(void *context)
+static bool choose_first_member(void *context, struct joining_target *ret_target)
 {
         struct exchange *exchange = context;
 
-        (void)address_format(&exchange->options->address, exchange->joining.at);
+        (void)address_format(&exchange->options->address, ret_target->address);
         exchange->is_redirected = false;
-        exchange->joining.pin.size = INVITE_KEY_BYTES;
-        memcpy(exchange->joining.pin.bytes, exchange->options->code.key, INVITE_KEY_BYTES);
+        ret_target->pin.size = INVITE_KEY_BYTES;
+        memcpy(ret_target->pin.bytes, exchange->options->code.key, INVITE_KEY_BYTES);
         return true;
 }
 
@@ -84,7 +84,7 @@ static struct address target_address(const struct exchange *exchange)
 {
         struct address address = exchange->options->address;
 
-        (void)address_parse(exchange->joining.at, 0, &address);
+        (void)address_parse(exchange->joining.target.address, 0, &address);
         return address;
 }
 
@@ -233,7 +233,8 @@ static void follow_redirect(struct exchange *exchange, const struct node_message
         const bool is_out_of_reach = exchange->answer->address[0] && address_is_local(&leader);
         /* Only a node that proves its key may learn the secret. If the redirect is dropped, the next attempt asks the
          * member again. */
-        exchange->joining.is_chosen = !digest_is_null(&redirect->key) && !is_out_of_reach;
+        if (digest_is_null(&redirect->key) || is_out_of_reach)
+                joining_reject_target(&exchange->joining);
         if (digest_is_null(&redirect->key))
                 joining_fail(&exchange->joining, "the key of the leader is not known yet", /* is_permanent= */ false);
         else if (is_out_of_reach && strncmp(leader.host, "127.77.", strlen("127.77.")) == 0)
@@ -257,7 +258,7 @@ static void copy_answer(struct exchange *exchange, const struct node_message *re
         bytes_put(&answer->members, reply->configuration, reply->configuration_size);
         answer->reply = *reply;
         answer->reply.configuration = NULL;
-        memcpy(answer->join, exchange->joining.at, sizeof(answer->join));
+        memcpy(answer->join, exchange->joining.target.address, sizeof(answer->join));
 }
 
 /* Sends the request again on the same connection. With the name "", the leader chooses one. */
