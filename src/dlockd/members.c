@@ -367,9 +367,9 @@ static void note_changes(struct daemon *daemon)
 
 void daemon_members_tick(struct daemon *daemon)
 {
-        if (daemon->join != JOIN_DONE) {
+        if (daemon->discovery.state != DISCOVERY_MEMBER) {
                 daemon->led_at = daemon->now;        /* only a member waits for a leader */
-                daemon_discovery_tick(daemon);
+                applicant_tick(daemon);
                 return;
         }
         if (raft_leader(replica_raft(daemon->replica)) != 0)
@@ -383,12 +383,12 @@ void daemon_members_tick(struct daemon *daemon)
         if (!daemon->stopping && !daemon_is_removed(daemon))
                 tell_if_leaderless(daemon);
         if (!daemon->stopping && !daemon_is_removed(daemon) && (daemon->now - daemon->linked_at >= ALONE_MS || has_lost_its_way(daemon)))
-                daemon_dial_join(daemon);
+                applicant_dial(daemon);
 }
 
 void daemon_members_turn(struct daemon *daemon)
 {
-        daemon_discovery_iterate(daemon);
+        applicant_iterate(daemon);
         daemon->removed = daemon->removed && raft_leader(replica_raft(daemon->replica)) == 0;
 }
 
@@ -400,5 +400,5 @@ void daemon_members_start(struct daemon *daemon)
                 set_address(daemon, &daemon->config.peers);
         update_host_name(daemon);
         daemon->linked_at = daemon->led_at = daemon->now;
-        daemon_discovery_start(daemon);
+        applicant_start(daemon);
 }

@@ -7,8 +7,9 @@
  * joined.c saves the reply. All files are prepared in a directory named "joining", so an interrupted join can be run
  * again.
  *
- * Without a code, the node joins while it runs. discovery.c asks the nodes that the setting "join" lists, or creates a
- * new cluster. If dlock-leader has lost its disk, saved_peers.c prevents it from creating a second cluster.
+ * Without a code, the node joins while it runs. applicant.c asks the nodes that the setting "join" lists, or creates a
+ * new cluster if discovery.c decides so. If dlock-leader has lost its disk, saved_peers.c prevents it from creating a
+ * second cluster.
  *
  * key.c loads the key by which other nodes know this one. copy_check.c notices a database that is a copy. rejoin.c
  * prepares the command that replaces this node if its database gets damaged. */
