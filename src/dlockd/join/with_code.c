@@ -16,15 +16,15 @@
 
 #include <err.h>
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <systemd/sd-id128.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/os/random.h"
 #include "config/reader.h"
-#include "dlockd/clients/host.h"
+#include "dlockd/join/code_request.h"
 #include "dlockd/join/joining.h"
 #include "dlockd/join/neighbour.h"
 #include "net/loop.h"
@@ -36,6 +36,8 @@
 #define TICK_MS 50
 /* If attempts keep failing, the reason is printed only after this time. So a short delay prints nothing. */
 #define QUIET_MS 1000
+/* By default, the units dlock-follower@ listen on these loopback addresses. */
+#define FOLLOWER_HOST_PREFIX "127.77."
 
 enum stage { ASK_FOR_OFFER, ASK_FOR_ADMISSION };
 
@@ -49,9 +51,9 @@ struct exchange {
         struct joining joining;
         struct node_message request; /* the last one that was sent */
         uint64_t began_at;
-        bool has_reached_node;
-        bool is_redirected; /* this attempt goes to the leader, and not to the first member */
-        char printed_reason[ERROR_BYTES];
+        uint64_t patience_ms; /* how long after began_at a failed attempt is still repeated */
+        enum { TARGET_FIRST_MEMBER, TARGET_LEADER } target; /* whom this attempt dials */
+        char printed_reason[ERROR_BYTES];                   /* the last one, which is not printed again */
         enum with_code_outcome outcome;
 };
 
@@ -61,7 +63,22 @@ static void end_exchange(struct exchange *exchange, enum with_code_outcome outco
         loop_exit(exchange->loop, 0);
 }
 
-#define fail(exchange, ...) (warnx(__VA_ARGS__), end_exchange(exchange, WITH_CODE_FAILED))
+/* Prints the reason, and lets the event loop end after the present callback. */
+_printf_(2, 3) static void give_up(struct exchange *exchange, const char *format, ...)
+{
+        va_list arguments;
+
+        va_start(arguments, format);
+        vwarnx(format, arguments);
+        va_end(arguments);
+        end_exchange(exchange, WITH_CODE_FAILED);
+}
+
+/* Ends only this attempt. on_failed then decides whether another one follows. */
+static void fail_attempt(struct exchange *exchange, const char *reason)
+{
+        joining_fail(&exchange->joining, reason, /* is_permanent= */ false);
+}
 
 /* --- one node after the other --- */
 
@@ -73,7 +90,7 @@ static bool choose_first_member(void *context, struct joining_target *ret_target
         struct exchange *exchange = context;
 
         (void)address_format(&exchange->options->address, ret_target->address);
-        exchange->is_redirected = false;
+        exchange->target = TARGET_FIRST_MEMBER;
         ret_target->pin.size = INVITE_KEY_BYTES;
         memcpy(ret_target->pin.bytes, exchange->options->code.key, INVITE_KEY_BYTES);
         return true;
@@ -95,32 +112,45 @@ static bool is_silence(int error, const char *reason)
                strcmp(reason, PEER_REASON_SILENT) == 0;
 }
 
-/* Is called when a connection or a request has failed. It ends the join if the first member's key does not match the
- * code, if only a person can remove the cause, or if the time is up. Otherwise joining.c tries again. */
+static void describe_failure(const struct exchange *exchange, const char *reason, char ret_text[ERROR_BYTES])
+{
+        const struct address target = target_address(exchange);
+
+        if (is_silence(peer_hub_join_error(exchange->hub), reason))
+                (void)snprintf(ret_text, ERROR_BYTES,
+                               "%s does not answer on port %u; "
+                               "check that its node runs and its firewall allows the port",
+                               target.host, target.port);
+        else
+                (void)snprintf(ret_text, ERROR_BYTES, "%s: %.200s", target.host, reason);
+}
+
+/* Is called when a connection or a request has failed. Unless it gives up, joining.c tries again. */
 static void on_failed(void *context, const char *reason, bool is_permanent)
 {
         struct exchange *exchange = context;
-        uint64_t spent_ms = exchange->joining.now - exchange->began_at;
-        uint64_t patience_ms = exchange->has_reached_node ? PATIENCE_MS : SILENCE_MS;
-        const struct address at = target_address(exchange);
-        char text[sizeof(exchange->printed_reason)];
+        const uint64_t spent_ms = exchange->joining.now - exchange->began_at;
+        const bool has_wrong_key = strcmp(reason, PEER_REASON_OTHER_KEY) == 0;
+        char text[ERROR_BYTES];
 
-        if (is_silence(peer_hub_join_error(exchange->hub), reason))
-                (void)snprintf(text, sizeof(text),
-                               "%s does not answer on port %u; "
-                               "check that its node runs and its firewall allows the port",
-                               at.host, at.port);
-        else
-                (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
-        /* A wrong key ends the join at once only if the first member has it, and not if the leader has it. */
-        if (!exchange->is_redirected && strcmp(reason, PEER_REASON_OTHER_KEY) == 0) {
-                fail(exchange,
-                     "%s is not the node that made this code; use the address that \"dlockctl invite\" printed",
-                     at.host);
-        } else if (is_permanent || spent_ms >= patience_ms) {
-                fail(exchange, "%s", is_permanent ? reason : text);
-        } else if (spent_ms >= QUIET_MS && strcmp(text, exchange->printed_reason) != 0) {
-                warnx("%s; trying again for up to %d s", text, (int)(patience_ms / 1000));
+        if (has_wrong_key && exchange->target == TARGET_FIRST_MEMBER) {
+                give_up(exchange,
+                        "%s is not the node that made this code; use the address that \"dlockctl invite\" printed",
+                        target_address(exchange).host);
+                return;
+        }
+        if (is_permanent) {
+                give_up(exchange, "%s", reason);
+                return;
+        }
+
+        describe_failure(exchange, reason, text);
+        if (spent_ms >= exchange->patience_ms) {
+                give_up(exchange, "%s", text);
+                return;
+        }
+        if (spent_ms >= QUIET_MS && strcmp(text, exchange->printed_reason) != 0) {
+                warnx("%s; trying again for up to %d s", text, (int)(exchange->patience_ms / 1000));
                 memcpy(exchange->printed_reason, text, sizeof(text));
         }
 }
@@ -161,91 +191,63 @@ static bool choose_own_address(struct exchange *exchange, const char *local_host
         return true;
 }
 
-/* Returns a number that identifies this host, even if its node gets a new key. It includes the host's address, so that
- * clones with the same machine id get different numbers. */
-static uint64_t hash_host(const char *local_host)
-{
-        static const sd_id128_t application =
-                SD_ID128_MAKE(2f, 86, b1, 5c, 0d, e3, 47, 9a, 92, 7b, 61, 3e, c8, 04, fd, 1a);
-        char text[SD_ID128_STRING_MAX + LIMIT_HOST_BYTES + 1];
-        sd_id128_t machine = SD_ID128_NULL;
-        struct digest digest;
-
-        (void)sd_id128_get_machine_app_specific(application, &machine);
-        int size = snprintf(text, sizeof(text), SD_ID128_FORMAT_STR "%.*s", SD_ID128_FORMAT_VAL(machine),
-                            LIMIT_HOST_BYTES, local_host);
-        tls_digest(text, (size_t)size, &digest);
-        return bytes_load_u64(digest.bytes);
-}
-
 /* The dialled node has answered, so this function sends it the request to join. "welcome" is that node's first message.
  * local_host is the IP address of this end of the connection. */
 static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
                        const struct link_proof *proof)
 {
         struct exchange *exchange = context;
-        const struct with_code *options = exchange->options;
-        struct node_message *request = &exchange->request;
 
-        exchange->has_reached_node = true;
+        exchange->patience_ms = PATIENCE_MS;
         if (welcome->level < LEVEL_KEYS) {
-                fail(exchange, "%s runs an older dlock, which has no invites; upgrade it",
-                     target_address(exchange).host);
+                give_up(exchange, "%s runs an older dlock, which has no invites; upgrade it",
+                        target_address(exchange).host);
                 return;
         }
-        if (!joining_accept_welcome(&exchange->joining, welcome) || !choose_own_address(exchange, local_host, proof))
+        if (!joining_accept_welcome(&exchange->joining, welcome))
+                return;
+        if (!choose_own_address(exchange, local_host, proof))
                 return;
         memcpy(exchange->answer->member, welcome->name, sizeof(welcome->name));
-        *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(options->key) };
-        request->incarnation = exchange->answer->incarnation;
-        memcpy(request->secret, options->code.secret, sizeof(request->secret));
-        if (!options->only_asks)
-                neighbour_followers(options->join, welcome->cluster, request->followers);
-        /* Older nodes do not know the following fields. */
-        if (welcome->level >= LEVEL_ENTRANCE) {
-                request->host = hash_host(local_host);
-                request->machine = host_machine();
-                request->wants_offer = options->accepts != NULL;
-                /* After "dlockctl restore" or "dlockctl recover", each host gets its old name back (K7). The cluster
-                 * cannot always recognize the host, so the host itself asks for the name of its old node. */
-                request->wants_name =
-                        options->accepts && neighbour_earlier_name(options->join, welcome->cluster, request->name);
-                /* Sign the new key with the key of the replaced node. This proves to the cluster that the new node is
-                 * its successor. */
-                if (options->former)
-                        tls_vouch(options->former, welcome->cluster, 0, &request->key, &request->voucher);
-        }
-        (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES,
-                       exchange->answer->address);
-        joining_ask(exchange->hub, request);
+        exchange->request = code_request_build(exchange->options, welcome, local_host, exchange->answer->address);
+        joining_ask(exchange->hub, &exchange->request);
 }
 
-/* The dialled member is not the leader, and has sent the leader's address and key. The next attempt goes there. */
+/* The leader listens on loopback of the member's host, where this host cannot reach it. */
+static void handle_leader_on_loopback(struct exchange *exchange, const char *leader_host, const char *member_host)
+{
+        /* A test cluster is several nodes on one host. After it has restarted, a follower's unit may lead until
+         * dlock-leader has been up for LIMIT_RETURN_STEADY_MS. No setting is wrong then, so keep trying. */
+        if (strncmp(leader_host, FOLLOWER_HOST_PREFIX, strlen(FOLLOWER_HOST_PREFIX)) == 0)
+                fail_attempt(exchange, "a follower of the test cluster leads; run \"dlockctl transfer leader\" there");
+        else
+                give_up(exchange,
+                        "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets",
+                        leader_host, member_host);
+}
+
+/* The dialled member is not the leader, and has sent the leader's address and key. The next attempt goes there. If that
+ * target is rejected, the message names it, and the next attempt asks the first member again. */
 static void follow_redirect(struct exchange *exchange, const struct node_message *redirect)
 {
         const struct address member = target_address(exchange);
+        const bool joins_other_host = exchange->answer->address[0] != '\0'; /* see choose_own_address */
 
         joining_go_to(&exchange->joining, redirect->address, &redirect->key);
-        exchange->is_redirected = true;
+        exchange->target = TARGET_LEADER;
+
+        /* Only a node that proves its key may learn the secret. */
+        if (digest_is_null(&redirect->key)) {
+                joining_reject_target(&exchange->joining);
+                fail_attempt(exchange, "the key of the leader is not known yet");
+                return;
+        }
 
         const struct address leader = target_address(exchange);
-        /* This node has an address only if it joins another host: see choose_own_address. */
-        const bool is_out_of_reach = exchange->answer->address[0] && address_is_local(&leader);
-        /* Only a node that proves its key may learn the secret. If the redirect is dropped, the next attempt asks the
-         * member again. */
-        if (digest_is_null(&redirect->key) || is_out_of_reach)
+        if (joins_other_host && address_is_local(&leader)) {
                 joining_reject_target(&exchange->joining);
-        if (digest_is_null(&redirect->key))
-                joining_fail(&exchange->joining, "the key of the leader is not known yet", /* is_permanent= */ false);
-        else if (is_out_of_reach && strncmp(leader.host, "127.77.", strlen("127.77.")) == 0)
-                /* That is a follower's default address. After a test cluster has restarted, such a node may lead until
-                 * dlock-leader has been up for LIMIT_RETURN_STEADY_MS. No setting is wrong, so wait. */
-                joining_fail(&exchange->joining,
-                             "a follower of the test cluster leads; run \"dlockctl transfer leader\" there", false);
-        else if (is_out_of_reach)
-                fail(exchange,
-                     "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets",
-                     leader.host, member.host);
+                handle_leader_on_loopback(exchange, leader.host, member.host);
+        }
 }
 
 /* Copies the reply into the caller's answer. The configuration needs a copy of its own, because it points into the
@@ -265,7 +267,7 @@ static void copy_answer(struct exchange *exchange, const struct node_message *re
 static void ask_again(struct exchange *exchange, enum stage stage, const char *name)
 {
         exchange->request.wants_offer = stage == ASK_FOR_OFFER;
-        exchange->request.wants_name = *name != 0;
+        exchange->request.wants_name = name[0] != '\0';
         (void)strcpy(exchange->request.name, name);
         joining_ask(exchange->hub, &exchange->request);
 }
@@ -276,12 +278,15 @@ static void take_offer(struct exchange *exchange, const struct node_message *off
         char name[LIMIT_NODE_NAME_BYTES + 1] = "";
 
         copy_answer(exchange, offer);
+        if (!exchange->request.wants_offer) {
+                fail_attempt(exchange, "it has made an offer that was not asked for");
+                return;
+        }
+
         /* If this host has asked for its old name and is offered it, it keeps asking for that name. */
         if (strcmp(exchange->request.name, offer->name) == 0)
                 (void)strcpy(name, offer->name);
-        if (!exchange->request.wants_offer)
-                joining_fail(&exchange->joining, "it has made an offer that was not asked for", false);
-        else if (exchange->options->accepts(exchange->options->join, exchange->answer, name))
+        if (exchange->options->accepts(exchange->options->join, exchange->answer, name))
                 ask_again(exchange, ASK_FOR_ADMISSION, name);
         else
                 end_exchange(exchange, WITH_CODE_FAILED);
@@ -294,7 +299,29 @@ static void handle_taken_name(struct exchange *exchange)
         if (exchange->request.wants_offer)
                 ask_again(exchange, ASK_FOR_OFFER, "");
         else
-                fail(exchange, "a member is called %s already; set another [node] name", exchange->request.name);
+                give_up(exchange, "a member is called %s already; set another [node] name", exchange->request.name);
+}
+
+static void finish_with_reply(struct exchange *exchange, const struct node_message *reply)
+{
+        copy_answer(exchange, reply);
+        end_exchange(exchange, WITH_CODE_DONE);
+}
+
+static void follow_decision(struct exchange *exchange, const struct node_message *reply)
+{
+        const bool has_asked_for_name = exchange->request.name[0] != '\0';
+
+        if (reply->join == JOIN_WELCOME)
+                finish_with_reply(exchange, reply);
+        else if (reply->join == JOIN_OFFER)
+                take_offer(exchange, reply);
+        else if (reply->join == JOIN_NAME_TAKEN && has_asked_for_name)
+                handle_taken_name(exchange);
+        else if (reply->join == JOIN_REVOKED || reply->join == JOIN_COPY)
+                end_exchange(exchange, WITH_CODE_NEW_KEY);
+        else
+                joining_refused(&exchange->joining, reply, /* has_code= */ true);
 }
 
 static void on_join_message(void *context, const void *data, size_t size)
@@ -304,20 +331,12 @@ static void on_join_message(void *context, const void *data, size_t size)
 
         if (!joining_read(&exchange->joining, data, size, &reply))
                 return;
-        if (reply.join == JOIN_ELSEWHERE) {
+        if (reply.join == JOIN_ELSEWHERE)
                 follow_redirect(exchange, &reply);
-        } else if (reply.join == JOIN_WELCOME || exchange->options->only_asks) {
-                copy_answer(exchange, &reply);
-                end_exchange(exchange, WITH_CODE_DONE);
-        } else if (reply.join == JOIN_OFFER) {
-                take_offer(exchange, &reply);
-        } else if (reply.join == JOIN_NAME_TAKEN && *exchange->request.name) {
-                handle_taken_name(exchange);
-        } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
-                end_exchange(exchange, WITH_CODE_NEW_KEY);
-        } else {
-                joining_refused(&exchange->joining, &reply, /* has_code= */ true);
-        }
+        else if (exchange->options->only_asks)
+                finish_with_reply(exchange, &reply); /* a refusal answers the question too */
+        else
+                follow_decision(exchange, &reply);
 }
 
 static void on_join_down(void *context, const char *reason)
@@ -328,18 +347,6 @@ static void on_join_down(void *context, const char *reason)
 }
 
 /* --- starting and running an exchange --- */
-
-/* Derives the node's incarnation, the id of its database, from its key. A repeated join has the same key, so the
- * cluster recognizes it as the same node. */
-static struct id128 incarnation_of(const struct tls_key *key)
-{
-        struct id128 incarnation;
-        struct digest digest;
-
-        tls_digest(tls_key_digest(key)->bytes, sizeof(digest.bytes), &digest);
-        memcpy(incarnation.bytes, digest.bytes, sizeof(incarnation.bytes));
-        return incarnation;
-}
 
 static int start_exchange(struct exchange *exchange)
 {
@@ -366,10 +373,14 @@ static int start_exchange(struct exchange *exchange)
 enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer)
 {
         struct exchange exchange = {
-                .options = options, .answer = ret_answer, .began_at = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
+                .options = options,
+                .answer = ret_answer,
+                .began_at = clock_monotonic_ms(),
+                .patience_ms = SILENCE_MS,
+                .outcome = WITH_CODE_FAILED,
         };
 
-        ret_answer->incarnation = options->incarnation ? *options->incarnation : incarnation_of(options->key);
+        ret_answer->incarnation = code_request_incarnation(options);
         exchange.joining = (struct joining){ .context = &exchange, .choose = choose_first_member, .failed = on_failed };
         int r = start_exchange(&exchange);
         if (r >= 0) {
