@@ -185,5 +185,5 @@ bool peer_hub_is_removed_by(const struct peer_hub *hub, uint64_t node)
 {
         const struct member *member = hub_find_member((struct peer_hub *)hub, node);
 
-        return member && member->has_removed_us;
+        return member && member->refusals.has_removed_us;
 }
