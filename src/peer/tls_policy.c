@@ -75,8 +75,7 @@ void hub_start_talking(struct peer_link *link)
                 link->state = LINK_SECURING;
                 stream_encrypt(&link->stream, tls_new(link->hub->key, true));
         } else {
-                link->state = LINK_GREETING;
-                hub_greet(link, PEER_HELLO);
+                hub_send_hello(link);
         }
 }
 
@@ -108,8 +107,7 @@ bool hub_greet_if_key_fits(struct peer_link *link)
                 warn_and_close(link, PEER_REASON_OTHER_KEY);
                 return false;
         }
-        link->state = LINK_GREETING;
-        hub_greet(link, PEER_HELLO);
+        hub_send_hello(link);
         return true;
 }
 
