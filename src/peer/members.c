@@ -59,7 +59,7 @@ void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, cons
         (void)snprintf(member->name, sizeof(member->name), "%s", name);
         if (strcmp(member->address, address ? address : "") != 0) {
                 (void)snprintf(member->address, sizeof(member->address), "%s", address ? address : "");
-                member->redial_at_ms = member->backoff_ms = 0;
+                dialling_start_afresh(&member->dialling);
         }
 }
 
@@ -72,11 +72,7 @@ void peer_hub_advise(struct peer_hub *hub, uint64_t node, enum peer_need need, c
         if (!member)
                 return;
         member->need = need;
-        if (strcmp(member->hint, hint ? hint : "") != 0) {
-                (void)snprintf(member->hint, sizeof(member->hint), "%s", hint ? hint : "");
-                member->redial_at_ms = member->backoff_ms = 0;
-                member->hint_is_next = true;
-        }
+        dialling_set_hint(&member->dialling, hint ? hint : "");
 }
 
 const char *peer_hub_address(const struct peer_hub *hub, uint64_t node)
@@ -147,7 +143,7 @@ void peer_hub_members_end(struct peer_hub *hub)
                 else if (!member->was_listed) /* it has linked before this node knew it as a member */
                         refuse_links(hub, member->node, NULL);
 
-                if (member->listed || member->links_up > 0 || member->dialling)
+                if (member->listed || member->links_up > 0 || member->dialling.is_running)
                         i++;
                 else
                         *member = hub->members[--hub->member_count];

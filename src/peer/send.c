@@ -31,8 +31,8 @@ void peer_hub_reply(struct peer_hub *hub, uint64_t cookie, const void *data, siz
 
 void peer_hub_join_send(struct peer_hub *hub, const void *data, size_t size)
 {
-        if (hub->join && hub->join->state == LINK_JOINING)
-                peer_write_node(&hub->join->stream.out, data, size);
+        if (hub->join.link && hub->join.link->state == LINK_JOINING)
+                peer_write_node(&hub->join.link->stream.out, data, size);
 }
 
 void peer_hub_send(struct peer_hub *hub)

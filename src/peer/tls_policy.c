@@ -33,7 +33,7 @@ static struct peer_pin expected_key(const struct peer_link *link)
         struct peer_pin pin = { .size = 0 };
 
         if (link->for_join)
-                return link->hub->join_pin;
+                return link->hub->join.pin;
         if (member && !digest_is_null(&member->key)) {
                 memcpy(pin.bytes, member->key.bytes, sizeof(pin.bytes));
                 pin.size = sizeof(pin.bytes);
@@ -56,8 +56,7 @@ static bool take_tls_request(struct peer_link *link)
         bool wants_tls = false;
 
         if (link->for_join) {
-                wants_tls = link->hub->join_wants_tls;
-                link->hub->join_wants_tls = false;
+                wants_tls = join_dial_take_tls_request(&link->hub->join);
         } else if (member) {
                 wants_tls = member->wants_tls;
                 member->wants_tls = false;
@@ -147,18 +146,16 @@ bool hub_redial_with_tls(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
         struct member *member = hub_member_of(link);
-        bool can_redial = link->dialled && hub->key && (member || hub->join == link);
+        bool can_redial = link->dialled && hub->key && (member || hub->join.link == link);
 
         if (strcmp(reason, PEER_REASON_PLAIN) != 0 || link->stream.tls || !can_redial)
                 return false;
-        if (hub->join == link) {
-                hub->join = NULL; /* keeps hub_close_link from reporting a failed join */
-                hub->join_due = hub->join_wants_tls = true;
-        }
+        if (hub->join.link == link)
+                join_dial_retry_with_tls(&hub->join);
         hub_close_link(link, NULL);
         if (member) {
                 member->wants_tls = true;
-                member->redial_at_ms = hub->now;
+                dialling_pause_until(&member->dialling, hub->now);
         }
         return true;
 }
