@@ -171,7 +171,7 @@ static bool needs_new_link(struct peer_hub *hub, const struct member *member)
 
 static bool may_dial_now(const struct member *member, uint64_t now)
 {
-        if (!member->listed || member->address[0] == '\0')
+        if (member->listing != MEMBER_LISTED || member->address[0] == '\0')
                 return false;
         return !member->dialling.is_running && now >= member->dialling.not_before_ms;
 }

@@ -1,8 +1,6 @@
-/* members.c - keeps the list of members in the hub, which is the object that owns all links of this node.
- *
- * The node regularly renews the list with peer_hub_members_begin, one peer_hub_member for each member, and
- * peer_hub_members_end. A member that was listed before (was_listed), and is not listed now, was removed from the
- * cluster. Its links are then closed. */
+/* members.c - finds members, renews their list, and answers questions about them. */
+#include "peer/members.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -34,31 +32,39 @@ struct member *hub_find_or_add_member(struct peer_hub *hub, uint64_t node)
 
         if (!member && hub->member_count < LIMIT_MEMBERS) {
                 member = &hub->members[hub->member_count++];
-                *member = (struct member){ .node = node };
+                *member = (struct member){ .node = node, .listing = MEMBER_NOT_LISTED_YET };
         }
         return member;
 }
 
+/* --- renewing the list --- */
+
 void peer_hub_members_begin(struct peer_hub *hub)
 {
         for (size_t i = 0; i < hub->member_count; i++)
-                hub->members[i].listed = false;
+                if (hub->members[i].listing == MEMBER_LISTED)
+                        hub->members[i].listing = MEMBER_DROPPED;
 }
 
 void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, const char *address,
                      const struct digest *key)
 {
-        struct member *member = node == hub->self.node ? NULL : hub_find_or_add_member(hub, node);
-
+        if (node == hub->self.node)
+                return;
+        struct member *member = hub_find_or_add_member(hub, node);
         if (!member)
                 return;
+
+        member->listing = MEMBER_LISTED;
+        member->dropped_at_ms = 0;
         member->key = *key;
-        member->listed = member->was_listed = true;
-        member->removed_ms = 0;
-        member->was_exposed = false;
+        member->was_exposed = false; /* review_links finds that out again */
         (void)snprintf(member->name, sizeof(member->name), "%s", name);
-        if (strcmp(member->address, address ? address : "") != 0) {
-                (void)snprintf(member->address, sizeof(member->address), "%s", address ? address : "");
+
+        if (!address)
+                address = "";
+        if (strcmp(member->address, address) != 0) {
+                (void)snprintf(member->address, sizeof(member->address), "%s", address);
                 dialling_start_afresh(&member->dialling);
         }
 }
@@ -75,20 +81,6 @@ void peer_hub_advise(struct peer_hub *hub, uint64_t node, enum peer_need need, c
         dialling_set_hint(&member->dialling, hint ? hint : "");
 }
 
-const char *peer_hub_address(const struct peer_hub *hub, uint64_t node)
-{
-        const struct peer_link *link = hub_link_to((struct peer_hub *)hub, node);
-
-        return link ? link->hello.address : "";
-}
-
-const char *peer_hub_host(const struct peer_hub *hub, uint64_t node)
-{
-        const struct member *member = hub_find_member((struct peer_hub *)hub, node);
-
-        return member ? member->host : "";
-}
-
 void peer_hub_set_host(struct peer_hub *hub, uint64_t node, const char *host)
 {
         struct member *member = hub_find_or_add_member(hub, node);
@@ -97,18 +89,31 @@ void peer_hub_set_host(struct peer_hub *hub, uint64_t node, const char *host)
                 (void)snprintf(member->host, sizeof(member->host), "%s", host);
 }
 
-/* Refuses the links of a node for this reason. If "reason" is NULL, the callback handler.judge checks again whether
- * each link comes from a member, and only the links that fail are refused. */
-static void refuse_links(struct peer_hub *hub, uint64_t node, const char *reason)
+/* Returns the reason to refuse this link to a member that is not listed, or NULL if it may stay for now. */
+static const char *judge_unlisted_link(const struct member *member, const struct peer_link *link)
 {
-        for (struct peer_link *link = TAILQ_FIRST(&hub->links), *next; link; link = next) {
+        const struct peer_hub *hub = link->hub;
 
+        /* The daemon may know more about this node than it did when the link came up. */
+        if (member->listing == MEMBER_NOT_LISTED_YET)
+                return hub->handler.judge(hub->handler.context, &link->hello, &link->proof);
+        if (hub->now - member->dropped_at_ms >= REMOVED_LINGER_MS)
+                return PEER_REASON_GONE;
+        return NULL;
+}
+
+static void review_unlisted_member(struct peer_hub *hub, struct member *member)
+{
+        if (member->listing == MEMBER_DROPPED && member->dropped_at_ms == 0)
+                member->dropped_at_ms = hub->now;
+
+        for (struct peer_link *link = TAILQ_FIRST(&hub->links), *next; link; link = next) {
                 next = TAILQ_NEXT(link, link);
-                if (link->state != LINK_UP || link->node != node)
+                if (link->state != LINK_UP || link->node != member->node)
                         continue;
-                const char *why = reason ?: hub->handler.judge(hub->handler.context, &link->hello, &link->proof);
-                if (why)
-                        hub_refuse(link, why);
+                const char *reason = judge_unlisted_link(member, link);
+                if (reason)
+                        hub_refuse(link, reason); /* frees the link */
         }
 }
 
@@ -123,31 +128,52 @@ static void review_links(struct peer_hub *hub)
 
                 if (!member)
                         continue;
-                member->was_exposed = member->was_exposed || hub_link_rank(link) == RANK_EXPOSED;
+                if (!member->was_exposed && hub_link_rank(link) == RANK_EXPOSED)
+                        member->was_exposed = true;
                 hub_limit_exposure(link);
                 hub_review_link(link, member);
         }
 }
 
+static bool is_in_use(const struct member *member)
+{
+        return member->listing == MEMBER_LISTED || member->links_up > 0 || member->dialling.is_running;
+}
+
 void peer_hub_members_end(struct peer_hub *hub)
 {
+        size_t i = 0;
+
         review_links(hub);
-        for (size_t i = 0; i < hub->member_count;) {
+        while (i < hub->member_count) {
                 struct member *member = &hub->members[i];
-                bool is_removed = member->was_listed && !member->listed;
 
-                if (is_removed && member->removed_ms == 0)
-                        member->removed_ms = hub->now;
-                if (is_removed && hub->now - member->removed_ms >= REMOVED_LINGER_MS)
-                        refuse_links(hub, member->node, PEER_REASON_GONE);
-                else if (!member->was_listed) /* it has linked before this node knew it as a member */
-                        refuse_links(hub, member->node, NULL);
-
-                if (member->listed || member->links_up > 0 || member->dialling.is_running)
+                if (member->listing != MEMBER_LISTED)
+                        review_unlisted_member(hub, member);
+                if (is_in_use(member)) {
                         i++;
-                else
-                        *member = hub->members[--hub->member_count];
+                        continue;
+                }
+                /* The last member takes its place, and is looked at next. */
+                hub->member_count--;
+                *member = hub->members[hub->member_count];
         }
+}
+
+/* --- questions of the daemon; they cast const away only because a search moves hub->found_at --- */
+
+const char *peer_hub_address(const struct peer_hub *hub, uint64_t node)
+{
+        const struct peer_link *link = hub_link_to((struct peer_hub *)hub, node);
+
+        return link ? link->hello.address : "";
+}
+
+const char *peer_hub_host(const struct peer_hub *hub, uint64_t node)
+{
+        const struct member *member = hub_find_member((struct peer_hub *)hub, node);
+
+        return member ? member->host : "";
 }
 
 bool peer_hub_is_linked(const struct peer_hub *hub, uint64_t node)
