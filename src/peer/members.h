@@ -7,6 +7,7 @@
 
 #include "peer/dial.h"
 #include "peer/refusal.h"
+#include "peer/tls_policy.h"
 
 enum member_listing {
         /* The daemon has never named it. It may have linked before the news of its admission has reached this node. */
@@ -34,9 +35,7 @@ struct member {
 
         struct dialling dialling;
         struct refusals refusals;
-        bool wants_tls;
-        unsigned hangups;
-        uint64_t warn_again_at_ms;
+        struct member_tls tls;
 };
 
 /* The returned pointers are valid until the next peer_hub_members_end, which moves members within the array. */

@@ -1,7 +1,6 @@
-/* tls_policy.c - decides which links are encrypted, and which key the other end must prove.
- *
- * A link to another host uses TLS if the member's key is known, or if the member has refused a plain link. A link that
- * came up before the key was known is "exposed", and is replaced by an encrypted one. */
+/* tls_policy.c - chooses between TLS and a plain link, checks the key, and ranks the links to a member. */
+#include "peer/tls_policy.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -43,9 +42,9 @@ static struct peer_pin expected_key(const struct peer_link *link)
 
 static bool must_encrypt(const struct peer_link *link, bool is_local)
 {
-        bool knows_both_keys = link->hub->key && expected_key(link).size > 0;
-
-        return knows_both_keys && (!is_local || link->hub->encrypts_all);
+        if (is_local && !link->hub->encrypts_all)
+                return false;
+        return link->hub->key && expected_key(link).size > 0;
 }
 
 /* If the other end has refused a plain link, hub_redial_with_tls has requested TLS for the next attempt. This returns
@@ -53,14 +52,14 @@ static bool must_encrypt(const struct peer_link *link, bool is_local)
 static bool take_tls_request(struct peer_link *link)
 {
         struct member *member = hub_member_of(link);
-        bool wants_tls = false;
 
-        if (link->for_join) {
-                wants_tls = join_dial_take_tls_request(&link->hub->join);
-        } else if (member) {
-                wants_tls = member->wants_tls;
-                member->wants_tls = false;
-        }
+        if (link->for_join)
+                return join_dial_take_tls_request(&link->hub->join);
+        if (!member)
+                return false;
+
+        const bool wants_tls = member->tls.is_requested;
+        member->tls.is_requested = false;
         return wants_tls;
 }
 
@@ -70,9 +69,10 @@ void hub_start_talking(struct peer_link *link)
         /* OWNER_GONE counts as local: it means here that the other end has not accepted the connection yet. */
         bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE;
 
-        if (take_tls_request(link) || must_encrypt(link, is_local)) {
+        const bool is_tls_requested = take_tls_request(link);
+        if (is_tls_requested || must_encrypt(link, is_local)) {
                 link->state = LINK_SECURING;
-                stream_encrypt(&link->stream, tls_new(link->hub->key, true));
+                stream_encrypt(&link->stream, tls_new(link->hub->key, /* dials= */ true));
         } else {
                 hub_send_hello(link);
         }
@@ -82,16 +82,14 @@ static void warn_and_close(struct peer_link *link, const char *reason)
 {
         struct member *member = hub_member_of(link);
 
-        if (member && link->hub->now >= member->warn_again_at_ms) {
+        if (member && link->hub->now >= member->tls.warn_again_at_ms) {
                 diag_explained(DIAG_WARNING, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name,
                                member->address, reason);
-                member->warn_again_at_ms = link->hub->now + WARN_AGAIN_MS;
+                member->tls.warn_again_at_ms = link->hub->now + WARN_AGAIN_MS;
         }
         hub_close_link(link, reason);
 }
 
-/* Sends the hello once the TLS handshake has proved the expected key. For another key, it closes the link and returns
- * false. */
 bool hub_greet_if_key_fits(struct peer_link *link)
 {
         struct peer_pin pin = expected_key(link);
@@ -113,14 +111,23 @@ bool hub_greet_if_key_fits(struct peer_link *link)
 void hub_handshake_failed(struct peer_link *link, int error)
 {
         struct member *member = hub_member_of(link);
-        bool has_member_hung_up = member && error != -EPROTO;
+        const bool has_sent_garbage = error == -EPROTO;
 
-        if (has_member_hung_up)
-                member->hangups++;
-        if (has_member_hung_up && member->hangups < HANGUPS_FOR_WARNING)
-                hub_close_link(link, NULL);
-        else
+        if (!member || has_sent_garbage) {
                 warn_and_close(link, REASON_NO_TLS);
+                return;
+        }
+
+        member->tls.hangups++;
+        if (member->tls.hangups >= HANGUPS_FOR_WARNING)
+                warn_and_close(link, REASON_NO_TLS);
+        else
+                hub_close_link(link, /* reason= */ NULL);
+}
+
+void member_tls_note_link_up(struct member_tls *tls)
+{
+        tls->hangups = 0;
 }
 
 /* A member that dials this node and finds an unexpected key finishes the handshake, and then hangs up. If this node is
@@ -140,24 +147,33 @@ bool hub_lacks_proof(const struct peer_link *link)
         return link->dialled && !link->stream.tls && must_encrypt(link, link->proof.is_local);
 }
 
-/* The other end has refused the link for this reason. If it only demands encryption, this closes the link, arranges a
- * new attempt with TLS, and returns true. hub->join is the link on which this node asks to join a cluster. */
+static bool can_tls_help(const struct peer_link *link, const char *reason)
+{
+        const bool was_dialled_plain = link->dialled && !link->stream.tls;
+
+        return was_dialled_plain && link->hub->key && strcmp(reason, PEER_REASON_PLAIN) == 0;
+}
+
 bool hub_redial_with_tls(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
         struct member *member = hub_member_of(link);
-        bool can_redial = link->dialled && hub->key && (member || hub->join.link == link);
 
-        if (strcmp(reason, PEER_REASON_PLAIN) != 0 || link->stream.tls || !can_redial)
+        if (!can_tls_help(link, reason))
                 return false;
-        if (hub->join.link == link)
+
+        if (hub->join.link == link) {
                 join_dial_retry_with_tls(&hub->join);
-        hub_close_link(link, NULL);
-        if (member) {
-                member->wants_tls = true;
-                dialling_pause_until(&member->dialling, hub->now);
+                hub_close_link(link, /* reason= */ NULL);
+                return true;
         }
-        return true;
+        if (member) {
+                hub_close_link(link, /* reason= */ NULL);
+                member->tls.is_requested = true;
+                dialling_pause_until(&member->dialling, hub->now); /* ends the pause that the closing has begun */
+                return true;
+        }
+        return false;
 }
 
 /* --- links that are up --- */
