@@ -15,7 +15,7 @@
  *   history.c   from the log           backup.c and invite.c   to operators
  *
  * departed.c gives up the waits and holds of a process that has died. rules.c answers requests about rules. For that,
- * uid_lookup.c finds the names of users, and preview.c finds the users whom a new rule would refuse. */
+ * name_desk.c finds the names of users, and preview.c finds the users whom a new rule would refuse. */
 #pragma once
 
 #include "dlockd/daemon.h"

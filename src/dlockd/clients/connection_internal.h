@@ -21,6 +21,8 @@
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
 #include "dlockd/clients/fair.h"
+#include "dlockd/clients/name_desk.h"
+#include "dlockd/clients/rules.h"
 #include "dlockd/clients/watch.h"
 #include "format/invite_code.h"
 #include "net/stream.h"
@@ -47,7 +49,7 @@ struct waiting {
         struct lock_request *preempt;
         struct watcher watcher;      /* WATCH: its place in table->watch while it is parked */
         uint64_t deadline;           /* set only for reads and watches */
-        struct rule_wait *rule_wait; /* set while it is in the list that rules.c retries; else NULL */
+        struct name_wait *name_wait; /* set while it is parked at the name desk; else NULL */
         struct invite_code *code;    /* INVITE */
         unsigned invite_count;       /* REMOVE: the number of open invites that were made on the removed node */
         bool guest;                  /* REMOVE: the removed node is a guest */
@@ -135,7 +137,7 @@ struct connection_table {
         size_t waiting_count; /* the sum over all connections */
         struct watch_table *watch;
         struct departed_table *departed;
-        struct rule_desk *rule_desk;           /* NULL until the node first needs the name of a user */
+        struct name_desk *name_desk;           /* NULL until the node first needs the name of a user */
         size_t watches, awaits, output_memory; /* sums over all connections */
         struct fair_queue readers;             /* connections that have a backlog, and may be served now */
         struct fair_queue pages, histories;    /* connections whose client has room for its next page */
@@ -224,33 +226,6 @@ struct principal connection_principal(const struct connection *connection);
  * this function writes this host's name there. host.c explains the exceptions for guests and relays. The new holder is
  * in table->holder, and is valid until the next request. */
 void host_rewrite_holder(struct connection *connection, struct wire_request *request);
-
-/* --- rules.c --- */
-
-/* Gets the name of a local user. Returns false if the name must be looked up first. When that lookup ends, the requests
- * and hellos that wait for a name continue. */
-bool rules_find_name(struct connection_table *table, uid_t uid, struct client_id *ret_name);
-/* Copies the name of the connection's user into *asker, if that name is in the cache. table->rule_desk must exist. */
-void rules_recall_name(const struct connection *connection, struct lock_asker *asker);
-/* Call it when the replica needs the user's name to apply a rule to this request. It passes the name to the replica,
- * either at once or when the lookup has ended. */
-void rules_name_user(struct waiting *waiting);
-/* Writes the answer to a RULES request: all rules, or only the rule for the lock that the request names. */
-void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
-/* Looks up the name that a USER_NAME request asks for. Answers the request and frees *waiting, either now or later. */
-void rules_begin_naming(struct waiting *waiting);
-/* Checks whether the rules let this client acquire the lock that a TEST_RULE request names. Answers the request and
- * frees *waiting, either now or later. */
-void rules_test(struct waiting *waiting);
-/* The steps of a PREVIEW: prepare it, ask the store for a page of the log, and take that page. After the last page,
- * rules_take_log begins the answer. */
-void rules_prepare_preview(struct waiting *waiting, const struct wire_request *request);
-void rules_read_log(const struct waiting *waiting);
-void rules_take_log(struct waiting *waiting, const struct store_event *event);
-/* Frees waiting->rule_wait, if there is one, so that rules.c no longer retries the request. */
-void rules_forget(struct waiting *waiting);
-/* Frees table->rule_desk. */
-void rules_done(struct connection_table *table);
 
 /* --- dispatch.c --- */
 

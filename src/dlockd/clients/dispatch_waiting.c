@@ -57,7 +57,7 @@ void dispatch_forget(struct connection *connection, struct waiting *waiting)
                 dispatch_leave_pages(connection, waiting);
         if (waiting->parked)
                 watch_remove(connection->table->watch, &waiting->watcher);
-        rules_forget(waiting);
+        name_desk_unpark(waiting);
         TAILQ_REMOVE(&connection->waiting, waiting, link);
         if (waiting->type == WIRE_WATCH) {
                 connection->table->watches--;
