@@ -21,8 +21,10 @@
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
 #include "dlockd/clients/fair.h"
+#include "dlockd/clients/flow.h"
 #include "dlockd/clients/name_desk.h"
 #include "dlockd/clients/rules.h"
+#include "dlockd/clients/unread.h"
 #include "dlockd/clients/watch.h"
 #include "format/invite_code.h"
 #include "net/stream.h"
@@ -105,9 +107,7 @@ struct connection {
         size_t waiting_rows;            /* the sum of the row limits of its LIST and HISTORY requests */
         TAILQ_HEAD(, waiting) pages;    /* pages that are ready to be written */
         struct fair_item reader, pager; /* its places in table->readers, and in table->pages or table->histories */
-        size_t output_memory;           /* the memory for its unsent answers */
-        uint64_t blocked_at_ms;         /* sending has been blocked since this time */
-        uint64_t read_at_ms;            /* when the client last read from a full socket; 0: never */
+        struct unread unread;
         TAILQ_ENTRY(connection) dirty_link, ungreeted_link, unread_link;
 };
 
@@ -197,18 +197,6 @@ bool share_is_over_half(const struct connection *connection, size_t count, size_
  * *ret_user gets the name of the struct user with the most connections, or "" if there is none. This search includes
  * root and remote hosts, so the name may belong to another user than the percentage. */
 size_t share_percent_used(struct connection_table *table, const char **ret_user);
-
-/* --- flow.c --- */
-
-/* Handles the events of epoll. It may close the connection. */
-void flow_ready(struct connection *connection, uint32_t events);
-/* Returns true if the client has read enough of its answers, so that the node may write more. */
-bool flow_has_capacity(const struct connection *connection);
-/* Sends answers, and takes requests that had to wait. Returns true if another iteration is needed. */
-bool flow_iterate(struct connection_table *table);
-void flow_tick(struct connection_table *table);
-/* The connection is about to be freed. */
-void flow_forget(struct connection *connection);
 
 /* --- host.c --- */
 

@@ -31,7 +31,7 @@ void dispatch_offer_page(struct connection *connection)
 {
         const struct waiting *waiting = TAILQ_FIRST(&connection->pages);
 
-        if (!waiting || !flow_has_capacity(connection))
+        if (!waiting || !unread_has_capacity(connection))
                 return;
         /* waiting->fresh is false if this node's table of locks has not reached the state that the request demands. The
          * answer to a HISTORY request is then a failure. That needs no read from the store, so the request goes into
@@ -55,7 +55,7 @@ static struct waiting *take_page(struct fair_queue *queue)
                 struct connection *connection = FAIR_OWNER(item, struct connection, pager);
                 struct waiting *waiting = TAILQ_FIRST(&connection->pages);
 
-                if (!flow_has_capacity(connection))
+                if (!unread_has_capacity(connection))
                         continue;
                 dispatch_leave_pages(connection, waiting);
                 dispatch_offer_page(connection);

@@ -123,7 +123,7 @@ static bool admit_or_queue_watch(struct watcher *watcher)
 {
         struct waiting *waiting = waiting_of(watcher);
 
-        if (flow_has_capacity(waiting->connection))
+        if (unread_has_capacity(waiting->connection))
                 return true;
         dispatch_queue_page(waiting);
         return false;
