@@ -10,9 +10,7 @@
  * when a given waiter gets its lock, or when a given session ends. A watch is "parked" while it waits for a change.
  *
  * A client is "behind a relay" if it runs on another machine, and "dlockctl relay" forwards its connection to this
- * node. A principal looks like "uid:1000@web1.1a2b3c4d", and its last part is called the host's tag.
- *
- * If the comment of a field has a type of request in capitals, such as WATCH, only such requests use the field. */
+ * node. A principal looks like "uid:1000@web1.1a2b3c4d", and its last part is called the host's tag. */
 #pragma once
 
 #include <sys/queue.h>
@@ -20,6 +18,7 @@
 #include "base/spares.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
+#include "dlockd/clients/dispatch_waiting.h"
 #include "dlockd/clients/fair.h"
 #include "dlockd/clients/flow.h"
 #include "dlockd/clients/name_desk.h"
@@ -29,33 +28,6 @@
 #include "format/invite_code.h"
 #include "net/stream.h"
 #include "wire/wire.h"
-
-/* A request that waits for its answer. The node passes the address of this struct to the replica as origin.tag, and
- * gets it back with the answer. That is unrelated to the field "tag" below. */
-struct waiting {
-        TAILQ_ENTRY(waiting) link, page_link;
-        struct connection *connection;
-        uint64_t tag; /* chosen by the client, and repeated in the answer */
-        enum wire_type type;
-        struct wire_request *request; /* a copy of the request if it is a read or a watch; else NULL */
-        /* These two are for pages. is_in_pages means that the request is in connection->pages. "fresh" means that this
-         * node's table of locks has reached the state that the request demands, for example its min_index. */
-        bool is_in_pages, fresh;
-        bool parked;       /* WATCH: it is in table->watch, and waits for a change */
-        bool is_uncounted; /* WATCH, AWAIT: it no longer counts in waiting_count */
-        /* AWAIT: the id of the waiter or session that must end if the client's process ends; 0: none */
-        uint64_t bound_id;
-        bool is_bound_to_session; /* bound_id is that of a session */
-        /* PREEMPT that may wait: a copy of the request, to cancel it if the client's process ends. It is NULL if the
-         * node does not know the client's pid. */
-        struct lock_request *preempt;
-        struct watcher watcher;      /* WATCH: its place in table->watch while it is parked */
-        uint64_t deadline;           /* set only for reads and watches */
-        struct name_wait *name_wait; /* set while it is parked at the name desk; else NULL */
-        struct invite_code *code;    /* INVITE */
-        unsigned invite_count;       /* REMOVE: the number of open invites that were made on the removed node */
-        bool guest;                  /* REMOVE: the removed node is a guest */
-};
 
 /* Either one user of this host, or all clients of one other host together. The node limits what each struct user may
  * consume. These limits are called the user's "share". */
@@ -231,31 +203,6 @@ bool dispatch_request(struct connection *connection, const struct wire_frame *fr
 void dispatch_finish(struct waiting *waiting, struct wire_result *result);
 /* Writes the page that answers this request into the buffer "out". */
 void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
-
-/* --- dispatch_waiting.c --- */
-
-/* Records a request that waits for its answer. If keep is true, waiting->request gets a copy of the request. The
- * pointers in that copy point into the received frame, and must not be used later. */
-struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep);
-/* Removes the request from all lists and counts, and frees *waiting. It sends no answer. */
-void dispatch_forget(struct connection *connection, struct waiting *waiting);
-/* Moves an await from the counts of waiting requests to the counts of awaits, which have their own limits. Awaits can
- * last long. If they counted as waiting requests, they could use up the user's share and block the renewal of leases.
- * Returns false, and changes nothing, if a limit for awaits is reached. */
-bool dispatch_count_await(struct waiting *waiting);
-/* Lets the watch wait for a change. A parked watch costs no work, so it no longer counts as a waiting request, and the
- * connection's next requests are taken. */
-void dispatch_park_watch(struct waiting *waiting);
-/* The node must remove a waiter from the queue of its lock if the client's process dies. Normally it finds the waiter's
- * id in the client's await. But the client sends its first await only after it has got the answer WAITING. Between
- * these two moments, the connection remembers the id. */
-void dispatch_remember_waiter(struct connection *connection, uint64_t id);
-void dispatch_forget_waiter(struct connection *connection, uint64_t id);
-/* Call it before the connection is closed. If the client's process has ended, or ends within a few seconds, departed.c
- * ends its waiters. It also ends each session without a lock-delay that the client has bound to its process. */
-void dispatch_gone(const struct connection *connection);
-/* The callbacks for table->watch. */
-extern const struct watch_owner dispatch_watch_owner;
 
 /* --- dispatch_pages.c --- */
 

@@ -103,7 +103,7 @@ void dispatch_write_pages(struct connection_table *table)
                 /* A parked request is a watch, and not a page. It is in this queue because its client had too many
                  * unread answers (admit_or_queue_watch in dispatch_waiting.c). Now the client has read enough, so
                  * watch.c may write the answer. */
-                if (waiting->parked) {
+                if (waiting->state == WAITING_WATCHES) {
                         watch_resume(table->watch, &waiting->watcher);
                         continue;
                 }

@@ -1,10 +1,6 @@
-/* dispatch_waiting.c - keeps the requests that wait for their answers, and counts them for each connection and user.
- *
- * The counts enforce the limits that keep one user from filling the node.
- *
- * Two kinds of requests can wait for a long time, and cost no work meanwhile. An "await" waits until a waiter gets its
- * lock, or until a session ends. A "watch" waits until a lock changes. Both kinds are taken out of the count of waiting
- * requests, and have limits of their own. */
+/* dispatch_waiting.c - moves requests between their states, and keeps the counts in step. */
+#include "dlockd/clients/dispatch_waiting.h"
+
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -18,22 +14,18 @@ static size_t count_rows(const struct wire_request *request)
         return request && (request->type == WIRE_LIST || request->type == WIRE_HISTORY) ? request->limit : 0;
 }
 
-struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep)
+struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request)
 {
         struct waiting *waiting = spares_take(&connection->table->spare_waiting, sizeof(*waiting));
 
         waiting->connection = connection;
         waiting->tag = request->tag;
         waiting->type = request->type;
-        if (keep) {
-                waiting->request = alloc_zeroed(1, sizeof(*request));
-                *waiting->request = *request;
-        }
+        waiting->state = WAITING_ACTIVE;
         TAILQ_INSERT_TAIL(&connection->waiting, waiting, link);
         connection->table->waiting_count++;
         connection->user->waiting_count++;
         connection->waiting_count++;
-        connection->waiting_rows += count_rows(waiting->request);
         if (waiting->type == WIRE_WATCH) {
                 connection->table->watches++;
                 connection->user->watches++;
@@ -42,21 +34,45 @@ struct waiting *dispatch_add_waiting(struct connection *connection, const struct
         return waiting;
 }
 
-/* Takes the request out of the counts of waiting requests: those of its connection, its user and the node. */
-static void stop_counting(struct connection *connection, struct waiting *waiting)
+struct waiting *dispatch_add_read(struct connection *connection, const struct wire_request *request)
 {
-        waiting->is_uncounted = true;
-        connection->table->waiting_count--;
-        connection->user->waiting_count--;
-        connection->waiting_count--;
+        struct waiting *waiting = dispatch_add_waiting(connection, request);
+
+        waiting->request = alloc_zeroed(1, sizeof(*request));
+        *waiting->request = *request;
+        connection->waiting_rows += count_rows(request);
+        return waiting;
+}
+
+/* Takes the request out of the counts or the table that belong to its present state. */
+static void leave_state(struct waiting *waiting)
+{
+        struct connection *connection = waiting->connection;
+
+        switch (waiting->state) {
+        case WAITING_ACTIVE:
+                connection->table->waiting_count--;
+                connection->user->waiting_count--;
+                connection->waiting_count--;
+                break;
+        case WAITING_AWAITS:
+                connection->table->awaits--;
+                connection->user->awaits--;
+                connection->awaits--;
+                break;
+        case WAITING_WATCHES:
+                watch_remove(connection->table->watch, &waiting->watcher);
+                break;
+        case WAITING_HAS_WATCHED:
+                break;
+        }
 }
 
 void dispatch_forget(struct connection *connection, struct waiting *waiting)
 {
         if (waiting->is_in_pages)
                 dispatch_leave_pages(connection, waiting);
-        if (waiting->parked)
-                watch_remove(connection->table->watch, &waiting->watcher);
+        leave_state(waiting);
         name_desk_unpark(waiting);
         TAILQ_REMOVE(&connection->waiting, waiting, link);
         if (waiting->type == WIRE_WATCH) {
@@ -64,14 +80,6 @@ void dispatch_forget(struct connection *connection, struct waiting *waiting)
                 connection->user->watches--;
                 connection->watches--;
         }
-        /* An await is in the counts of awaits only if dispatch_count_await has accepted it, which sets is_uncounted. */
-        if (waiting->type == WIRE_AWAIT && waiting->is_uncounted) {
-                connection->table->awaits--;
-                connection->user->awaits--;
-                connection->awaits--;
-        }
-        if (!waiting->is_uncounted)
-                stop_counting(connection, waiting);
         connection->waiting_rows -= count_rows(waiting->request);
         free(waiting->request);
         free(waiting->preempt);
@@ -85,10 +93,12 @@ bool dispatch_count_await(struct waiting *waiting)
 {
         struct connection *connection = waiting->connection;
 
-        if (connection->awaits == LIMIT_CONNECTION_AWAITS || connection->table->awaits == LIMIT_AWAITS ||
-            share_is_over_half(connection, connection->user->awaits + 1, LIMIT_AWAITS))
+        if (connection->awaits == LIMIT_CONNECTION_AWAITS || connection->table->awaits == LIMIT_AWAITS)
                 return false;
-        stop_counting(connection, waiting);
+        if (share_is_over_half(connection, connection->user->awaits + 1, LIMIT_AWAITS))
+                return false;
+        leave_state(waiting);
+        waiting->state = WAITING_AWAITS;
         connection->table->awaits++;
         connection->user->awaits++;
         connection->awaits++;
@@ -101,8 +111,8 @@ void dispatch_park_watch(struct waiting *waiting)
 {
         struct connection *connection = waiting->connection;
 
-        waiting->parked = true;
-        stop_counting(connection, waiting);
+        leave_state(waiting);
+        waiting->state = WAITING_WATCHES;
         watch_add(connection->table->watch, &connection->user->watchers, &waiting->watcher, waiting->request,
                   waiting->deadline);
         /* The connection may have been paused because of too many waiting requests. Mark it as dirty, so that flow.c
@@ -139,7 +149,7 @@ static void forget_watch(struct watcher *watcher)
         struct waiting *waiting = waiting_of(watcher);
 
         /* watch.c has answered the watch and removed it from its table, so dispatch_forget must not remove it again. */
-        waiting->parked = false;
+        waiting->state = WAITING_HAS_WATCHED;
         dispatch_forget(waiting->connection, waiting);
 }
 
