@@ -81,21 +81,24 @@ void copy_check_pass_on_trust(const char *directory)
                 (void)unlink(PATH_IN(directory, FILE_NAME));
 }
 
-/* Logs that all voters have started from copies. If keeps_problem is true, this node also creates the file
- * "all-copies", and lists the problem. Only one node does that: the leader, or the only member. */
-static void warn_of_all_copies(struct daemon *daemon, bool keeps_problem)
-{
-        const char *directory = daemon->config.directory;
+/* --- all voters are copies --- */
 
+static void warn_of_all_copies(void)
+{
         diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
                        "all voters have started from copies of their files; unless they were only moved, "
                        "tokens repeat and a lock can get two holders: see \"dlockctl status --problems\"");
-        if (!keeps_problem)
-                return;
+}
+
+/* Only one node does this: the leader, or the only member. */
+static void list_problem_of_all_copies(struct daemon *daemon)
+{
+        const char *directory = daemon->config.directory;
+
         if (file_replace(directory, ALL_COPIES, "", 0, 0600) < 0)
                 diag_warning("cannot write %s/" ALL_COPIES ", so no problem is listed", directory);
         /* Tell the other nodes at once, so that every host lists the problem before the first token repeats. */
-        daemon->lists_all_copies = true;
+        daemon->copy_check.watches_all_copies = true;
         copy_check_tick(daemon);
         troubles_tell_now(daemon);
 }
@@ -110,33 +113,24 @@ static bool are_all_voters_copies(const struct daemon *daemon)
                 const struct raft_member *member = &configuration->members[i];
                 const struct peer_news *news = peer_hub_gossip(daemon->hub, member->id);
 
-                if (member->standing == RAFT_VOTER && member->id != raft_id(raft) && !(news && news->is_copy))
+                if (member->standing != RAFT_VOTER || member->id == raft_id(raft))
+                        continue;
+                if (!news || !news->is_copy)
                         return false;
         }
         return true;
 }
 
-void copy_check_start(struct daemon *daemon)
+/* --- the start --- */
+
+/* A copy restricts its vote until it has caught up (P11). That includes a learner, which may have become a voter after
+ * the copy was made. */
+static void restrict_vote(struct daemon *daemon)
 {
         struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
-        enum origin origin = find_origin(daemon->config.directory);
 
-        daemon->lists_all_copies = true; /* makes the first tick look for the file "all-copies" */
-        if (origin == ORIGIN_OWN)
-                return;
-        /* A copy restricts its vote until it has caught up (P11). That includes a learner, which may have become a
-         * voter after the copy was made. The database is accepted at once in three cases:
-         * - Its origin is unknown. This is the first start, or an operator has removed the file "origin".
-         * - It has no members. This node has just joined, and has acknowledged no entry that it could have lost.
-         * - This node is the only member. Then all voters are copies, which is listed as a problem (P14). */
-        daemon->is_copy = origin == ORIGIN_COPY && configuration->count > 1;
-        if (!daemon->is_copy) {
-                if (origin == ORIGIN_COPY && configuration->count == 1 && !daemon->config.is_dev)
-                        warn_of_all_copies(daemon, true);
-                accept_as_own(daemon);
-                return;
-        }
+        daemon->copy_check.state = COPY_CATCHING_UP;
         raft_doubt_log(raft);
         if (raft_configuration_votes(configuration, raft_id(raft)))
                 diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
@@ -147,42 +141,101 @@ void copy_check_start(struct daemon *daemon)
                                daemon->config.directory);
 }
 
-void copy_check_iterate(struct daemon *daemon)
+static void start_from_copy(struct daemon *daemon)
+{
+        const size_t member_count = raft_configuration(replica_raft(daemon->replica))->count;
+
+        if (member_count > 1) {
+                restrict_vote(daemon);
+                return;
+        }
+        /* If the only member is a copy, then all voters are. A node without members has just joined, and has
+         * acknowledged no entry that it could have lost. */
+        if (member_count == 1 && !daemon->config.is_dev) {
+                warn_of_all_copies();
+                list_problem_of_all_copies(daemon);
+        }
+        accept_as_own(daemon);
+}
+
+void copy_check_start(struct daemon *daemon)
+{
+        daemon->copy_check.watches_all_copies = true; /* an earlier process may have left the file */
+
+        switch (find_origin(daemon->config.directory)) {
+        case ORIGIN_OWN:
+                break;
+        case ORIGIN_UNKNOWN:
+                /* This is the first start, or an operator has removed the file "origin". */
+                accept_as_own(daemon);
+                break;
+        case ORIGIN_COPY:
+                start_from_copy(daemon);
+                break;
+        }
+}
+
+/* --- while the node runs --- */
+
+static void warn_once_if_set_back(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         struct raft_acked acked;
         /* The node that remembers an entry that this node has lost, or 0. "acked" gets the position of that entry. */
         uint64_t reporter = raft_set_back(raft, &acked);
 
-        if (reporter != 0 && !daemon->is_set_back)
+        if (reporter != 0 && !daemon->copy_check.is_set_back_logged)
                 diag_explained(
                         DIAG_WARNING, MESSAGE_SET_BACK,
                         "this node was rolled back to a snapshot or an older copy: %s remembers that it had entry "
                         "%" PRIu64 ", which it has lost; it votes only for nodes that have this entry",
                         daemon_node_name(daemon, reporter), acked.index);
-        daemon->is_set_back = reporter != 0;
-        if (!daemon->is_copy)
-                return;
-        /* Once all voters were seen to be copies, remember that. A later call would miss it, because a voter stops
-         * reporting a copy as soon as it has caught up or leads. */
-        daemon->saw_all_copies = daemon->saw_all_copies || are_all_voters_copies(daemon);
-        /* Raft doubts the copied log until this node has caught up with a leader, or has become the leader. */
-        if (raft_doubts_log(raft))
-                return;
-        daemon->is_copy = false;
-        if (daemon->saw_all_copies)
-                warn_of_all_copies(daemon, raft_role(raft) == RAFT_LEADER);
-        else
+        daemon->copy_check.is_set_back_logged = reporter != 0;
+}
+
+static void finish_catching_up(struct daemon *daemon)
+{
+        const bool were_all_copies = daemon->copy_check.state == COPY_AMONG_COPIES;
+
+        daemon->copy_check.state = COPY_NONE;
+        if (were_all_copies) {
+                warn_of_all_copies();
+                if (raft_role(replica_raft(daemon->replica)) == RAFT_LEADER)
+                        list_problem_of_all_copies(daemon);
+        } else {
                 diag_info("the copied database is up to date now");
+        }
         accept_as_own(daemon);
+}
+
+void copy_check_iterate(struct daemon *daemon)
+{
+        struct copy_check *check = &daemon->copy_check;
+
+        warn_once_if_set_back(daemon);
+        if (check->state == COPY_NONE)
+                return;
+
+        /* Remember this now. A voter stops reporting a copy as soon as it has caught up or leads. */
+        if (check->state == COPY_CATCHING_UP && are_all_voters_copies(daemon))
+                check->state = COPY_AMONG_COPIES;
+
+        /* Raft doubts the copied log until this node has caught up with a leader, or has become the leader. */
+        if (!raft_doubts_log(replica_raft(daemon->replica)))
+                finish_catching_up(daemon);
+}
+
+bool copy_check_is_copy(const struct daemon *daemon)
+{
+        return daemon->copy_check.state != COPY_NONE;
 }
 
 void copy_check_tick(struct daemon *daemon)
 {
-        if (!daemon->lists_all_copies)
+        if (!daemon->copy_check.watches_all_copies)
                 return;
-        daemon->lists_all_copies = access(PATH_IN(daemon->config.directory, ALL_COPIES), F_OK) == 0;
-        if (!daemon->lists_all_copies) {
+        if (access(PATH_IN(daemon->config.directory, ALL_COPIES), F_OK) != 0) {
+                daemon->copy_check.watches_all_copies = false;
                 trouble_end(ALL_COPIES);
                 return;
         }

@@ -17,6 +17,19 @@
 
 struct daemon;
 
+enum copy_state {
+        COPY_NONE,         /* the database counts as this node's own */
+        COPY_CATCHING_UP,  /* it is a copy, and the node's vote is restricted */
+        COPY_AMONG_COPIES, /* the same, and all other voters were seen to be copies too */
+};
+
+/* This is daemon->copy_check. Only copy_check.c changes it. */
+struct copy_check {
+        enum copy_state state;
+        bool is_set_back_logged;
+        bool watches_all_copies; /* the file "all-copies" may exist, so each tick looks for it */
+};
+
 /* Returns true if the database in this directory may be outdated, so that a cluster that runs on it could hand out a
  * token a second time. That is the case if the database is a copy, or if the directory has the file "all-copies". That
  * file records that all voters have started from copies (P14). */
@@ -41,5 +54,7 @@ void copy_check_iterate(struct daemon *daemon);
 /* Call it every second. If all voters have started from copies, it lists that problem until a person removes the file
  * "all-copies" (P14). */
 void copy_check_tick(struct daemon *daemon);
+/* Returns true if the database is a copy that has not caught up yet. */
+bool copy_check_is_copy(const struct daemon *daemon);
 /* Returns true if this node was set back, and has not yet got the lost entries again. */
 bool copy_check_lacks_entries(const struct daemon *daemon);
