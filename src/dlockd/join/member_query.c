@@ -23,19 +23,50 @@
 #include "dlockd/join/with_code.h"
 #include "store/backup.h"
 
+/* Prints the reason, and yields an exit status. Each function here that returns an int returns such a status. */
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 
-/* What is known about the node that is examined. "This code" is the invite code on standard input. */
+/* "This code" is the invite code on standard input. */
+enum standing {
+        STANDING_NONE,    /* there is neither a key nor a database */
+        STANDING_KEYLESS, /* there is a database, but no key */
+        STANDING_UNKNOWN, /* the cluster does not know the key */
+        STANDING_REMOVED, /* the key belongs to a member that was removed */
+        /* In the remaining cases, the key belongs to a member. */
+        STANDING_COPY,     /* this host is a clone of the member's host, and the original node still runs */
+        STANDING_JOINED,   /* it has joined with this code, is stopped, and still has the member's database */
+        STANDING_REPLACED, /* this code was made to replace it, or it is stopped and has lost that database */
+        STANDING_MOVED,    /* it must listen on another address */
+        STANDING_MEMBER,   /* it can keep running as it is */
+};
+
+static const char *const standing_words[] = {
+        [STANDING_NONE] = "none",         [STANDING_KEYLESS] = "keyless", [STANDING_UNKNOWN] = "unknown",
+        [STANDING_REMOVED] = "removed",   [STANDING_COPY] = "copy",       [STANDING_JOINED] = "joined",
+        [STANDING_REPLACED] = "replaced", [STANDING_MOVED] = "moved",     [STANDING_MEMBER] = "member",
+};
+
+/* What is known about the node that is examined. Each step of member_query_run fills one group, and changes no other.
+ */
 struct node {
-        struct config config;
-        struct tls_key *key; /* NULL: it has no readable key file */
-        /* Read from the database. identity.node is 0 if the node is running, if its database is missing or unreadable,
-         * or if the database belongs to no cluster. */
-        struct store_identity identity;
-        bool runs, has_database;
-        bool has_joined, has_used_code; /* whether it joined with any code, and whether with this code */
+        /* From standard input. */
         struct invite_code code;
         struct digest secret; /* the SHA-256 of the code's secret */
+
+        /* From its settings. */
+        struct config config;
+
+        /* From its state directory. */
+        struct tls_key *key; /* NULL if it has no readable key file */
+        /* identity.node is 0 if the node is running, if its database is missing or unreadable, or if the database
+         * belongs to no cluster. */
+        struct store_identity identity;
+        bool runs;
+        bool has_database;
+        bool has_joined;    /* with any code */
+        bool has_used_code; /* it has joined with this code */
+
+        /* From the cluster, which is asked only if the node has a key. */
         struct with_code question;
         struct with_code_answer answer; /* answer.reply.join is the cluster's verdict on the key */
 };
@@ -102,23 +133,28 @@ static int query_cluster(const struct join *options, struct node *node)
         return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Returns true if the code was made to replace this node. There are two kinds of such codes: an invite that has the
- * node's name and a use left, and the code that the node made for its own successor (rejoin.h).
- *
- * The second kind is ignored while the node is running and connected to the cluster. Such a node needs no successor,
- * and the cluster may need its vote. reply.address is empty unless the node is connected. */
-static bool is_named_by_code(const struct node *node)
+static bool has_open_invite_for_name(const struct with_code_answer *answer, const struct digest *secret)
 {
-        const struct with_code_answer *answer = &node->answer;
         _cleanup_free_ struct raft_configuration *configuration =
                 raft_configuration_get(answer->reply.configuration_index, answer->members.data, answer->members.size);
-        const struct raft_invite *invite =
-                configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
-        const bool is_connected = node->runs && answer->reply.address[0];
 
+        if (!configuration)
+                return false;
+        const struct raft_invite *invite = raft_configuration_find_invite(configuration, secret);
+        return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
+}
+
+/* Returns true if the code was made to replace this node. */
+static bool is_named_by_code(const struct node *node)
+{
+        /* The cluster sends an address only for a member that is connected. */
+        const bool is_connected = node->runs && node->answer.reply.address[0] != '\0';
+
+        /* The node may have made the code itself, for its successor (rejoin.h). But a connected node needs no
+         * successor, and the cluster may need its vote. */
         if (invite_code_replaces(node->code.secret, tls_key_digest(node->key)))
                 return !is_connected;
-        return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
+        return has_open_invite_for_name(&node->answer, &node->secret);
 }
 
 /* Returns true if a node at this address proves that it has the same key as this node. That other node is then the
@@ -139,105 +175,128 @@ static bool ask_for_original(const struct node *node, const struct address *addr
         return has_answered;
 }
 
-/* Returns true if this host is a clone of another host, and the original node still runs there.
- *
- * It looks for the original at the address that the cluster has for the member, because the local settings may have
- * been changed to the clone's address. It falls back to those settings in two cases:
- * - This node is running and has the setting "advertise". The cluster then has the advertised address, which may be
- *   forwarded to this host. This node would answer there, and be mistaken for the original.
- * - The cluster has sent no address. */
+/* Returns the address at which the original node would run, if this host were a clone. */
+static struct address address_of_original(const struct node *node)
+{
+        struct address recorded;
+
+        /* The cluster then has the address in the setting "advertise", which may be forwarded to this host. This node
+         * would answer there, and be mistaken for the original. */
+        if (node->runs && node->config.has_advertise)
+                return node->config.peers;
+        /* Prefer the cluster's address, because the local settings may have been changed to that of the clone. */
+        if (address_parse(node->answer.reply.address, 0, &recorded))
+                return recorded;
+        return node->config.peers;
+}
+
+/* Uses the network, and may take some seconds. */
 static bool is_copy(const struct node *node)
 {
-        struct address address;
+        const struct address address = address_of_original(node);
 
-        if ((node->runs && node->config.has_advertise) || !address_parse(node->answer.reply.address, 0, &address))
-                address = node->config.peers;
         /* Ask only at an IP address that this host does not have. At any other, this very node might answer. */
         return listen_lacks_address(&address) && ask_for_original(node, &address);
 }
 
-/* Returns true if a join was interrupted before it wrote the settings. The sign is that the node has joined a cluster
- * on another host, but is still set to listen only on loopback.
- *
- * "here" is the local IP address of the connection that query_cluster made. If the cluster were on this host, "here"
- * would be a loopback address, or the same address that was dialled. */
-static bool lacks_settings(const struct node *node)
+/* Looks at the local IP address of the connection that query_cluster has made. */
+static bool is_cluster_on_this_host(const struct node *node)
 {
         struct address here = { .kind = ADDRESS_TCP };
 
         (void)snprintf(here.host, sizeof(here.host), "%s", node->answer.local_host);
-        return node->has_joined && address_is_local(&node->config.peers) && !address_is_local(&here) &&
-               strcmp(here.host, node->question.address.host) != 0;
+        return address_is_local(&here) || strcmp(here.host, node->question.address.host) == 0;
 }
 
-/* Returns the standing of a node whose key the cluster knows:
- *   copy       this host is a clone of the member's host, and the original node still runs
- *   joined     the node has joined with this code, is stopped, and still has the member's database
- *   replaced   the code was made to replace the node, or the node is stopped and has lost the member's database
- *   member     the node can keep running as it is
- *   moved      the node is a member, but must listen on another address */
-static const char *judge_member(const struct node *node)
+/* Returns true if a join was interrupted before it wrote the settings. The sign is that the node has joined a cluster
+ * on another host, but is still set to listen only on loopback. */
+static bool lacks_settings(const struct node *node)
 {
-        /* is_intact: the node is stopped, and has both the key and the database that the cluster knows for this member.
-         * The database of a running node cannot be read. */
-        bool is_intact = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
-
-        if (is_copy(node))
-                return "copy";
-        if (node->has_used_code && is_intact)
-                return "joined";
-        if (is_named_by_code(node) || (!is_intact && !node->runs))
-                return "replaced";
-        if (!node->runs && (listen_lacks_address(&node->config.peers) || lacks_settings(node)))
-                return "moved";
-        return "member";
+        return node->has_joined && address_is_local(&node->config.peers) && !is_cluster_on_this_host(node);
 }
 
-/* Returns the node's standing. judge_member handles a member's key. The other results are:
- *   none      there is neither a key nor a database
- *   keyless   there is a database, but no key
- *   removed   the key belongs to a member that was removed
- *   unknown   the cluster does not know the key */
-static const char *judge_standing(const struct node *node)
+static enum standing judge_stopped_member(const struct node *node)
+{
+        const bool has_database_of_member = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
+
+        if (!has_database_of_member)
+                return STANDING_REPLACED;
+        if (node->has_used_code)
+                return STANDING_JOINED;
+        if (is_named_by_code(node))
+                return STANDING_REPLACED;
+        if (listen_lacks_address(&node->config.peers) || lacks_settings(node))
+                return STANDING_MOVED;
+        return STANDING_MEMBER;
+}
+
+static enum standing judge_member(const struct node *node)
+{
+        if (is_copy(node))
+                return STANDING_COPY;
+        if (!node->runs)
+                return judge_stopped_member(node);
+        /* The database of a running node cannot be read, so only the code can speak against it. */
+        return is_named_by_code(node) ? STANDING_REPLACED : STANDING_MEMBER;
+}
+
+static enum standing judge_standing(const struct node *node)
 {
         if (!node->key)
-                return node->has_database ? "keyless" : "none";
+                return node->has_database ? STANDING_KEYLESS : STANDING_NONE;
         if (node->answer.reply.join == JOIN_REVOKED)
-                return "removed";
+                return STANDING_REMOVED;
         /* Both replies mean that the key belongs to a member. JOIN_COPY adds that the question did not have the id of
          * that member's database (its incarnation). This does not prove a copy. For example, the database of a running
          * node cannot be read, so the question cannot have the right id. */
         if (node->answer.reply.join == JOIN_WELCOME || node->answer.reply.join == JOIN_COPY)
                 return judge_member(node);
-        return "unknown";
+        return STANDING_UNKNOWN;
 }
 
-/* Prints the result for "dlockctl join". The lines "member" and "join" have the name and the address of the member
- * that has answered. */
-static void print_node(struct node *node, const char *standing)
+/* --- the result, which "dlockctl join" reads --- */
+
+static void print_local_facts(const struct node *node)
 {
         const struct config *config = &node->config;
-        struct node_message *reply = &node->answer.reply;
+        const char *name_in_cluster = node->answer.reply.name;
         char address[LIMIT_ADDRESS_BYTES + 16], cluster[ID128_TEXT_BYTES];
-        struct address peers = config->peers;
         struct id128 own;
 
-        (void)printf("standing=%s\n", standing);
-        (void)printf("name=%s\ndirectory=%s\nruns=%s\n", reply->name[0] ? reply->name : config->name, config->directory,
-                     node->runs ? "yes" : "no");
+        (void)printf("name=%s\n", name_in_cluster[0] != '\0' ? name_in_cluster : config->name);
+        (void)printf("directory=%s\n", config->directory);
+        (void)printf("runs=%s\n", node->runs ? "yes" : "no");
         if (config->clients.count > 0 && config->clients.items[0].kind == ADDRESS_UNIX)
                 (void)printf("socket=%s\n", address_format(&config->clients.items[0], address));
         if (store_read_cluster(config->directory, &own) == 0)
                 (void)printf("own_cluster=%s\n", id128_format(own, cluster));
-        if (!node->key)
-                return;
+}
+
+static void print_answer(const struct node *node, enum standing standing)
+{
+        struct node_message reply = node->answer.reply;
+        struct address peers = node->config.peers;
+        char address[LIMIT_ADDRESS_BYTES + 16], cluster[ID128_TEXT_BYTES];
+
         /* A moved node must listen on the address from which this host has reached the cluster. */
-        if (strcmp(standing, "moved") == 0)
+        if (standing == STANDING_MOVED)
                 (void)snprintf(peers.host, sizeof(peers.host), "%s", node->answer.local_host);
-        reply->witness = reply->witness || config->witness;
-        (void)printf("role=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", joined_role(reply),
-                     address_format(&peers, address), node->answer.member, node->answer.join,
-                     id128_format(reply->cluster, cluster));
+        if (node->config.witness)
+                reply.witness = true;
+
+        (void)printf("role=%s\n", joined_role(&reply));
+        (void)printf("address=%s\n", address_format(&peers, address));
+        /* These two are the name and the address of the member that has answered. */
+        (void)printf("member=%s\njoin=%s\n", node->answer.member, node->answer.join);
+        (void)printf("cluster=%s\n", id128_format(reply.cluster, cluster));
+}
+
+static void print_node(const struct node *node, enum standing standing)
+{
+        (void)printf("standing=%s\n", standing_words[standing]);
+        print_local_facts(node);
+        if (node->key)
+                print_answer(node, standing);
 }
 
 int member_query_run(const struct join *options, unsigned number)
