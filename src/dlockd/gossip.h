@@ -2,14 +2,14 @@
  *
  * A node that was away may not know the current leader, or may have old addresses in its log. So each member sends
  * "news" over its links whenever its view changes. With the news, a node that reaches any member can find the leader
- * (D2). News are only hints. They are not in the log, and a node forgets a member's news when the link to that member
- * ends. */
+ * (SAFETY.md D2). News are only hints. They are not in the log, and a node forgets a member's news when the link to
+ * that member ends. */
 #pragma once
 
 #include "dlockd/daemon.h"
 
-/* The latest news of each linked member. Guests are left out, because they are not trusted (K4). The pointers are valid
- * until the event loop handles the next event. */
+/* The latest news of each linked member. Guests are left out, because they are not trusted (SAFETY.md K4). The pointers
+ * are valid until the event loop handles the next event. */
 struct gossip {
         const struct peer_news *news[LIMIT_MEMBERS];
         size_t count;

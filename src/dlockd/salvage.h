@@ -2,7 +2,7 @@
  *
  * Most of a database is "history": old log entries, which no lock depends on. If only those are damaged, the node
  * copies the other rows to a new file, and starts from that file if it loads. The damaged file is kept under another
- * name (U7). */
+ * name (SAFETY.md U7). */
 #pragma once
 
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 /* survey.h - before a rescue, asks the members of the old cluster whether they still run, and how new their logs are.
  *
  * A rescue is "dlockctl restore" or "dlockctl recover", and creates a new cluster. It must not create a second cluster
- * while the old one still has a majority (B1). The operator should also learn if another member has a newer log than
- * the log from which the new cluster would be made. */
+ * while the old one still has a majority (SAFETY.md B1). The operator should also learn if another member has a newer
+ * log than the log from which the new cluster would be made. */
 #pragma once
 
 #include "replica/replica.h"

@@ -1,4 +1,4 @@
-/* files.c - notices when another program deletes, replaces or overwrites the files of a running node (P13).
+/* files.c - notices when another program deletes, replaces or overwrites the files of a running node (SAFETY.md P13).
  *
  * That happens, for example, when somebody restores a file backup of the host. SQLite would not notice. It would go on
  * writing to files that no longer have a name, and the next start would lack changes that this node has acknowledged.

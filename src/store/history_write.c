@@ -6,8 +6,8 @@
  * - "audit_span" has one row, with a time and an index. They say which part of the history "audit" covers: it has every
  *   operator's entry that was made after that time, up to the entry with that index.
  * - "displaced" is for clusters that use dlock-redis, where each Redis key is a lock. The entries for these keys can
- *   fill the log within minutes, and must not push out the history of other locks (O3). So while the log has such
- *   entries, all other entries are copied to this table when they are trimmed.
+ *   fill the log within minutes, and must not push out the history of other locks (SAFETY.md O3). So while the log has
+ *   such entries, all other entries are copied to this table when they are trimmed.
  * - "last_key" has one row, with the index of the newest entry for a Redis key. Entries after the base snapshot are not
  *   considered. */
 

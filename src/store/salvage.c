@@ -26,7 +26,8 @@
 /* --- the tables --- */
 
 /* Copies one table of the base snapshot. If the base snapshot has a sum, rows may be lost here: the sum reveals that,
- * and the leader then repairs this node (U1). Without a sum, nobody would notice the loss, so any damage is fatal. */
+ * and the leader then repairs this node (SAFETY.md U1). Without a sum, nobody would notice the loss, so any damage is
+ * fatal. */
 static int copy_state(struct salvage *salvage, struct database *target, const char *table, const struct raft_base *base)
 {
         int rc = salvage_copy_table(salvage, target, table);

@@ -1,4 +1,4 @@
-/* salvage.h - copies the sound parts of a damaged database into a new file (U7). Internal to store/.
+/* salvage.h - copies the sound parts of a damaged database into a new file (SAFETY.md U7). Internal to store/.
  *
  * Most of a database is old log entries from before the base snapshot, so that is where a bad disk usually hits. The
  * node can run without those entries. But SQLite cannot delete rows from a damaged page. So the rows that are still

@@ -4,9 +4,9 @@
  * do without older ones. A log must have no gaps, so only its "tail" is kept: the sound rows after the last damage. If
  * the base snapshot is at index 100, the tail 90 to 120 is enough, and so is 101 to 120. The tail 105 to 120 is not.
  *
- * Each row has a checksum, and the column next_term (U2). That is the term of the following row, or 0 in the last row,
- * so it reveals an outdated row or a lost end. Rows from an older dlockd have neither column. A struct log_chain
- * describes one row: its index, term and next_term, and whether it has a checksum. */
+ * Each row has a checksum, and the column next_term (SAFETY.md U2). That is the term of the following row, or 0 in the
+ * last row, so it reveals an outdated row or a lost end. Rows from an older dlockd have neither column. A struct
+ * log_chain describes one row: its index, term and next_term, and whether it has a checksum. */
 #pragma once
 
 #include "store/salvage.h"

@@ -1,4 +1,5 @@
-/* space.c - watches the free space of the disk, and keeps a reserve in case another program fills the disk (P12).
+/* space.c - watches the free space of the disk, and keeps a reserve in case another program fills the disk
+ * (SAFETY.md P12).
  *
  * A failed write ends the node, so a full disk would stop it at once. To gain time, the store allocates 16 MiB for the
  * WAL in advance. These blocks lie beyond the end of the file and do not change its length, so SQLite does not notice

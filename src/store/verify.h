@@ -1,4 +1,5 @@
-/* verify.h - checks that the meta row and the rows of the log are the ones that were written (U2). Internal to store/.
+/* verify.h - checks that the meta row and the rows of the log are the ones that were written (SAFETY.md U2). Internal
+ * to store/.
  *
  * SQLite does not notice if a bad disk changes the contents of a row. So each row of the log has a column "checksum".
  * The meta row, which has the node's identity, term and vote, has such a column too.

@@ -5,7 +5,7 @@
  * overwritten in place. Only other nodes can notice those cases.
  *
  * If all voters are copies, no node knows which entries they have lost. The first leader that they elect then creates
- * the file "all-copies", and lists a problem while that file exists (P14). */
+ * the file "all-copies", and lists a problem while that file exists (SAFETY.md P14). */
 #include "dlockd/join/copy_check.h"
 
 #include <fcntl.h>
@@ -123,8 +123,8 @@ static bool are_all_voters_copies(const struct daemon *daemon)
 
 /* --- the start --- */
 
-/* A copy restricts its vote until it has caught up (P11). That includes a learner, which may have become a voter after
- * the copy was made. */
+/* A copy restricts its vote until it has caught up (SAFETY.md P11). That includes a learner, which may have become a
+ * voter after the copy was made. */
 static void restrict_vote(struct daemon *daemon)
 {
         struct raft *raft = replica_raft(daemon->replica);

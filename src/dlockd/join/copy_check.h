@@ -4,10 +4,11 @@
  * could then elect a leader that lacks committed entries, and tokens would repeat. There are three cases:
  *
  *   set back     The node was rolled back: another node remembers an acknowledged entry that this node lacks. This
- *                node then votes only for nodes that have the entry (P10).
+ *                node then votes only for nodes that have the entry (SAFETY.md P10).
  *   copy         The database file is a copy. The node votes only when it has caught up with a leader, or knows
- *                where the logs of all other voters end (P11).
- *   all copies   All voters have started from copies. Their leader lists a problem for a person to judge (P14).
+ *                where the logs of all other voters end (SAFETY.md P11).
+ *   all copies   All voters have started from copies. Their leader lists a problem for a person to judge
+ *                (SAFETY.md P14).
  *
  * raft/ enforces the rules for votes. This module detects a copy by the creation time of the database file. It logs all
  * three cases. */
@@ -32,7 +33,7 @@ struct copy_check {
 
 /* Returns true if the database in this directory may be outdated, so that a cluster that runs on it could hand out a
  * token a second time. That is the case if the database is a copy, or if the directory has the file "all-copies". That
- * file records that all voters have started from copies (P14). */
+ * file records that all voters have started from copies (SAFETY.md P14). */
 bool copy_check_may_repeat_tokens(const char *directory);
 /* Deletes the files "all-copies" and "origin". The file "origin" has the creation time of the node's own database. Call
  * it after an operator has restored or recovered the cluster. The next start then trusts the database, and lists no
@@ -52,7 +53,7 @@ void copy_check_start(struct daemon *daemon);
  * creates the file "all-copies". */
 void copy_check_iterate(struct daemon *daemon);
 /* Call it every second. If all voters have started from copies, it lists that problem until a person removes the file
- * "all-copies" (P14). */
+ * "all-copies" (SAFETY.md P14). */
 void copy_check_tick(struct daemon *daemon);
 /* Returns true if the database is a copy that has not caught up yet. */
 bool copy_check_is_copy(const struct daemon *daemon);

@@ -206,7 +206,7 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
 /* Returns true if the member that the cluster has just admitted is already a voter. A new member gets its vote only
  * after it has run, and the new node has not run yet. So a vote shows that an earlier node had the same key. The new
  * node does not have that node's log. The caller must then make a new key, because a node with an empty disk must join
- * as a new member (P7). */
+ * as a new member (SAFETY.md P7). */
 static bool has_vote(const struct with_code_answer *answer)
 {
         _cleanup_free_ struct raft_configuration *members =
@@ -215,8 +215,8 @@ static bool has_vote(const struct with_code_answer *answer)
         return members && raft_configuration_votes(members, answer->reply.node);
 }
 
-/* Makes one attempt with options->key. A node with an empty disk must join as a new member (P7), so the key of an
- * earlier node gives WITH_CODE_NEW_KEY. An earlier join may have left such a key in the directory "joining". */
+/* Makes one attempt with options->key. A node with an empty disk must join as a new member (SAFETY.md P7), so the key
+ * of an earlier node gives WITH_CODE_NEW_KEY. An earlier join may have left such a key in the directory "joining". */
 static enum with_code_outcome try_key(const struct with_code *options, struct with_code_answer *answer)
 {
         if (options->former && digest_equal(tls_key_digest(options->key), tls_key_digest(options->former)))

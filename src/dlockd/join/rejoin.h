@@ -1,8 +1,8 @@
 /* rejoin.h - prepares the "dlockctl join" command that replaces this node if its database gets damaged.
  *
  * A member may invite its "successor", which is the node that replaces it. The successor proves its right to join by
- * signing with the old member's private key (K6). So the invite code in the join command is no secret: it works only
- * together with that key.
+ * signing with the old member's private key (SAFETY.md K6). So the invite code in the join command is no secret: it
+ * works only together with that key.
  *
  * The command also needs the address of another voter, and the hash of that voter's public key. A damaged database can
  * no longer supply them. So a healthy node keeps both in the file "rejoin". */
