@@ -19,15 +19,15 @@ struct options {
 /* True if the first server has answered all requests of this round. */
 static bool main_server_has_answered(const struct top *top)
 {
-        return top->pending == 0 && top->servers[0].status_asked_ns == 0 && top->servers[0].metrics_id == 0;
+        return top_server_has_answered_all(&top->servers[0]);
 }
 
 static bool all_have_answered(const struct top *top)
 {
         for (size_t i = 0; i < top->server_count; i++)
-                if (top->servers[i].status_asked_ns != 0 || top->servers[i].metrics_id != 0)
+                if (!top_server_has_answered_all(&top->servers[i]))
                         return false;
-        return main_server_has_answered(top);
+        return true;
 }
 
 /* Waits for a server or the terminal, at most until until_ms, and then takes the answers that have arrived. "screen" is

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "top.h"
+#include "top_server.h"
 
 const struct top_load top_load_unknown = { .answer_ms = -1, .requests = -1, .sync = { -1, -1 }, .commit = { -1, -1 } };
 

@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "format/rule.h"
-#include "top.h"
+#include "top_rank.h"
 
 /* Tokens rise with each grant, so the hold with the lower token is the older one. */
 static bool precedes(const struct top_ranking *ranking, const struct dlock_row *row, const struct dlock_row *other)

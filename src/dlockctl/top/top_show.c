@@ -31,7 +31,7 @@ static const char *format_number(double value)
 static void print_leader(const struct top *top, int width)
 {
         tool_print(stdout, top->leader);
-        for (const struct top_node *node = top->nodes; node < top->nodes + top->node_count; node++)
+        for (const struct top_node *node = top->nodes.all; node < top->nodes.all + top->nodes.count; node++)
                 if (width >= WIDTH_FOR_ALL && strcmp(node->name, top->leader) == 0 && *node->host_name &&
                     strcmp(node->host_name, node->name) != 0)
                         tool_print(stdout, phrase(" on %s", node->host_name));
@@ -46,11 +46,11 @@ static void print_summary(const struct top *top, int width)
                 color_print_bad("no majority: no lock can be acquired or released now");
         } else {
                 print_leader(top, width);
-                (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
-                             top->locks == 1 ? "" : "s", format_number(top->changes));
+                (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->lock_count,
+                             top->lock_count == 1 ? "" : "s", format_number(top->changes));
         }
-        if (!top->has_read_all && top->holds_read > 0)
-                (void)printf(", %" PRIu64 " read so far", top->holds_read);
+        if (!top->locks.has_read_all && top->locks.holds_read > 0)
+                (void)printf(", %" PRIu64 " read so far", top->locks.holds_read);
         (void)printf("\n");
 }
 
@@ -79,11 +79,11 @@ static const char *format_times(const struct top_times *times)
 
 static void print_hidden_count(const struct top *top, int width, size_t shown)
 {
-        char *line = phrase("%zu more nodes are not shown", top->node_count - shown);
+        char *line = phrase("%zu more nodes are not shown", top->nodes.count - shown);
         size_t lost = 0;
 
-        for (size_t i = shown; i < top->node_count; i++)
-                lost += !top->nodes[i].linked && !top->nodes[i].away;
+        for (size_t i = shown; i < top->nodes.count; i++)
+                lost += !top->nodes.all[i].linked && !top->nodes.all[i].away;
         if (lost > 0 && !*top->trouble)
                 phrase_add(&line, ", %zu of them without a link", lost);
         (void)printf("%.*s\n", width > 0 ? width : (int)strlen(line), line);
@@ -99,7 +99,7 @@ static void print_nodes(const struct top *top, int width, size_t rows_max)
         /* A narrow terminal never cuts NODE and STATE. It leaves out the "spare" columns, in this order. */
         struct table table = { titles, .whole = NODE, .state = STATE,
                                .spare = { COMMIT, SYNC, REQUESTS, ANSWER, BEHIND } };
-        size_t shown = top->node_count <= rows_max ? top->node_count : rows_max - 1;
+        size_t shown = top->nodes.count <= rows_max ? top->nodes.count : rows_max - 1;
 
         /* The enum counts from 1, so titles[X] = NULL makes X the last column. */
         if (width >= WIDTH_FOR_ALL)
@@ -107,7 +107,7 @@ static void print_nodes(const struct top *top, int width, size_t rows_max)
         else if (width > 0)
                 titles[width < WIDTH_FOR_MOST ? STATE : ANSWER] = NULL;
         for (size_t i = 0; i < shown; i++) {
-                const struct top_node *node = &top->nodes[i];
+                const struct top_node *node = &top->nodes.all[i];
                 const char *state = node->linked || node->away ? node->state : "no link";
                 const char *host = width > 0 && *node->host_text ? node->host_text : node->host;
                 const char *behind = node->behind_known && !*top->trouble ? phrase("%" PRIu64, node->behind) : "-";
@@ -121,7 +121,7 @@ static void print_nodes(const struct top *top, int width, size_t rows_max)
                         table_mark_bad(&table, STATE);
         }
         table_print(&table, width);
-        if (shown < top->node_count)
+        if (shown < top->nodes.count)
                 print_hidden_count(top, width, shown);
 }
 
@@ -165,16 +165,17 @@ void top_show(const struct top *top, int width, int lines)
         const int fitting_tables = MAX(free_lines / (FRAME_LINES + ROWS_MIN), 1);
         const int tables = MIN(fitting_tables, TABLES);
         const size_t all_rows = (size_t)MAX(free_lines - FRAME_LINES * tables, 1);
-        const size_t node_rows = MIN(top->node_count, tables > 1 ? all_rows / 2 : all_rows);
+        const size_t node_rows = MIN(top->nodes.count, tables > 1 ? all_rows / 2 : all_rows);
         const size_t lock_rows = all_rows - node_rows;
-        const size_t waited_rows = tables < TABLES ? lock_rows : MIN(top->waited.count, lock_rows / 2);
+        const size_t waited_rows = tables < TABLES ? lock_rows : MIN(top->locks.waited.count, lock_rows / 2);
 
         print_nodes(top, width, node_rows);
         if (tables > 1)
-                print_holds(&top->waited, width, waited_rows, "No client waits for a lock.");
+                print_holds(&top->locks.waited, width, waited_rows, "No client waits for a lock.");
         if (tables == TABLES)
-                print_holds(&top->oldest, width, lock_rows - waited_rows,
-                            top->holds_read > 0 ? "No locks are held, except dlock's own." : "No locks are held.");
+                print_holds(&top->locks.oldest, width, lock_rows - waited_rows,
+                            top->locks.holds_read > 0 ? "No locks are held, except dlock's own."
+                                                      : "No locks are held.");
 }
 
 /* --- for programs --- */
@@ -188,8 +189,8 @@ static struct json_object *describe_nodes(const struct top *top)
 {
         struct json_object *array = json_object_new_array();
 
-        for (size_t i = 0; i < top->node_count; i++) {
-                const struct top_node *node = &top->nodes[i];
+        for (size_t i = 0; i < top->nodes.count; i++) {
+                const struct top_node *node = &top->nodes.all[i];
 
                 (void)json_object_array_add(
                         array,
@@ -218,8 +219,8 @@ static struct json_object *describe_holds(const struct top_ranking *ranking)
 void top_put_json(const struct top *top)
 {
         tool_put_json(JSON_ADD(problems_json(top->problems, SIZE_MAX), JSON_TEXT("leader", top->leader),
-                               JSON_NUMBER("term", top->term), JSON_NUMBER("locks", top->locks),
+                               JSON_NUMBER("term", top->term), JSON_NUMBER("locks", top->lock_count),
                                { "changes_per_second", describe_number(top->changes) },
-                               { "nodes", describe_nodes(top) }, { "most_waited", describe_holds(&top->waited) },
-                               { "longest_held", describe_holds(&top->oldest) }));
+                               { "nodes", describe_nodes(top) }, { "most_waited", describe_holds(&top->locks.waited) },
+                               { "longest_held", describe_holds(&top->locks.oldest) }));
 }
