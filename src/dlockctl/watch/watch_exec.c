@@ -3,9 +3,7 @@
  * follow() has the loop, and passes each change to handle_change. A new watch first lists the locks that are held. The
  * rows of that list and the marks around it also arrive as changes.
  *
- * With --state, a file records the progress, and the next watch resumes there. A watch can resume only after a whole
- * log entry, but one entry can change many locks. So the file has a log index (state.after), and the number of later
- * changes that are done too (state.done). The node sends those changes again, and handle_change skips them.
+ * With --state, a file records the progress, and the next watch resumes there. watch_state.h keeps that file.
  *
  * While the hook runs, the watch asks the cluster nothing. If the cluster forgets changes meanwhile, the hook gets the
  * change DLOCK_CHANGE_ANEW, and then a new list. The same happens if the watch cannot resume from the file. */
@@ -21,16 +19,16 @@
 #include "base/message.h"
 #include "dlockctl/lease/spawn.h"
 #include "watch.h"
+#include "watch_state.h"
 
 #define RETRY_MS 1000
 
 struct hook {
         const char *command;
-        sigset_t mask; /* the signal mask for the command, saved before follow() blocks signals */
-        struct watch_state state;
-        uint64_t left_to_skip; /* changes that will arrive again, although the previous watch has done them */
-        bool must_tell_loss;   /* the watch could not resume from the file, and the hook does not know that yet */
-        bool has_failed;       /* the command has failed for at least one change */
+        sigset_t mask;             /* the signal mask for the command, saved before follow() blocks signals */
+        struct watch_state *state; /* NULL without --state */
+        bool must_tell_loss;       /* the watch could not resume from the file, and the hook does not know that yet */
+        bool has_failed;           /* the command has failed for at least one change */
 };
 
 /* --- the environment --- */
@@ -62,6 +60,7 @@ static void set_environment(const struct dlock_change *change)
 
 /* --- the command --- */
 
+/* Returns 0 and the status of waitpid(2), or -errno. */
 static int run_shell(const struct hook *hook, int *ret_status)
 {
         char *argv[] = { "/bin/sh", "-c", (char *)hook->command, NULL };
@@ -80,16 +79,17 @@ static int run_shell(const struct hook *hook, int *ret_status)
  * SIGTERM ends the watch first. */
 static bool run_with_retries(const struct hook *hook, int *ret_status)
 {
-        bool has_warned = false;
-        int r;
+        int r = run_shell(hook, ret_status);
 
-        while ((r = run_shell(hook, ret_status)) < 0 && !follow_must_end()) {
-                if (!has_warned)
+        for (unsigned failures = 0; r < 0; failures++) {
+                if (follow_must_end())
+                        return false;
+                if (failures == 0)
                         tool_warn("cannot run the command: %s; trying again", strerror(-r));
-                has_warned = true;
                 (void)poll(NULL, 0, RETRY_MS);
+                r = run_shell(hook, ret_status);
         }
-        return r == 0;
+        return true;
 }
 
 /* Returns true if the change is done, even by a command that failed. But if a signal is ending this program, that may
@@ -122,39 +122,34 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         };
         struct hook *hook = data;
 
-        if (hook->must_tell_loss && change->kind != DLOCK_CHANGE_ANEW && !run_hook(hook, &lost_changes))
-                return false;
-        hook->must_tell_loss = false;
-        if (hook->left_to_skip > 0 && IS_REAL_CHANGE(change)) {
-                hook->left_to_skip--;
-                /* state.done already counts this change, so only the index advances. It may pass entries that have
-                 * changed no watched lock. */
-                hook->state.after = change->after;
-                return false;
+        /* The hook hears of the loss before anything else, unless this change tells it anyway. */
+        if (hook->must_tell_loss && change->kind != DLOCK_CHANGE_ANEW) {
+                if (!run_hook(hook, &lost_changes))
+                        return false;
         }
-        hook->left_to_skip = 0;
-        if (run_hook(hook, change) && hook->state.path)
-                watch_state_done(&hook->state, change);
+        hook->must_tell_loss = false;
+        if (hook->state && watch_state_skip(hook->state, change))
+                return false;
+        if (run_hook(hook, change) && hook->state)
+                watch_state_done(hook->state, change);
         return IS_REAL_CHANGE(change);
 }
 
-/* follow() calls this before each change, and holds the change back while the result is false. Without --state,
- * state.path is NULL. */
+/* follow() calls this before each change, and holds the change back while the result is false. */
 static bool flush_state(void *data)
 {
         struct hook *hook = data;
 
-        return !hook->state.path || watch_state_flush(&hook->state);
+        return !hook->state || watch_state_flush(hook->state);
 }
 
-/* follow() calls this when all changes up to this log index are handled, also if there were none. Saving an index
- * resets state.done, so that must wait until the skipping is over. */
+/* follow() calls this when all changes up to this log index are handled, also if there were none. */
 static void save_index(uint64_t index, void *data)
 {
         struct hook *hook = data;
 
-        if (hook->state.path && hook->left_to_skip == 0)
-                watch_state_passed(&hook->state, index);
+        if (hook->state)
+                watch_state_passed(hook->state, index);
 }
 
 int watch_exec(struct tool *tool, const char *prefix)
@@ -162,6 +157,7 @@ int watch_exec(struct tool *tool, const char *prefix)
         const struct watch_options *options = tool->options;
         struct follow_limits limits = options->limits;
         struct hook hook = { .command = options->exec };
+        struct watch_state state;
 
         if (tool->json)
                 return tool_fail(EXIT_USAGE,
@@ -169,11 +165,13 @@ int watch_exec(struct tool *tool, const char *prefix)
         if (options->state && options->limits.after_index > 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
         if (options->state) {
-                hook.state = (struct watch_state){ .path = options->state, .prefix = prefix, .dlock = tool->dlock };
-                hook.must_tell_loss = watch_state_begin(&hook.state);
-                limits.after_index = hook.state.after;
+                const struct watch_resumption resumption =
+                        watch_state_begin(&state, options->state, prefix, tool->dlock);
+
+                hook.state = &state;
+                hook.must_tell_loss = resumption.has_lost_changes;
+                limits.after_index = resumption.after_index;
         }
-        hook.left_to_skip = hook.state.after > 0 ? hook.state.done : 0;
         /* An ignored SIGCHLD is inherited, and would lose the exit status of each command. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
