@@ -2,7 +2,7 @@
  * wrong with the cluster.
  *
  * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told
- * less, as waiting.c describes. */
+ * less, as wait_reason.h describes. */
 #pragma once
 
 #include "base/os/clock.h"
@@ -23,14 +23,12 @@ struct waiting {
         int (*pause)(struct waiting *waiting, int timeout_ms);
         void *data; /* for pause */
 
-        uint64_t id;                          /* of the request */
-        bool queues;                          /* the request waits in the queue of the lock */
-        size_t lock_index;                    /* of the lock whose holder was last asked for */
-        bool wants_looks;                     /* a node is asked from time to time why the request waits */
-        uint64_t look_at_ms;                  /* when it is asked next */
-        char last_reason[WAITING_TEXT_BYTES]; /* the last text that waiting_update_reason() got */
+        uint64_t id; /* of the request */
+        bool queues; /* the request waits in the queue of the lock */
 
-        uint64_t lost_token; /* of the last hold whose host was said to be gone */
+        /* wait_reason.c remembers here what it has printed. */
+        char last_reason[WAITING_TEXT_BYTES]; /* the last text that waiting_update_reason() got */
+        uint64_t lost_token;                  /* of the last hold whose host was said to be gone */
 };
 
 /* Returns 0 if that time of clock_boottime_ms has passed. */
@@ -44,9 +42,9 @@ static inline bool answer_is_yes_or_no(const struct dlock_answer *answer)
         return answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
 }
 
-/* Somebody at a terminal reads standard error, and did not ask for silence. */
+/* Returns true if somebody at a terminal reads standard error, and did not ask for silence. */
 bool waiting_is_watched(const struct tool *tool);
-/* Takes an answer to SHOW, and returns why the cluster can grant no lock at all. NULL: the cluster seems to work. */
+/* Takes an answer to SHOW, and returns why the cluster can grant no lock at all, or NULL if it seems to work. */
 const char *waiting_find_trouble(const struct dlock_answer *answer);
 
 /* After a refusal: names the holder on a terminal. The answer has only a client id, which tells people little. */
