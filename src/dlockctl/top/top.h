@@ -9,7 +9,7 @@
 
 #include "top_poll.h"
 
-/* --- top_show.c --- */
+/* --- top_show.c and top_json.c --- */
 
 /* width, lines: of the terminal; 0: no limit. */
 void top_show(const struct top *top, int width, int lines);

@@ -20,7 +20,7 @@
 #define WIDTH_FOR_ALL 76
 #define WIDTH_FOR_MOST 48
 
-/* "-": not known. */
+/* A negative value is not known, and becomes "-". */
 static const char *format_number(double value)
 {
         if (value < 0)
@@ -28,21 +28,32 @@ static const char *format_number(double value)
         return phrase("%.*f", value < 10 ? 1 : 0, value);
 }
 
+static bool has_answer(const struct top *top)
+{
+        return top->trouble[0] == '\0';
+}
+
+/* A wide terminal also gets the leader's host, unless that has the same name. */
 static void print_leader(const struct top *top, int width)
 {
         tool_print(stdout, top->leader);
-        for (const struct top_node *node = top->nodes.all; node < top->nodes.all + top->nodes.count; node++)
-                if (width >= WIDTH_FOR_ALL && strcmp(node->name, top->leader) == 0 && *node->host_name &&
-                    strcmp(node->host_name, node->name) != 0)
+        if (width < WIDTH_FOR_ALL)
+                return;
+        for (size_t i = 0; i < top->nodes.count; i++) {
+                const struct top_node *node = &top->nodes.all[i];
+                const bool has_other_host_name = node->host_name[0] != '\0' && strcmp(node->host_name, node->name) != 0;
+
+                if (strcmp(node->name, top->leader) == 0 && has_other_host_name)
                         tool_print(stdout, phrase(" on %s", node->host_name));
+        }
 }
 
 static void print_summary(const struct top *top, int width)
 {
-        if (*top->trouble) {
+        if (!has_answer(top)) {
                 color_print_bad("no answer: ");
                 tool_print(stdout, top->trouble);
-        } else if (!*top->leader) {
+        } else if (top->leader[0] == '\0') {
                 color_print_bad("no majority: no lock can be acquired or released now");
         } else {
                 print_leader(top, width);
@@ -67,11 +78,13 @@ static int print_problems(const struct problems *problems, int width, size_t row
         for (size_t i = 0; i < shown; i++)
                 table_add(&table, (const char *const[]){ problems->all[i].sentence, problems->all[i].command });
         table_print(&table, width);
-        (void)printf("%s", shown > 0 ? "\n" : "");
-        return shown > 0 ? (int)shown + FRAME_LINES : 0;
+        if (shown == 0)
+                return 0;
+        (void)printf("\n");
+        return (int)shown + FRAME_LINES;
 }
 
-/* "0.25/2.5": the median and 99 %. */
+/* Returns the median and the 99th percentile, such as "0.25/2.5". */
 static const char *format_times(const struct top_times *times)
 {
         return times->median_ms >= 0 ? phrase("%g/%g", times->median_ms, times->p99_ms) : "-";
@@ -84,48 +97,74 @@ static void print_hidden_count(const struct top *top, int width, size_t shown)
 
         for (size_t i = shown; i < top->nodes.count; i++)
                 lost += !top->nodes.all[i].linked && !top->nodes.all[i].away;
-        if (lost > 0 && !*top->trouble)
+        if (lost > 0 && has_answer(top))
                 phrase_add(&line, ", %zu of them without a link", lost);
         (void)printf("%.*s\n", width > 0 ? width : (int)strlen(line), line);
 }
 
-/* If not all nodes fit, the last row says so. On a terminal, the column HOST has the host's name. In a pipe it has the
- * address, which scripts expect there, and the name follows in a last column. */
+/* struct table counts its columns from 1. */
+enum node_column { NODE = 1, HOST, STATE, BEHIND, ANSWER, REQUESTS, SYNC, COMMIT, HOST_NAME };
+
+static enum node_column choose_last_column(int width)
+{
+        if (width <= 0)
+                return HOST_NAME;
+        if (width >= WIDTH_FOR_ALL)
+                return COMMIT;
+        return width >= WIDTH_FOR_MOST ? ANSWER : STATE;
+}
+
+/* A node that was stopped on purpose is "away", and needs no link to the cluster. */
+static const char *format_state(const struct top_node *node)
+{
+        return node->linked || node->away ? node->state : "no link";
+}
+
+static void add_node_row(struct table *table, const struct top *top, const struct top_node *node, int width)
+{
+        /* On a terminal, the column HOST has the host's name. In a pipe it has the address, which scripts expect there,
+         * and the name follows in a last column. */
+        const bool shows_name = width > 0 && node->host_text[0] != '\0';
+        const char *const cells[] = {
+                node->name,
+                table_or_dash(shows_name ? node->host_text : node->host),
+                has_answer(top) ? format_state(node) : "-",
+                has_answer(top) && node->behind_known ? phrase("%" PRIu64, node->behind) : "-",
+                format_number(node->load->answer_ms),
+                format_number(node->load->requests),
+                format_times(&node->load->sync),
+                format_times(&node->load->commit),
+                table_or_dash(node->host_text),
+        };
+
+        table_add(table, cells);
+        if (has_answer(top) && !node->linked)
+                table_mark_bad(table, STATE);
+}
+
+/* If not all nodes fit, the last row says so. */
 static void print_nodes(const struct top *top, int width, size_t rows_max)
 {
         const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
                                  "REQ/S", "SYNC MS", "COMMIT MS", "HOST NAME", NULL };
-        enum { NODE = 1, HOST, STATE, BEHIND, ANSWER, REQUESTS, SYNC, COMMIT };
         /* A narrow terminal never cuts NODE and STATE. It leaves out the "spare" columns, in this order. */
-        struct table table = { titles, .whole = NODE, .state = STATE,
-                               .spare = { COMMIT, SYNC, REQUESTS, ANSWER, BEHIND } };
-        size_t shown = top->nodes.count <= rows_max ? top->nodes.count : rows_max - 1;
+        struct table table = {
+                .titles = titles,
+                .whole = NODE,
+                .state = STATE,
+                .spare = { COMMIT, SYNC, REQUESTS, ANSWER, BEHIND },
+        };
+        const size_t shown = top->nodes.count <= rows_max ? top->nodes.count : rows_max - 1;
 
-        /* The enum counts from 1, so titles[X] = NULL makes X the last column. */
-        if (width >= WIDTH_FOR_ALL)
-                titles[COMMIT] = NULL;
-        else if (width > 0)
-                titles[width < WIDTH_FOR_MOST ? STATE : ANSWER] = NULL;
-        for (size_t i = 0; i < shown; i++) {
-                const struct top_node *node = &top->nodes.all[i];
-                const char *state = node->linked || node->away ? node->state : "no link";
-                const char *host = width > 0 && *node->host_text ? node->host_text : node->host;
-                const char *behind = node->behind_known && !*top->trouble ? phrase("%" PRIu64, node->behind) : "-";
-
-                table_add(&table,
-                          (const char *const[]){ node->name, table_or_dash(host), *top->trouble ? "-" : state, behind,
-                                                 format_number(node->load->answer_ms),
-                                                 format_number(node->load->requests), format_times(&node->load->sync),
-                                                 format_times(&node->load->commit), table_or_dash(node->host_text) });
-                if (!node->linked && !*top->trouble)
-                        table_mark_bad(&table, STATE);
-        }
+        titles[choose_last_column(width)] = NULL; /* the array counts from 0, so this is the title after it */
+        for (size_t i = 0; i < shown; i++)
+                add_node_row(&table, top, &top->nodes.all[i], width);
         table_print(&table, width);
         if (shown < top->nodes.count)
                 print_hidden_count(top, width, shown);
 }
 
-/* The holds of a ranking, with the number that they are ranked by in front. */
+/* Prints the holds of a ranking, with the number that they are ranked by in front. */
 static void print_holds(const struct top_ranking *ranking, int width, size_t rows_max, const char *if_empty)
 {
         const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
@@ -150,77 +189,53 @@ static void print_holds(const struct top_ranking *ranking, int width, size_t row
         table_print(&table, width);
 }
 
-/* Divides the lines of the terminal. The problems get up to a third of the lines that two minimal tables would leave.
- * Then follow as many of the three tables as fit. Each gets up to half of the remaining rows, and the last gets all the
- * rest. */
+/* How many rows each table may have. They are shown in this order, as far as table_count allows. */
+struct layout {
+        int table_count;
+        size_t node_rows, waited_rows, oldest_rows;
+};
+
+/* Each table gets up to half of the remaining rows, and the last gets all the rest. For example, 22 lines hold three
+ * frames and 16 rows. Of these, 3 nodes take 3, the locks with waiters up to 6, and the oldest locks at least 7. */
+static struct layout divide_lines(const struct top *top, int free_lines)
+{
+        const int fitting_tables = MAX(free_lines / (FRAME_LINES + ROWS_MIN), 1);
+        struct layout layout = { .table_count = MIN(fitting_tables, TABLES) };
+        size_t rows_left = (size_t)MAX(free_lines - FRAME_LINES * layout.table_count, 1);
+
+        if (layout.table_count == 1) {
+                layout.node_rows = rows_left;
+                return layout;
+        }
+        layout.node_rows = MIN(top->nodes.count, rows_left / 2);
+        rows_left -= layout.node_rows;
+
+        if (layout.table_count == 2) {
+                layout.waited_rows = rows_left;
+                return layout;
+        }
+        layout.waited_rows = MIN(top->locks.waited.count, rows_left / 2);
+        layout.oldest_rows = rows_left - layout.waited_rows;
+        return layout;
+}
+
 void top_show(const struct top *top, int width, int lines)
 {
-        PHRASE_SCOPE;
+        PHRASE_SCOPE; /* frees the temporary strings on return */
         const int height = lines > 0 ? lines : INT_MAX;
+        /* The problems get up to a third of the lines that two minimal tables would leave. */
         const size_t problem_rows = (size_t)MAX(height - TWO_TABLES_LINES, 0) / 3;
 
         print_summary(top, width);
-        const int problem_lines = print_problems(*top->trouble ? NULL : top->problems, width, problem_rows);
-        const int free_lines = height - HEAD_LINES - problem_lines;
-        const int fitting_tables = MAX(free_lines / (FRAME_LINES + ROWS_MIN), 1);
-        const int tables = MIN(fitting_tables, TABLES);
-        const size_t all_rows = (size_t)MAX(free_lines - FRAME_LINES * tables, 1);
-        const size_t node_rows = MIN(top->nodes.count, tables > 1 ? all_rows / 2 : all_rows);
-        const size_t lock_rows = all_rows - node_rows;
-        const size_t waited_rows = tables < TABLES ? lock_rows : MIN(top->locks.waited.count, lock_rows / 2);
 
-        print_nodes(top, width, node_rows);
-        if (tables > 1)
-                print_holds(&top->locks.waited, width, waited_rows, "No client waits for a lock.");
-        if (tables == TABLES)
-                print_holds(&top->locks.oldest, width, lock_rows - waited_rows,
-                            top->locks.holds_read > 0 ? "No locks are held, except dlock's own."
-                                                      : "No locks are held.");
-}
+        const int problem_lines = print_problems(has_answer(top) ? top->problems : NULL, width, problem_rows);
+        const struct layout layout = divide_lines(top, height - HEAD_LINES - problem_lines);
+        const char *no_locks =
+                top->locks.holds_read > 0 ? "No locks are held, except dlock's own." : "No locks are held.";
 
-/* --- for programs --- */
-
-static struct json_object *describe_number(double value)
-{
-        return value < 0 ? NULL : json_object_new_double(value);
-}
-
-static struct json_object *describe_nodes(const struct top *top)
-{
-        struct json_object *array = json_object_new_array();
-
-        for (size_t i = 0; i < top->nodes.count; i++) {
-                const struct top_node *node = &top->nodes.all[i];
-
-                (void)json_object_array_add(
-                        array,
-                        JSON_OBJECT(JSON_STRING("name", node->name), JSON_TEXT("host", node->host),
-                                    JSON_TEXT("host_name", node->host_name), JSON_STRING("state", node->state),
-                                    { "behind", node->behind_known ? json_object_new_uint64(node->behind) : NULL },
-                                    { "answer_ms", describe_number(node->load->answer_ms) },
-                                    { "requests_per_second", describe_number(node->load->requests) },
-                                    { "sync_median_ms", describe_number(node->load->sync.median_ms) },
-                                    { "sync_p99_ms", describe_number(node->load->sync.p99_ms) },
-                                    { "commit_median_ms", describe_number(node->load->commit.median_ms) },
-                                    { "commit_p99_ms", describe_number(node->load->commit.p99_ms) }));
-        }
-        return array;
-}
-
-static struct json_object *describe_holds(const struct top_ranking *ranking)
-{
-        struct json_object *array = json_object_new_array();
-
-        for (size_t i = 0; i < ranking->count; i++)
-                (void)json_object_array_add(array, tool_json_row(json_object_new_object(), &ranking->holds[i]->row));
-        return array;
-}
-
-void top_put_json(const struct top *top)
-{
-        tool_put_json(JSON_ADD(problems_json(top->problems, SIZE_MAX), JSON_TEXT("leader", top->leader),
-                               JSON_NUMBER("term", top->term), JSON_NUMBER("locks", top->lock_count),
-                               { "changes_per_second", describe_number(top->changes) },
-                               { "nodes", describe_nodes(top) }, { "most_waited", describe_holds(&top->locks.waited) },
-                               { "longest_held", describe_holds(&top->locks.oldest) }));
+        print_nodes(top, width, layout.node_rows);
+        if (layout.table_count >= 2)
+                print_holds(&top->locks.waited, width, layout.waited_rows, "No client waits for a lock.");
+        if (layout.table_count >= 3)
+                print_holds(&top->locks.oldest, width, layout.oldest_rows, no_locks);
 }
