@@ -12,8 +12,10 @@ import sys
 
 SOURCE = pathlib.Path("src/dlockctl")
 OBJECTS = pathlib.Path(os.environ.get("BUILD", "build")) / "obj/dlockctl"
+# All code of the guardian is reached from this file, which has its main function.
+GUARDIAN = "run/guardian.c"
 # alarm/command.c only sets an alarm up.
-MUST_RETURN = re.compile(r"run/guardian\.c|hold/.*|alarm/(?!command\.c).*")
+MUST_RETURN = re.compile(re.escape(GUARDIAN) + r"|hold/.*|alarm/(?!command\.c).*")
 
 
 def read_functions(file):
@@ -40,6 +42,8 @@ def main():
     # Without this, an objdump that prints another format would let everything pass.
     if not roots or "tool_exit" not in calls.get("tool_require", ()):
         sys.exit("purity: tests/reach.py finds no calls in the output of objdump")
+    if "guardian_main" not in roots:
+        sys.exit(f"purity: tests/reach.py does not find guardian_main() in {GUARDIAN}")
     paths = {root: [root] for root in roots}
     for function in roots:
         for called in sorted(calls.get(function, set()) - paths.keys()):
