@@ -11,7 +11,7 @@
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/locks/allow.h"
 #include "format/hold_unit.h"
-#include "join.h"
+#include "node.h"
 
 #define TRIES 5
 #define RETRY_MS 200
@@ -88,7 +88,7 @@ static void find_standing(struct tool *tool, struct leave *leave)
                         leave->standing = LEAVE_GONE;
                         return;
                 }
-                if (join_has_caught_up(tool->dlock) && (members = members_ask(tool->dlock))) {
+                if (node_has_caught_up(tool->dlock) && (members = members_ask(tool->dlock))) {
                         set_standing_or_refuse(leave, members);
                         return;
                 }

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "dlockctl/host/program.h"
 #include "dlockctl/host/systemctl.h"
-#include "join.h"
+#include "format/status_line.h"
 
 #define PATIENCE_MS 60000
 
@@ -193,7 +193,7 @@ static void refuse_former_member(const struct dlock_status *status, const char *
                 tool_die(EXIT_USAGE,
                          "this host was removed from a cluster: to join it again, run \"dlockctl invite\" on a "
                          "member; for a new cluster, run \"dlockctl leave\" here first");
-        if (strcmp(status->role, "joining") == 0 && status_line_parse(join_read_status(unit)).role == STATUS_JOINING)
+        if (strcmp(status->role, "joining") == 0 && status_line_parse(node_read_status(unit)).role == STATUS_JOINING)
                 tool_die(EXIT_USAGE,
                          "this host was a member of a cluster that still runs, so it makes no second one: run "
                          "\"dlockctl invite leader\" on a member, and the printed command here");
@@ -227,4 +227,25 @@ void node_wait_for_cluster(const struct tool *tool, unsigned number, const char 
                 (void)poll(NULL, 0, NODE_POLL_MS);
         }
         node_write_generation(answer.status->cluster);
+}
+
+const char *node_read_status(const char *unit)
+{
+        const char *argv[] = { host_systemctl(), "show", "--property=StatusText", "--value", unit, NULL };
+        const char *output;
+
+        if (program_run(argv, /* input= */ NULL, &output) != 0)
+                return "";
+        return phrase("%.*s", (int)strcspn(output, "\n"), output);
+}
+
+/* A node answers a consistent read only when it has caught up. The name of the lock does not matter. */
+bool node_has_caught_up(struct dlock *dlock)
+{
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_CHECK, .lock = "any", .consistent = 1, .timeout_ms = NODE_ANSWER_MS
+        };
+        struct dlock_answer answer;
+
+        return dlock_ask(dlock, &request, &answer) == 0 && (answer.outcome == DLOCK_YES || answer.outcome == DLOCK_NO);
 }

@@ -69,3 +69,9 @@ void node_write_generation(const char *cluster);
 /* Waits until the node, which listens on this socket, knows a leader. Then it writes the generation.
  * It ends the command at once if the node is no member, and will make no cluster. */
 void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket);
+
+/* These two never end the command. */
+/* Returns the status that a node tells systemd, such as "follower, term 3, commit 40, leader web1", or "". */
+const char *node_read_status(const char *unit);
+/* Returns true if the node has applied all changes that were committed before this call. */
+bool node_has_caught_up(struct dlock *dlock);

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "join.h"
 #include "report/words.h"
 #include "rescue.h"
 
@@ -175,7 +174,7 @@ static bool has_working_cluster(const struct tool *tool)
         _cleanup_dlock_ struct dlock *dlock = NULL;
 
         tool_require(tool_new_handle(tool, tool->servers, &dlock));
-        return join_has_caught_up(dlock);
+        return node_has_caught_up(dlock);
 }
 
 /* B1: a rescue must not make a second cluster beside one that works. */
