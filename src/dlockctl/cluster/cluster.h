@@ -4,7 +4,7 @@
  *   the first host   create.c
  *   to add a host    invite.c makes a code, and trial.c ends a test cluster. join.c uses the code: see join.h
  *   for operators    transfer.c, remove.c, leave.c, backup.c
- *   after a loss     rescue.c: see rescue.h
+ *   after a loss     rescue.c: see rescue_plan.h
  *   this client      whoami.c, forget_cluster.c
  *   remote clients   relay.c
  *

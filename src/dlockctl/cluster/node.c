@@ -42,6 +42,13 @@ const char *fields_get(const char *text, const char *name)
         return value ? phrase("%.*s", (int)strcspn(value, "\n"), value) : "";
 }
 
+uint64_t fields_get_number(const char *text, const char *name)
+{
+        uint64_t number;
+
+        return parse_u64(fields_get(text, name), &number) ? number : 0;
+}
+
 const char *node_read_file(const char *name)
 {
         const char *path = phrase("%s/%s", host_config_directory(), name);

@@ -24,6 +24,8 @@ struct node_settings {
 const char *fields_find(const char *text, const char *name);
 /* The same value as a phrase, or "". */
 const char *fields_get(const char *text, const char *name);
+/* The same value as a number, or 0. */
+uint64_t fields_get_number(const char *text, const char *name);
 
 /* The text of a file in the directory of the settings, as a phrase. "": it cannot be read. */
 const char *node_read_file(const char *name);
