@@ -45,7 +45,8 @@ const char *drop_in_path(const char *unit);
 bool drop_in_exists(const char *unit);
 /* Returns "" if there is no such file. */
 char *drop_in_read(const char *unit);
-/* Replaces the drop-in. "" deletes it. Returns 0, or the exit status after a message. */
+/* These two return 0, or the exit status after a message. Writing "" also deletes the drop-in. */
+int drop_in_delete(const char *unit);
 int drop_in_write(const char *unit, const char *text);
 /* The drop-in of a hold while nothing is bound to it. */
 const char *drop_in_of_hold(uint32_t ttl_ms);
