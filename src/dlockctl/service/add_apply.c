@@ -1,17 +1,17 @@
-/* add_apply.c - compares the drop-ins that "service add" has planned with those on this host, and writes them. add.h
- * explains the hold, the supervisor, the guard and the gates.
+/* add_apply.c - compares the drop-ins that "service add" has planned with those on this host, and writes them.
  *
  * A plain "add" always enables and starts the supervisor, which pulls the hold in. --again leaves a service off if the
  * administrator has turned it off.
  *
  * Version 1.1.0 enabled the hold instead of the supervisor, which shows as a link to dlock-hold-boot@. --again converts
  * such a setup, and enables nothing else. */
+#include "add_apply.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "add.h"
 #include "dlockctl/host/marks.h"
 
 /* This mark exists from the first changed drop-in until the supervisor has restarted. If the command is interrupted,
@@ -22,60 +22,70 @@
 
 /* --- comparing --- */
 
-bool add_part_differs(const struct add *add, enum part part)
+bool add_part_differs(const struct add_plan *plan, enum part part)
 {
-        return strcmp(drop_in_read(add->setup->units[part]), add->texts[part]) != 0;
+        return strcmp(drop_in_read(plan->setup->units[part]), plan->parts[part]) != 0;
 }
 
 /* Returns the units that have a gate, but have left the group.
  *
  * A unit can also be missing from the group just because systemd has not loaded it, and such a unit must keep its gate.
  * systemd lists each loaded unit with a gate in the hold's PropagatesStopTo, so only these count. */
-static struct drop_ins find_former_members(struct add *add)
+static struct drop_ins find_former_members(struct systemd *systemd, const struct add_plan *plan)
 {
-        struct drop_ins gated = { .count = 0 }, former = { .count = 0 };
+        struct drop_ins gated = { .count = 0 };
+        struct drop_ins former = { .count = 0 };
 
-        drop_ins_find_gated(&gated, add->setup);
+        drop_ins_find_gated(&gated, plan->setup);
         for (size_t i = 0; i < gated.count; i++)
-                if (!group_has(&add->group, gated.units[i]) &&
-                    unit_has(&add->systemd, add->setup->units[PART_HOLD], "PropagatesStopTo", gated.units[i]))
+                if (!group_has(&plan->group, gated.units[i]) &&
+                    unit_has(systemd, plan->setup->units[PART_HOLD], "PropagatesStopTo", gated.units[i]))
                         drop_ins_add(&former, gated.units[i]);
         return former;
 }
 
-/* Returns true if this command has something to change. That may be a drop-in. Without --again, it may also be the gate
- * of a former member, the rest of an interrupted command, or a supervisor or hold that is off. */
-bool add_plan_differs(struct add *add)
+/* The hold is "activating" while it waits for the lock, and "active" while it has it. */
+static bool is_hold_running(const struct setup *setup)
 {
-        const struct setup *setup = add->setup;
-        const char *hold = setup->units[PART_HOLD];
+        return systemctl_is(setup->units[PART_HOLD], "activating") || systemctl_is(setup->units[PART_HOLD], "active");
+}
+
+static bool is_enabled_in_old_way(const struct setup *setup)
+{
+        return setup_has_link(setup, BOOT_LINKS, "dlock-hold-boot@");
+}
+
+bool add_plan_differs(struct systemd *systemd, const struct add_plan *plan)
+{
+        const struct setup *setup = plan->setup;
 
         for (enum part part = PART_HOLD; part < PARTS; part++)
-                if (add_part_differs(add, part))
+                if (add_part_differs(plan, part))
                         return true;
-        for (size_t i = 0; i < add->gated.count; i++)
-                if (strcmp(drop_in_read(add->gated.units[i]), add->gates[i]) != 0)
+        for (size_t i = 0; i < plan->gated.count; i++)
+                if (strcmp(drop_in_read(plan->gated.units[i]), plan->gates[i]) != 0)
                         return true;
-        if (add->options->again || !systemd_runs())
+        if (plan->is_again || !systemd_runs())
                 return false;
-        return find_former_members(add).count > 0 || access(mark_path(setup->name, CHANGING_MARK), F_OK) == 0 ||
-               !systemctl_is_on(setup->units[PART_CHECK]) ||
-               !(systemctl_is(hold, "activating") || systemctl_is(hold, "active"));
+
+        if (find_former_members(systemd, plan).count > 0)
+                return true;
+        const bool was_interrupted = access(mark_path(setup->name, CHANGING_MARK), F_OK) == 0;
+        return was_interrupted || !systemctl_is_on(setup->units[PART_CHECK]) || !is_hold_running(setup);
 }
 
 /* --- writing --- */
 
 /* Upgrades run --again, which must not start a supervisor that the administrator has turned off. Returns true if the
  * supervisor is meant to run. */
-static bool is_supervisor_wanted(const struct add *add, bool hold_runs)
+static bool is_supervisor_wanted(const struct add_plan *plan, bool hold_runs)
 {
         /* A running hold without its supervisor is a maintenance, which must go on. But if the hold's drop-in is out of
          * date, an older version has set the service up, and may have run it without a supervisor. */
         if (hold_runs)
-                return add_part_differs(add, PART_HOLD);
+                return add_part_differs(plan, PART_HOLD);
         /* Otherwise it is meant to run if it is enabled, in the old way or in the new one. */
-        return setup_has_link(add->setup, BOOT_LINKS, "dlock-hold-boot@") ||
-               setup_has_link(add->setup, BOOT_LINKS, "dlock-check@");
+        return is_enabled_in_old_way(plan->setup) || setup_has_link(plan->setup, BOOT_LINKS, "dlock-check@");
 }
 
 /* The gates test a link that the hold makes. A running hold of version 1.1.0 does not, so it would get the lock and
@@ -100,68 +110,74 @@ static int stop_old_address(const struct setup *setup)
 }
 
 /* Replaces the drop-in of the supervisor or of the address unit. "options" names the options that it stores. */
-static void replace_settings(const struct add *add, enum part part, const char *options)
+static void replace_settings(const struct add_plan *plan, enum part part, const char *options)
 {
-        const int code = part == PART_ADDRESS ? stop_old_address(add->setup) : EXIT_YES;
+        const int code = part == PART_ADDRESS ? stop_old_address(plan->setup) : EXIT_YES;
 
         /* The mark is about the old settings, so it is deleted even if that stop has failed. */
-        (void)unlink(mark_path(add->setup->name, UNHEALTHY_MARK));
+        (void)unlink(mark_path(plan->setup->name, UNHEALTHY_MARK));
         service_require(code);
-        service_require(drop_in_write(add->setup->units[part], add->texts[part]));
-        if (!*add->texts[part])
-                tool_warn("deleted %s, because this command has no %s", drop_in_path(add->setup->units[part]), options);
+        service_require(drop_in_write(plan->setup->units[part], plan->parts[part]));
+        if (plan->parts[part][0] == '\0')
+                tool_warn("deleted %s, because this command has no %s", drop_in_path(plan->setup->units[part]),
+                          options);
 }
 
-static void ungate_former_members(struct add *add)
+static void ungate_former_members(struct systemd *systemd, const struct add_plan *plan)
 {
-        systemd_retry(&add->systemd);
+        systemd_retry(systemd);
 
-        const struct drop_ins former = find_former_members(add);
+        const struct drop_ins former = find_former_members(systemd, plan);
 
         for (size_t i = 0; i < former.count; i++) {
-                service_require(drop_in_write(former.units[i], ""));
+                service_require(drop_in_delete(former.units[i]));
                 tool_warn("%s is no longer in the group of %s, and may start on any host", former.units[i],
-                          add->setup->name);
+                          plan->setup->name);
         }
 }
 
 /* Starts the guard if a mount or a helper whose gate names it is active already.
  * On a standby, the gate skips this start. */
-static void start_guard(const struct add *add)
+static void start_guard(const struct add_plan *plan)
 {
-        for (size_t i = 0; i < add->gated.count; i++)
-                if (strstr(add->gates[i], DISK_UNIT_PREFIX) && systemctl_is(add->gated.units[i], "active"))
+        for (size_t i = 0; i < plan->gated.count; i++)
+                if (strstr(plan->gates[i], DISK_UNIT_PREFIX) && systemctl_is(plan->gated.units[i], "active"))
                         (void)SYSTEMCTL("start", "--no-block", "--job-mode=fail",
-                                        phrase(DISK_UNIT_PREFIX "%s.service", add->setup->name));
+                                        phrase(DISK_UNIT_PREFIX "%s.service", plan->setup->name));
 }
 
-/* Writes the drop-ins, and makes the supervisor use them. */
-void add_apply_plan(struct add *add)
+static void write_drop_ins(struct systemd *systemd, const struct add_plan *plan)
 {
-        const struct setup *setup = add->setup;
-        const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
-        bool hold_runs = systemctl_is(hold, "activating") || systemctl_is(hold, "active");
+        /* Version 1.1.0 kept a list of links in the old gate, so those are restored first. */
+        upgrade_restore_links(plan->setup);
+        for (size_t i = 0; i < plan->gated.count; i++)
+                service_require(drop_in_write(plan->gated.units[i], plan->gates[i]));
+        if (add_part_differs(plan, PART_HOLD))
+                service_require(drop_in_write(plan->setup->units[PART_HOLD], plan->parts[PART_HOLD]));
+        if (add_part_differs(plan, PART_CHECK))
+                replace_settings(plan, PART_CHECK, "--check or --prefer");
+        if (add_part_differs(plan, PART_ADDRESS))
+                replace_settings(plan, PART_ADDRESS, "--address");
+        if (!plan->is_again)
+                ungate_former_members(systemd, plan);
+}
+
+void add_apply_plan(struct systemd *systemd, const struct add_plan *plan, bool has_changes)
+{
+        const struct setup *setup = plan->setup;
+        const char *hold = setup->units[PART_HOLD];
+        const char *supervisor = setup->units[PART_CHECK];
+        const bool hold_runs = is_hold_running(setup);
         /* These two look at the old links and drop-ins, so they come before the writes. */
-        const bool must_enable = !add->options->again || setup_has_link(setup, BOOT_LINKS, "dlock-hold-boot@");
-        const bool must_start = !add->options->again || is_supervisor_wanted(add, hold_runs);
+        const bool must_enable = !plan->is_again || is_enabled_in_old_way(setup);
+        const bool must_start = !plan->is_again || is_supervisor_wanted(plan, hold_runs);
 
         if (hold_runs)
                 make_gate_link(setup);
-        if (add->has_changed)
+        if (has_changes)
                 (void)mknod(mark_path(setup->name, CHANGING_MARK), S_IFREG | 0644, 0);
 
-        /* Write the files. Version 1.1.0 kept a list of links in the old gate, so those are restored first. */
-        upgrade_restore_links(setup);
-        for (size_t i = 0; i < add->gated.count; i++)
-                service_require(drop_in_write(add->gated.units[i], add->gates[i]));
-        if (add_part_differs(add, PART_HOLD))
-                service_require(drop_in_write(hold, add->texts[PART_HOLD]));
-        if (add_part_differs(add, PART_CHECK))
-                replace_settings(add, PART_CHECK, "--check or --prefer");
-        if (add_part_differs(add, PART_ADDRESS))
-                replace_settings(add, PART_ADDRESS, "--address");
-        if (!add->options->again)
-                ungate_former_members(add);
+        write_drop_ins(systemd, plan);
 
         /* Make systemd and the running units use the new files. */
         if (must_enable) {
@@ -170,10 +186,11 @@ void add_apply_plan(struct add *add)
         }
         systemctl_sync();
         tool_require(SYSTEMCTL("daemon-reload"));
-        start_guard(add);
+        start_guard(plan);
         /* "try-restart" leaves a stopped supervisor off. */
-        if (add->has_changed || add->options->again)
+        if (has_changes || plan->is_again)
                 tool_require(SYSTEMCTL(must_start ? "restart" : "try-restart", supervisor));
         (void)unlink(mark_path(setup->name, CHANGING_MARK));
+        /* After an upgrade, the hold may still run the old program. */
         upgrade_replace_hold(hold);
 }
