@@ -1,7 +1,7 @@
 /* When a host with --prefer asks for its service (V18), in virtual time. Booted hosts test the moves. */
 #include <string.h>
 
-#include "dlockctl/service/service.h"
+#include "dlockctl/service/prefer.h"
 #include "unit/suite.h"
 
 #define DAY_MS 86400000
