@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "refuse.h"
+
 /* --- composing the drop-ins of the parts --- */
 
 #define SETTINGS_HEAD SERVICE_HEAD "[Service]\n"

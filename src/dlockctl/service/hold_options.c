@@ -1,0 +1,99 @@
+/* hold_options.c - splits the future command line of a hold unit into words, and parses it.
+ *
+ * The words are phrases (base/phrase.h), which nobody frees. */
+#include "hold_options.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "dlockctl/lease/lease.h"
+
+#define WORDS_MAX 256
+/* dlock-address needs a lease that lasts longer than the kernel takes to delete an address. */
+#define ADDRESS_TTL_MS_MIN 4000
+
+/* Splits a text into words as a shell does: a "b c" d\ e has three. Returns the next word without its quotes and
+ * backslashes, and advances *text behind it. Returns NULL at the end. */
+static char *take_word(const char **text)
+{
+        const char *at = *text + strspn(*text, " ");
+        char *word = phrase("%s", "");
+        char open_quote = '\0';
+
+        if (*at == '\0')
+                return NULL;
+
+        for (; *at != '\0'; at++) {
+                const bool is_quoted = open_quote != '\0';
+
+                if (*at == ' ' && !is_quoted)
+                        break;
+                if (*at == '\\' && at[1] != '\0') {
+                        at++;
+                        phrase_add(&word, "%c", *at);
+                } else if (*at == open_quote) {
+                        open_quote = '\0';
+                } else if (!is_quoted && (*at == '\'' || *at == '"')) {
+                        open_quote = *at;
+                } else {
+                        phrase_add(&word, "%c", *at);
+                }
+        }
+        *text = at;
+        return word;
+}
+
+/* Returns the number of words. Those beyond WORDS_MAX are dropped. */
+static int split_words(const char *text, char *words[WORDS_MAX])
+{
+        for (int count = 0; count < WORDS_MAX; count++) {
+                words[count] = take_word(&text);
+                if (!words[count])
+                        return count;
+        }
+        return WORDS_MAX;
+}
+
+/* Returns the value of the unit's variable OPTIONS, or "". */
+static const char *read_extra_options(const char *unit)
+{
+        if (!systemd_runs())
+                return "";
+
+        /* For example: LANG=C "OPTIONS=--ttl 30s" */
+        const char *environment = systemctl_get(unit, "Environment");
+
+        for (const char *word = take_word(&environment); word; word = take_word(&environment))
+                if (text_after(word, "OPTIONS="))
+                        return word + strlen("OPTIONS=");
+        return "";
+}
+
+struct lease_times service_check_options(const struct service_options *options, const struct setup *setup,
+                                         uint32_t ttl_ms)
+{
+        const char *unit = setup->units[PART_HOLD];
+        const char *times = times_write_service(ttl_ms);
+        const char *extra = read_extra_options(unit);
+        char *words[WORDS_MAX + 1] = { NULL };
+        const int count = split_words(phrase("dlockctl hold %s %s -- lock", times, extra), words);
+        _cleanup_(options_done) struct command_line hold = { .count = 0 };
+        struct lease_times planned;
+
+        if (options_read(&hold, count, words) != OPTIONS_GO_ON ||
+            times_plan_service(hold.options, times, &planned) != 0)
+                tool_die(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after %s", unit, extra, times);
+        if (options->ttl_ms != 0 && planned.ttl_ms != ttl_ms)
+                tool_die(EXIT_USAGE, "--ttl would have no effect, because %s has OPTIONS=%s", unit, extra);
+        if (options->address_count > 0 && ttl_ms < ADDRESS_TTL_MS_MIN)
+                tool_die(EXIT_USAGE, "--address needs a --ttl of 4s or more");
+
+        /* The parsed options of "dlockctl hold" begin with the terms of its lease. */
+        const struct terms *terms = hold.options;
+
+        if (options->address_count > 0 && (terms->slots > 1 || planned.ttl_ms < ADDRESS_TTL_MS_MIN))
+                tool_die(EXIT_USAGE,
+                         "--address does not fit OPTIONS=%s of %s: expected one holder, and a --ttl of 4s or more",
+                         extra, unit);
+        return planned;
+}
