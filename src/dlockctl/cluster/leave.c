@@ -1,7 +1,11 @@
 /* leave.c - "dlockctl leave": takes this host out of its cluster.
  *
  * First the host gives up its services and jobs, because only a member can hand them over. Then its nodes are removed
- * from the cluster, and at last they are disabled. Each step does only what is left, so the command can be repeated. */
+ * from the cluster, and at last they are disabled. Each step does only what is left, so the command can be repeated.
+ * A step that fails prints a message and exits.
+ *
+ * A host can have several nodes. The command talks to the one that serves its clients. A "witness" is a voter without
+ * clients, and a "guest" is an untrusted member. */
 #include <poll.h>
 #include <string.h>
 
@@ -13,6 +17,7 @@
 #include "format/hold_unit.h"
 #include "node.h"
 
+#define LEADER_UNIT 0 /* the number of the node dlock-leader */
 #define TRIES 5
 #define RETRY_MS 200
 
@@ -20,17 +25,21 @@ struct options {
         bool yes;
 };
 
-struct leave {
-        enum {
-                LEAVE_GONE,      /* no node of this host is a member, or can start */
-                LEAVE_NO_ANSWER, /* no node answers here, as on the host of a witness */
-                LEAVE_GUEST,     /* it may not remove its own node */
-                LEAVE_MEMBER,
-        } standing;
-        const char *node; /* that answers */
-        char *others;     /* the other members on this host, with a space between them */
-        char *units;      /* the enabled units of dlock that are no nodes, in the same way */
+enum standing {
+        LEAVE_GONE,      /* no node of this host is a member, or can start */
+        LEAVE_NO_ANSWER, /* no node answers here, as on the host of a witness */
+        LEAVE_GUEST,     /* the node is a guest, which may not remove itself */
+        LEAVE_MEMBER,    /* the node is a member that can remove itself */
 };
+
+/* What this host is to its cluster when the command begins. */
+struct membership {
+        enum standing standing;
+        const char *node; /* the name of the node that answers, or "" */
+        char *siblings;   /* for LEAVE_MEMBER: the other members on this host, each after a space */
+};
+
+/* --- finding the membership --- */
 
 static bool has_node_in_use(void)
 {
@@ -40,25 +49,28 @@ static bool has_node_in_use(void)
         return false;
 }
 
+static bool is_sibling(const struct member *member, const struct member *own)
+{
+        return member != own && strcmp(member->link.kind, "this-host") == 0;
+}
+
 /* Ends the command if the other hosts could not work without this one. The cluster would refuse the removal too, but
  * only after this host has given up its work. */
-static void set_standing_or_refuse(struct leave *leave, const struct members *members)
+static void require_enough_other_voters(const struct members *members, const struct member *own)
 {
         int voters = 0, working = 0, servers = 0;
 
-        for (const struct member *member = members->all; member < members->all + members->count; member++) {
-                if (strcmp(member->name, leave->node) == 0) {
-                        leave->standing = member->link.guest ? LEAVE_GUEST : LEAVE_MEMBER;
-                } else if (strcmp(member->link.kind, "this-host") == 0) {
-                        phrase_join(&leave->others, " ", member->name);
-                } else if (member->voter) {
-                        voters++;
-                        working += member_is_working(member);
-                        servers += !member->witness;
-                }
+        for (size_t i = 0; i < members->count; i++) {
+                const struct member *member = &members->all[i];
+
+                if (member == own || is_sibling(member, own) || !member->voter)
+                        continue;
+                voters++;
+                if (member_is_working(member))
+                        working++;
+                if (!member->witness)
+                        servers++;
         }
-        if (leave->standing != LEAVE_MEMBER)
-                return;
         if (servers == 0)
                 tool_die(EXIT_USAGE,
                          "no other host votes and serves clients: add one with \"dlockctl invite\" first; "
@@ -69,28 +81,48 @@ static void set_standing_or_refuse(struct leave *leave, const struct members *me
                          working, voters);
 }
 
-static void find_standing(struct tool *tool, struct leave *leave)
+static struct membership judge_members(const struct members *members, const char *node)
 {
-        _cleanup_members_ struct members *members = NULL;
+        const struct member *own = members_find(members, node);
+        char *siblings = "";
+
+        if (!own)
+                return (struct membership){ .standing = LEAVE_NO_ANSWER, .node = node };
+        if (own->link.guest)
+                return (struct membership){ .standing = LEAVE_GUEST, .node = node };
+
+        require_enough_other_voters(members, own);
+        for (size_t i = 0; i < members->count; i++)
+                if (is_sibling(&members->all[i], own))
+                        phrase_add(&siblings, " %s", members->all[i].name);
+        return (struct membership){ .standing = LEAVE_MEMBER, .node = node, .siblings = siblings };
+}
+
+/* Connects the tool to the node of this host, if there is one. Exits if this host cannot leave now. */
+static struct membership find_membership(struct tool *tool)
+{
+        const char *node = "";
         struct dlock_answer answer;
 
         if (!has_node_in_use())
-                return;
-        leave->standing = LEAVE_NO_ANSWER;
+                return (struct membership){ .standing = LEAVE_GONE, .node = node };
+
         tool->servers = "local";
         tool_require(tool_open(tool));
-        /* A node that was removed a moment ago does not know it yet. */
         for (unsigned tries = 0; tries < TRIES; tries++) {
                 if (dlock_status(tool->dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
-                        return;
-                leave->node = phrase("%s", answer.status->node);
-                if (TEXT_IS_ONE_OF(answer.status->role, "removed", "joining")) {
-                        leave->standing = LEAVE_GONE;
-                        return;
-                }
-                if (node_has_caught_up(tool->dlock) && (members = members_ask(tool->dlock))) {
-                        set_standing_or_refuse(leave, members);
-                        return;
+                        return (struct membership){ .standing = LEAVE_NO_ANSWER, .node = node };
+
+                node = phrase("%s", answer.status->node);
+                if (TEXT_IS_ONE_OF(answer.status->role, "removed", "joining"))
+                        return (struct membership){ .standing = LEAVE_GONE, .node = node };
+
+                /* A node that was removed a moment ago does not know it yet, but it can no longer catch up. */
+                if (node_has_caught_up(tool->dlock)) {
+                        _cleanup_members_ struct members *members = members_ask(tool->dlock);
+
+                        if (members)
+                                return judge_members(members, node);
                 }
                 (void)poll(NULL, 0, RETRY_MS);
         }
@@ -99,62 +131,89 @@ static void find_standing(struct tool *tool, struct leave *leave)
                  "run \"" UNITS_STOP_ALL "\" and this command again");
 }
 
-static void show_plan(const struct leave *leave)
+/* --- the steps ---
+ *
+ * "units" names the enabled units of dlock that are no nodes, such as timers, with spaces between them. */
+
+static void show_plan(const struct membership *membership, const char *units)
 {
-        if (leave->standing == LEAVE_GUEST || leave->standing == LEAVE_MEMBER)
+        if (membership->standing == LEAVE_GUEST || membership->standing == LEAVE_MEMBER)
                 tool_say("This drains this host, and drops it from its jobs. A job that runs here now is stopped.");
-        if (leave->standing == LEAVE_MEMBER)
-                tool_say("It removes %s%s%s from the cluster.", leave->node, *leave->others ? " " : "", leave->others);
-        if (*leave->units)
-                tool_say("It disables %s.", leave->units);
+        if (membership->standing == LEAVE_MEMBER)
+                tool_say("It removes %s%s from the cluster.", membership->node, membership->siblings);
+        if (units[0] != '\0')
+                tool_say("It disables %s.", units);
         tool_say("It disables the nodes of this host, and renames their state directories.");
 }
 
 /* The service of a job is stopped together with its timer. Otherwise a start that is still waiting would record this
  * host in the job again. */
-static void disable_units(const struct leave *leave)
+static void disable_unit(const char *unit)
 {
-        char *rest = phrase("%s", leave->units);
+        const int stem_size = (int)(strlen(unit) - strlen(".timer"));
+        const bool is_job_timer = text_after(unit, JOB_UNIT_PREFIX) && strcmp(unit + stem_size, ".timer") == 0;
 
-        for (const char *unit; *leave->units && (unit = strsep(&rest, " "));) {
-                int size = (int)(strlen(unit) - strlen(".timer"));
+        if (is_job_timer)
+                tool_require(SYSTEMCTL("stop", unit, phrase("%.*s.service", stem_size, unit)));
+        tool_require(SYSTEMCTL("stop", unit));
+        tool_require(SYSTEMCTL("disable", unit));
+}
 
-                if (text_after(unit, JOB_UNIT_PREFIX) && strcmp(unit + size, ".timer") == 0)
-                        tool_require(SYSTEMCTL("stop", unit, phrase("%.*s.service", size, unit)));
-                tool_require(SYSTEMCTL("stop", unit));
-                tool_require(SYSTEMCTL("disable", unit));
-        }
-        /* A hold is not enabled itself, and would go on waiting for its service. */
+static void disable_units(const char *units)
+{
+        char *copy = phrase("%s", units);
+        char *rest;
+
+        for (const char *unit = strtok_r(copy, " ", &rest); unit; unit = strtok_r(NULL, " ", &rest))
+                disable_unit(unit);
+        /* The unit that waits for the lock of a service is not enabled itself, and would go on waiting. */
         tool_require(SYSTEMCTL("stop", HOLD_UNIT_PREFIX "*.service"));
         systemctl_sync();
 }
 
-static void give_up_work(struct tool *tool, const struct leave *leave)
+/* Moves the services away, and drops this host from its jobs, which know it by the name "host". */
+static void hand_over_work(struct tool *tool, const char *host, const char *units)
 {
         char *no_operands[] = { NULL };
 
-        if (leave->standing == LEAVE_GONE || leave->standing == LEAVE_NO_ANSWER) {
-                disable_units(leave);
-                return;
-        }
         if (command_call(&drain_command, tool, tool->servers, NULL, no_operands) != EXIT_YES)
                 tool_die(EXIT_NO,
                          "this host is drained, but stays a member until its services run elsewhere: correct that and "
                          "run this command again, or run \"dlockctl undrain\"");
-        disable_units(leave);
-        hosts_forget_everywhere(tool->dlock, leave->standing == LEAVE_GUEST ? leave->node : host_own_name(), false);
+        disable_units(units);
+        hosts_forget_everywhere(tool->dlock, host, /* only_lost_timers= */ false);
         /* Otherwise the cluster would list it as drained for ever. */
         tool_require(command_call(&undrain_command, tool, tool->servers, NULL, no_operands));
 }
 
-static void remove_members(struct tool *tool, const struct leave *leave)
+/* The node that answers comes last, because it takes the requests for the others. */
+static void remove_members(struct tool *tool, const struct membership *membership)
 {
-        char *rest = phrase("%s%s%s", leave->others, *leave->others ? " " : "", leave->node);
+        char *names = phrase("%s %s", membership->siblings, membership->node);
+        char *rest;
         struct dlock_answer answer;
 
-        for (const char *name; (name = strsep(&rest, " "));) {
-                allow_warn_of_former(tool, name);
+        for (const char *name = strtok_r(names, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
+                allow_warn_of_former(tool, name); /* warns of rules that still name the node */
                 tool_require(tool_ask_node(tool, DLOCK_OP_REMOVE, name, &answer));
+        }
+}
+
+static void withdraw(struct tool *tool, const struct membership *membership, const char *units)
+{
+        switch (membership->standing) {
+        case LEAVE_MEMBER:
+                hand_over_work(tool, host_own_name(), units);
+                remove_members(tool, membership);
+                break;
+        case LEAVE_GUEST:
+                /* A guest is not trusted to name its host, so jobs know it by the name of its node. */
+                hand_over_work(tool, membership->node, units);
+                break;
+        case LEAVE_GONE:
+        case LEAVE_NO_ANSWER:
+                disable_units(units);
+                break;
         }
 }
 
@@ -162,66 +221,77 @@ static void remove_members(struct tool *tool, const struct leave *leave)
  * has left on purpose, so "dlockctl create" must work again. */
 static void forget_members(void)
 {
-        const struct node_settings leader = node_read_settings(0);
+        const struct node_settings leader = node_read_settings(LEADER_UNIT);
         const char *options[] = { phrase("--peers=%s", leader.peers), "--join=none", NULL };
 
         if (strcmp(leader.join, "none") != 0)
-                node_require_success(node_run_dlockd(options, 0, NULL));
+                node_require_success(node_run_dlockd(options, LEADER_UNIT, NULL));
         (void)unlink(phrase("%s/cluster/members", host_config_directory()));
 }
 
-/* False: this host had none. */
+/* Disables all nodes, and renames their state directories. Returns false if this host had none. */
 static bool end_nodes(void)
 {
         bool had_any = has_node_in_use();
 
         for (struct node_settings node = { 0 }; node_next(&node);) {
                 had_any = had_any || node.database;
-                node_end(node.number, NULL, "before-leave");
+                node_end(node.number, /* spared= */ NULL, "before-leave");
         }
         forget_members();
         return had_any;
 }
 
-static int print_result(const struct tool *tool, const struct leave *leave, bool had_nodes)
-{
-        bool is_out = leave->standing == LEAVE_GONE || leave->standing == LEAVE_MEMBER;
+/* --- the command --- */
 
-        if (tool->json) {
-                tool_put_json(JSON_OBJECT(JSON_BOOL("left", is_out), JSON_TEXT("node", leave->node),
-                                          JSON_BOOL("changed", had_nodes || *leave->units)));
-        } else {
-                tool_say("This host %s. Delete its crontab lines that use dlockctl.",
-                         leave->standing == LEAVE_MEMBER ? "has left the cluster" : "runs no node now");
-                if (*leave->units)
-                        tool_say(
-                                "If it joins again, repeat \"job add\" or \"job apply\", "
-                                "\"service add\" and \"alarm add\" here.");
-        }
-        if (is_out)
-                return EXIT_YES;
+static void print_result(enum standing standing, bool had_units)
+{
+        const char *state = standing == LEAVE_MEMBER ? "has left the cluster" : "runs no node now";
+
+        tool_say("This host %s. Delete its crontab lines that use dlockctl.", state);
+        if (had_units)
+                tool_say(
+                        "If it joins again, repeat \"job add\" or \"job apply\", "
+                        "\"service add\" and \"alarm add\" here.");
+}
+
+/* For a node that could not remove itself. Returns the exit status. */
+static int ask_for_removal(const struct membership *membership)
+{
         (void)fflush(stdout);
-        return tool_fail(EXIT_NO, "%s: run \"dlockctl remove %s\" on a host that votes",
-                         leave->standing == LEAVE_GUEST ? "a guest cannot remove its node"
-                                                        : "no node answered here, so it may still be a member",
-                         leave->standing == LEAVE_GUEST ? leave->node : host_own_name());
+        if (membership->standing == LEAVE_GUEST)
+                return tool_fail(EXIT_NO,
+                                 "a guest cannot remove its node: run \"dlockctl remove %s\" on a host that votes",
+                                 membership->node);
+        return tool_fail(EXIT_NO,
+                         "no node answered here, so it may still be a member: "
+                         "run \"dlockctl remove %s\" on a host that votes",
+                         host_own_name());
 }
 
 static int command_leave(struct tool *tool, _unused_ char **operands)
 {
         const struct options *options = tool->options;
-        struct leave leave = { .standing = LEAVE_GONE, .node = "", .others = "" };
 
         node_require_root("take a host out");
-        leave.units = units_list_others();
-        find_standing(tool, &leave);
+        const char *units = units_list_others();
+        const struct membership membership = find_membership(tool);
+
         if (!tool->json)
-                show_plan(&leave);
+                show_plan(&membership, units);
         tool_require(host_ask_to_go_on(tool, options->yes));
-        give_up_work(tool, &leave);
-        if (leave.standing == LEAVE_MEMBER)
-                remove_members(tool, &leave);
-        return print_result(tool, &leave, end_nodes());
+
+        withdraw(tool, &membership, units);
+        const bool had_nodes = end_nodes();
+        const bool had_units = units[0] != '\0';
+        const bool is_out = membership.standing == LEAVE_GONE || membership.standing == LEAVE_MEMBER;
+
+        if (tool->json)
+                tool_put_json(JSON_OBJECT(JSON_BOOL("left", is_out), JSON_TEXT("node", membership.node),
+                                          JSON_BOOL("changed", had_nodes || had_units)));
+        else
+                print_result(membership.standing, had_units);
+        return is_out ? EXIT_YES : ask_for_removal(&membership);
 }
 
 static const struct command_option option_table[] = {
