@@ -33,11 +33,3 @@ int problems_show(struct tool *tool);
 
 /* The table of "dlockctl members" on a terminal. */
 void members_print_table(const struct members *members);
-
-/* Names the members that listen on loopback only. Offers to end them, or says how. The locks stay either way.
- * It may add their links to the members. */
-void trial_offer_end(const struct tool *tool, struct members *members);
-
-/* Stops and disables all nodes of this host, if a person agrees. Their directories stay. Otherwise it says how to do
- * that, and ends the command. */
-void trial_end(const struct tool *tool);
