@@ -8,6 +8,7 @@
 #include "replica/compare.h"
 #include "replica/damage.h"
 #include "replica/entry.h"
+#include "replica/process.h"
 #include "replica/question.h"
 #include "replica/reach.h"
 
@@ -47,15 +48,6 @@ struct refusal {
 RB_HEAD(refusal_tree, refusal);
 RB_HEAD(timer_tree, session_timer);
 RB_HEAD(due_tree, session_timer);
-
-/* The process that acts as a member. */
-struct member_process {
-        uint64_t node;                       /* 0: none */
-        struct id128 run, stray;             /* STRAY: another one that would like to */
-        bool accepted;                       /* RUN was */
-        uint64_t stray_ms, asked_ms;         /* when it asked first, and last */
-        uint64_t seen_ms;                    /* when the last link to the member ended */
-};
 
 /* How old the cluster is, as far as this node can tell. */
 struct age {
@@ -284,9 +276,6 @@ bool replica_is_born(const struct raft_record *record);
 void replica_load_born(struct replica *replica, const struct raft_record *record);
 /* False: the database has it already. */
 bool replica_write_born(struct replica *replica, struct raft_record *ret_record);
-
-/* process.c: the last link to the member has ended. */
-void replica_process_gone(struct replica *replica, uint64_t node);
 
 /* rollback_guard.c */
 /* The link to a member is new, or has ended. */

@@ -1,20 +1,6 @@
-/* process.c - makes sure that only one process acts as each member (P9).
- *
- * If somebody copies a state directory, as by cloning a virtual machine, two processes claim to be the same member.
- * Together they could vote twice in one term. So each start of dlockd picks a random number, called its "run id" (the
- * variable run). This node accepts only one run id for each member at a time.
- *
- * A process "asks" to be accepted by opening a link. If it is told to wait, it asks again later.
- *
- * When a process with another run id asks, it is either the member after a restart, or a copy. This node tells them
- * apart by the address. A process is "at home" if it is at the address that the log has for the member.
- * - A new process at home is accepted as soon as the link to the previous process has ended. If the previous process is
- *   still linked but is not at home, this node disconnects the previous process.
- * - A new process at another address must wait. If no process at home links in the meantime, this node assumes that the
- *   member has moved, and accepts the new process.
- *
- * For each member, a struct member_process remembers the accepted process in "run". It also remembers one process that
- * has not been accepted yet, called the "stray", to measure how long that one has waited. */
+/* process.c - tells a member that has restarted or moved from a copy of it. Begin at replica_meet(). */
+#include "replica/process.h"
+
 #include <string.h>
 
 #include "base/parse.h"
@@ -40,8 +26,7 @@ static struct member_process *find_or_add_process(struct replica *replica, uint6
                         return one;
                 if (one->node == 0 && !unused)
                         unused = one;
-                /* seen_ms is the time at which the member's last link ended. */
-                if (!raft_is_linked(replica->raft, one->node) && (!oldest || one->seen_ms < oldest->seen_ms))
+                if (!raft_is_linked(replica->raft, one->node) && (!oldest || one->unlinked_ms < oldest->unlinked_ms))
                         oldest = one;
         }
         /* Another member's record is the last resort: that member may just have been accepted, and be about to link. */
@@ -51,13 +36,12 @@ static struct member_process *find_or_add_process(struct replica *replica, uint6
         return process;
 }
 
-/* Call this when the last link to the member has ended. */
 void replica_process_gone(struct replica *replica, uint64_t node)
 {
         struct member_process *process = find_or_add_process(replica, node);
 
         if (process)
-                process->seen_ms = replica->now;
+                process->unlinked_ms = replica->now;
 }
 
 /* A copy of a database is usually started at another address, while a member usually restarts at its own. If the
@@ -70,42 +54,72 @@ bool replica_is_at_home(const struct replica *replica, uint64_t node, const char
 
         if (!known)
                 return true;
-        if (says[0])
+        if (says[0] != '\0')
                 return strcmp(known, says) == 0;
         /* The parameter "host" can be compared only with a numeric address, because this module cannot resolve
          * names. */
-        return !address_parse(known, 0, &address) || !address_is_numeric(&address) || strcmp(address.host, host) == 0;
+        if (!address_parse(known, 0, &address) || !address_is_numeric(&address))
+                return true;
+        return strcmp(address.host, host) == 0;
 }
 
-/* The stray is surely a copy if it first asked (stray_ms) long before the member's link ended (seen_ms), because both
+/* The stray is surely a copy if it first asked long before the member's link ended, because both
  * processes then ran at the same time. A shorter overlap proves nothing: after a crash, the old link can seem to be up
  * for DEAD_LINK_MS while the restarted member already asks. The factor 2 is a margin. */
 static bool is_stray_a_copy(const struct member_process *process)
 {
-        return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
+        return process->stray.first_asked_ms + 2 * DEAD_LINK_MS < process->unlinked_ms;
 }
 
 /* Records that a new process has asked. Several may ask to be the same member, but only one can be the stray. A process
  * at home always becomes the stray. Any other does so only if the present stray has stopped asking, or is a copy. */
 static void update_stray(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
 {
-        const bool is_stray_gone = id128_is_null(process->stray) || replica->now - process->asked_ms >= MOVE_MS;
+        const bool is_stray_gone =
+                id128_is_null(process->stray.run) || replica->now - process->stray.last_asked_ms >= MOVE_MS;
 
-        if (id128_equal(process->stray, run)) {
-                process->asked_ms = replica->now;
+        if (id128_equal(process->stray.run, run)) {
+                process->stray.last_asked_ms = replica->now;
         } else if (at_home || is_stray_gone || is_stray_a_copy(process)) {
-                process->stray = run;
-                process->stray_ms = process->asked_ms = replica->now; /* its first and its latest request */
+                process->stray = (struct stray_process){
+                        .run = run,
+                        .first_asked_ms = replica->now,
+                        .last_asked_ms = replica->now,
+                };
         }
 }
 
 /* True if an unlinked member seems to have moved to the address of the process with this run id. */
 static bool has_member_moved(const struct replica *replica, const struct member_process *process, struct id128 run)
 {
-        const bool has_waited = id128_equal(process->stray, run) && replica->now - process->stray_ms >= MOVE_MS;
-        const uint64_t member_unlinked_ms = replica->now - process->seen_ms;
+        const bool has_waited =
+                id128_equal(process->stray.run, run) && replica->now - process->stray.first_asked_ms >= MOVE_MS;
+        const uint64_t without_link_ms = replica->now - process->unlinked_ms;
 
-        return has_waited && member_unlinked_ms >= (is_stray_a_copy(process) ? COPY_MS : MOVE_MS);
+        return has_waited && without_link_ms >= (is_stray_a_copy(process) ? COPY_MS : MOVE_MS);
+}
+
+/* No process is linked as the member. */
+static enum replica_meeting judge_successor(const struct replica *replica, const struct member_process *process,
+                                            struct id128 run, bool at_home)
+{
+        if (at_home || has_member_moved(replica, process, run))
+                return REPLICA_MEET;
+        return REPLICA_WAIT;
+}
+
+/* Another process is linked as the member. */
+static enum replica_meeting judge_rival(const struct replica *replica, const struct member_process *process,
+                                        bool at_home, bool linked_at_home)
+{
+        if (!at_home)
+                return REPLICA_REFUSE;
+        if (!linked_at_home)
+                return REPLICA_REPLACE;
+        /* Both are at home, so the old link may be dead. The new process is the stray, because it is at home. */
+        if (replica->now - process->stray.first_asked_ms < DEAD_LINK_MS)
+                return REPLICA_WAIT;
+        return REPLICA_REFUSE;
 }
 
 /* Decides whether the process with this run id may act as the member "node". at_home is about that process, and
@@ -115,28 +129,24 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
                                   bool linked_at_home)
 {
         struct member_process *process = find_or_add_process(replica, node);
+        enum replica_meeting verdict;
 
-        if (process && process->accepted && id128_equal(process->run, run))
-                return REPLICA_MEET;
         if (!process)
                 return REPLICA_REFUSE;
-        update_stray(replica, process, run, at_home);
-
-        if (!raft_is_linked(replica->raft, node)) {
-                if (!at_home && !has_member_moved(replica, process, run))
-                        return REPLICA_WAIT;
-                process->run = run;
-                process->accepted = true;
+        if (process->has_accepted && id128_equal(process->accepted_run, run))
                 return REPLICA_MEET;
-        }
 
-        /* Another process is linked as this member. */
-        if (!at_home)
-                return REPLICA_REFUSE;
-        if (!linked_at_home) {
-                process->accepted = false; /* otherwise the displaced process could link again first */
-                return REPLICA_REPLACE;
+        update_stray(replica, process, run, at_home);
+        if (raft_is_linked(replica->raft, node))
+                verdict = judge_rival(replica, process, at_home, linked_at_home);
+        else
+                verdict = judge_successor(replica, process, run, at_home);
+
+        if (verdict == REPLICA_MEET) {
+                process->has_accepted = true;
+                process->accepted_run = run;
+        } else if (verdict == REPLICA_REPLACE) {
+                process->has_accepted = false; /* otherwise the displaced process could link again first */
         }
-        /* Both are at home, so the old link may be dead. The new process has waited since stray_ms. */
-        return replica->now - process->stray_ms < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
+        return verdict;
 }
