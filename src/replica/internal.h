@@ -8,6 +8,7 @@
 #include "replica/compare.h"
 #include "replica/damage.h"
 #include "replica/entry.h"
+#include "replica/evict.h"
 #include "replica/process.h"
 #include "replica/question.h"
 #include "replica/reach.h"
@@ -237,28 +238,6 @@ void replica_forget_bye(struct replica *replica, uint64_t node);
 void replica_hear_address(struct replica *replica, const struct raft_entry *entry);
 void replica_members_tick(struct replica *replica);
 void replica_members_message(struct replica *replica, uint64_t node, const struct node_message *message);
-
-/* evict.c */
-enum eviction_stage { SESSIONS, WAITERS, HOLDS, PERIODS, COMMIT };
-
-struct eviction {
-        struct lock_change change;           /* the next entry; HOLDER shows holder */
-        uint8_t holder[LIMIT_HOLDER_BYTES];
-        uint64_t until;                      /* what has come by a later entry stays */
-        uint64_t from;                       /* it goes on when this entry is applied */
-        bool found;                          /* an entry was proposed */
-        enum eviction_stage stage;
-        uint64_t after;                      /* SESSIONS, WAITERS: the id, HOLDS: the token, of the last that was looked at */
-        struct lock_name after_name;         /* HOLDS, PERIODS */
-        unsigned proposed;                   /* in this turn */
-};
-
-/* The leader begins to end all that the user has now. */
-void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction);
-/* Goes on with it. 0: it is not at its end yet. */
-enum admin_outcome replica_eviction_iterate(struct replica *replica, struct eviction *eviction);
-/* Another turn would go on with it at once. */
-bool replica_eviction_has_more(const struct replica *replica, const struct eviction *eviction);
 
 /* state.c */
 /* The configuration of this index is in force for the table. */
