@@ -5,6 +5,7 @@
 #include "lock/events.h"
 #include "lock/flight.h"
 #include "lock/rules.h"
+#include "replica/clock.h"
 #include "replica/compare.h"
 #include "replica/damage.h"
 #include "replica/entry.h"
@@ -49,15 +50,6 @@ struct refusal {
 RB_HEAD(refusal_tree, refusal);
 RB_HEAD(timer_tree, session_timer);
 RB_HEAD(due_tree, session_timer);
-
-/* How old the cluster is, as far as this node can tell. */
-struct age {
-        uint64_t ms, at_ms;                  /* AT: the time of this node then; 0: it has just started */
-        uint64_t told_ms;                    /* what the leader made it last */
-        uint64_t wary_until;                 /* after a suspend: until then, the leader may tell the age from before it */
-        uint64_t born_ms, written_ms;        /* when the cluster was born, by the wall clock: now, and as the database has it. 0: not known */
-        char node[24];                       /* its label there */
-};
 
 struct replica {
         struct replica_settings settings;
@@ -246,15 +238,6 @@ void replica_apply_committed(struct replica *replica);
 void replica_trim_log(struct replica *replica);
 void replica_flush_base(struct replica *replica);
 void replica_take_stages(struct replica *replica);
-
-/* clock.c */
-/* A leader appends an empty entry when the last one is old. */
-void replica_keep_time(struct replica *replica);
-/* The record is this node's own, and no part of the replicated state. */
-bool replica_is_born(const struct raft_record *record);
-void replica_load_born(struct replica *replica, const struct raft_record *record);
-/* False: the database has it already. */
-bool replica_write_born(struct replica *replica, struct raft_record *ret_record);
 
 /* rollback_guard.c */
 /* The link to a member is new, or has ended. */
