@@ -2,7 +2,7 @@
  *
  * The configuration lists each member with the hash of its public key. The fields "key" and "signer" are such hashes. A
  * process on another host is accepted as a member only if it proves on the link that it has the matching private key
- * (K1). A process on this host needs no key if the kernel says that root or this node's user runs it.
+ * (SAFETY.md K1). A process on this host needs no key if the kernel says that root or this node's user runs it.
  *
  * A node that was off for a while has an old configuration, and would refuse the members that have joined since. Two
  * things prevent that. First, members send each other their newest committed configuration when they link. The receiver
@@ -40,16 +40,27 @@ const struct raft_configuration *replica_members(const struct replica *replica)
         return uses_heard_members(replica) ? replica->heard_members : raft_configuration(replica->raft);
 }
 
+/* Either may be NULL. If both have the same id, the newer one wins. */
+static const struct raft_member *pick_lower_id(const struct raft_member *newer, const struct raft_member *older)
+{
+        if (!newer)
+                return older;
+        if (older && older->id < newer->id)
+                return older;
+        return newer;
+}
+
 /* Returns the member with the lowest id above the parameter "after", or NULL. A member whose removal is not committed
  * yet still counts, because that entry may never be committed. */
 const struct raft_member *replica_next_member(const struct replica *replica, uint64_t after)
 {
-        const struct raft_member *member = raft_configuration_next(replica_members(replica), after), *leaving;
+        const struct raft_member *member = raft_configuration_next(replica_members(replica), after);
 
         if (uses_heard_members(replica))
                 return member;
-        leaving = raft_configuration_next(raft_configuration_at(replica->raft, raft_commit(replica->raft)), after);
-        return !member || (leaving && leaving->id < member->id) ? leaving : member;
+
+        const struct raft_configuration *committed = raft_configuration_at(replica->raft, raft_commit(replica->raft));
+        return pick_lower_id(member, raft_configuration_next(committed, after));
 }
 
 const struct raft_member *replica_find_member(const struct replica *replica, uint64_t node)
@@ -97,6 +108,12 @@ void replica_tell_members(struct replica *replica, uint64_t node)
 
 /* --- who may link --- */
 
+/* A cluster uses keys once all its members are upgraded to LEVEL_KEYS. */
+static bool must_prove_key(const struct replica *replica, const struct link_proof *proof)
+{
+        return replica_members(replica)->level >= LEVEL_KEYS && !proof->is_local;
+}
+
 /* True if a known member that is not a guest has signed the key of the node that wants to link. The leader that
  * admitted that node made the signature. With the signature, a new node can link to this one even if no other member is
  * left that could send a newer configuration. */
@@ -111,24 +128,34 @@ static bool is_vouched_for(const struct replica *replica, const struct link_proo
         return member && !member->guest;
 }
 
-/* Judges another node that claims an id that is not in the configuration. A node's id is the index of the entry that
- * admitted it. known_index is the index up to which this node knows all committed changes of the members.
- *
- * If the id is at most known_index, the other node has joined and was removed since. If the id is higher, the other
- * node may have joined while this node was off. It may then link if the cluster uses no keys yet, if it runs on this
- * host, or if a member has signed its key. */
-static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
+/* Returns the index up to which this node knows all committed changes of the members. */
+static uint64_t get_known_index(const struct replica *replica)
 {
-        const struct raft_configuration *members = replica_members(replica);
-        uint64_t known_index = MAX(raft_commit(replica->raft), uses_heard_members(replica) ? members->index : 0);
-
-        if (node <= known_index)
-                return REPLICA_GONE;
-        return members->level < LEVEL_KEYS || proof->is_local || is_vouched_for(replica, proof) ? REPLICA_LINK
-                                                                                                : REPLICA_NOT_YET;
+        return uses_heard_members(replica) ? replica->heard_members->index : raft_commit(replica->raft);
 }
 
-/* A process on another host must prove the member's key on an encrypted link (K1). A member that joined below
+/* The other node claims an id that is not in the configuration. */
+static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
+{
+        /* A node's id is the index of the entry that admitted it. So this one has joined, and was removed since. */
+        if (node <= get_known_index(replica))
+                return REPLICA_GONE;
+        /* It may have joined while this node was off. */
+        if (!must_prove_key(replica, proof) || is_vouched_for(replica, proof))
+                return REPLICA_LINK;
+        return REPLICA_NOT_YET;
+}
+
+/* The other node wants to join, which join.c decides later. Any key will do, because the configuration has none for it
+ * yet. A link without a key is "plain", which means that it is not encrypted. */
+static enum replica_verdict judge_newcomer(const struct replica *replica, const struct link_proof *proof)
+{
+        if (must_prove_key(replica, proof) && digest_is_null(&proof->key))
+                return REPLICA_PLAIN;
+        return REPLICA_LINK;
+}
+
+/* A process on another host must prove the member's key on an encrypted link (SAFETY.md K1). A member that joined below
  * LEVEL_KEYS may have no key in the configuration yet, and then need not prove one. */
 static enum replica_verdict judge_key(const struct raft_member *member, const struct link_proof *proof)
 {
@@ -139,6 +166,19 @@ static enum replica_verdict judge_key(const struct raft_member *member, const st
         return digest_equal(&member->key, &proof->key) ? REPLICA_LINK : REPLICA_OTHER_KEY;
 }
 
+static enum replica_verdict judge_member(const struct replica *replica, const struct raft_member *member,
+                                         struct id128 incarnation, const struct link_proof *proof)
+{
+        const struct raft_member *self = replica_find_member(replica, raft_id(replica->raft));
+
+        if (!id128_equal(member->incarnation, incarnation))
+                return REPLICA_OTHER_DATABASE;
+        /* A guest is a member that is not trusted. It links only to trusted ones. */
+        if (member->guest && self && self->guest)
+                return REPLICA_BOTH_GUESTS;
+        return judge_key(member, proof);
+}
+
 /* Decides whether another process may link to this node. "node" is the member id that the process claims. "incarnation"
  * identifies its database, and "level" is the highest feature level that its program understands. "proof" says what the
  * link has proved about the process. */
@@ -146,26 +186,17 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
                                    unsigned level, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
-        const struct raft_member *member = replica_find_member(replica, node),
-                                 *self = replica_find_member(replica, raft_id(replica->raft));
+        const struct raft_member *member = replica_find_member(replica, node);
 
         if (raft_id(replica->raft) == 0 || members->count == 0)
                 return REPLICA_LINK; /* this node has not joined yet, so it knows no members */
         if (level < members->level)
                 return REPLICA_OUTDATED;
-        /* A node that wants to join has the id 0, and no key in the configuration. From LEVEL_KEYS on, such a node must
-         * use an encrypted link if it is on another host, but any key will do. join.c decides later whether it may
-         * join. */
-        if (node == 0) /* the other node is not a member, and may ask to join */
-                return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN
-                                                                                                       : REPLICA_LINK;
+        if (node == 0) /* it has no id yet */
+                return judge_newcomer(replica, proof);
         if (!member)
                 return judge_stranger(replica, node, proof);
-        if (!id128_equal(member->incarnation, incarnation))
-                return REPLICA_OTHER_DATABASE;
-        if (member->guest && self && self->guest)
-                return REPLICA_BOTH_GUESTS;
-        return judge_key(member, proof);
+        return judge_member(replica, member, incarnation, proof);
 }
 
 /* --- the keys of members that joined before there were keys --- */
@@ -177,18 +208,24 @@ void replica_key_message(struct replica *replica, uint64_t node, const struct di
                 (void)raft_set_key(replica->raft, node, key); /* if this fails now, the member sends its key again */
 }
 
-/* Sends the hash of this node's key to the leader again and again, until the configuration has it. */
-void replica_tell_key(struct replica *replica)
+static bool is_own_key_missing(const struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *self = raft_configuration_find(configuration, raft_id(replica->raft));
 
-        if (configuration->level < LEVEL_KEYS || !self || !digest_is_null(&self->key) ||
-            digest_is_null(&replica->settings.key) || replica->leader == 0 || replica->now < replica->key_next)
+        if (configuration->level < LEVEL_KEYS || !self)
+                return false;
+        return digest_is_null(&self->key) && !digest_is_null(&replica->settings.key);
+}
+
+/* Sends the hash of this node's key to the leader again and again, until the configuration has it. */
+void replica_tell_key(struct replica *replica)
+{
+        if (!is_own_key_missing(replica) || replica->leader == 0 || replica->now < replica->key_next)
                 return;
         replica->key_next = replica->now + REPLICA_REPEAT_MS;
-        if (replica->leader == self->id)
-                replica_key_message(replica, self->id, &replica->settings.key);
+        if (replica->leader == raft_id(replica->raft))
+                replica_key_message(replica, raft_id(replica->raft), &replica->settings.key);
         else
                 replica_send(replica, replica->leader,
                              &(struct node_message){ .kind = NODE_KEY, .key = replica->settings.key });
