@@ -15,6 +15,9 @@
 #include "lock/record.h"
 #include "lock/usage.h"
 
+/* Each check returns this, or else the exceeded limit. A limit of the user has the flag LOCK_LIMIT_OF_USER. */
+#define WITHIN_LIMITS 0
+
 /* Root has no limits of its own, except on a guest. A guest is not trusted, so its root is limited like any user. */
 static bool is_trusted_root(const struct principal *user)
 {
@@ -57,8 +60,9 @@ static bool is_watched(enum lock_change_kind kind, uint16_t run)
 /* True if this limit does not apply to the change. Only the limit of periods has exceptions:
  * - A request for a lock (PREEMPT or WAIT) creates no period if it has the flag PERIOD_AT_BEGIN, the top bit of
  *   period_ms. The holder's later BEGIN request does.
- * - A watched job is already counted against the limit of jobs (L11). But at that limit, the leader may accept a run
- *   with the flag RUN_UNRECORDED. The job then gets no record, so the limit of periods applies after all. */
+ * - A watched job is already counted against the limit of jobs (SAFETY.md L11). But at that limit, the leader may
+ *   accept a run with the flag RUN_UNRECORDED. The job then gets no record, so the limit of periods applies after
+ *   all. */
 static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
 {
         if (limit != LOCK_LIMIT_PERIODS)
@@ -68,36 +72,74 @@ static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
         return is_watched(change->kind, change->run) && !(change->run & RUN_UNRECORDED);
 }
 
+/* The counts of whoever pays for a change. That is normally its user. But all users of a guest share one account, and
+ * so do all clients over TCP. */
+struct payer {
+        const struct lock_account *applied;   /* NULL: all counts are 0 */
+        const struct lock_account *in_flight; /* likewise */
+        bool has_limits;
+};
+
+static struct payer find_payer(const struct lock_table *table, const struct lock_flight *flight,
+                               const struct principal *user)
+{
+        const struct principal account = principal_account(user);
+
+        return (struct payer){
+                .applied = lock_account_find(&table->accounts, &account),
+                .in_flight = lock_flight_account(flight, &account),
+                .has_limits = !is_trusted_root(user),
+        };
+}
+
+static size_t count_used_by(const struct payer *payer, enum lock_limit limit)
+{
+        return count_used(payer->applied, limit) + count_used(payer->in_flight, limit);
+}
+
+static uint64_t check_count(const struct lock_table *table, const struct lock_flight *flight, const struct payer *payer,
+                            const struct lock_change *change, enum lock_limit limit)
+{
+        const size_t added = lock_change_adds(change, limit);
+
+        if (added == 0 || is_exempt(change, limit))
+                return WITHIN_LIMITS;
+
+        const size_t cluster_most = lock_limit_most(limit, /* of_user= */ false);
+        const size_t used_by_all = lock_table_count(table, limit) + lock_flight_adds(flight, limit);
+
+        if (payer->has_limits && is_over(change, count_used_by(payer, limit) + added, cluster_most / LIMIT_USERS))
+                return LOCK_LIMIT_OF_USER | limit;
+        if (is_over(change, used_by_all + added, cluster_most))
+                return limit;
+        return WITHIN_LIMITS;
+}
+
+/* Only users have a limit of bytes. */
+static uint64_t check_bytes(const struct payer *payer, const struct lock_change *change)
+{
+        if (!payer->has_limits)
+                return WITHIN_LIMITS;
+
+        const size_t added = lock_change_adds_bytes(change);
+        if (added > 0 && count_used_by(payer, LOCK_LIMIT_BYTES) + added > LIMIT_USER_BYTES)
+                return LOCK_LIMIT_OF_USER | LOCK_LIMIT_BYTES;
+        return WITHIN_LIMITS;
+}
+
 uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock_flight *flight,
                                const struct lock_change *change, uint64_t cluster_ms)
 {
-        /* The payer is normally the user. But all users of a guest share one account, and so do all clients over
-         * TCP. */
-        const struct principal payer = principal_account(&change->principal);
-        const struct lock_account *applied = lock_account_find(&table->accounts, &payer);
-        const struct lock_account *in_flight = lock_flight_account(flight, &payer);
-        bool is_root = is_trusted_root(&change->principal);
-        size_t added_bytes = is_root ? 0 : lock_change_adds_bytes(change);
+        const struct payer payer = find_payer(table, flight, &change->principal);
 
-        /* Check locks, sessions, waiters, periods and results. Bytes follow below, and jobs have their own function. */
+        /* Check locks, sessions, waiters, periods and results. Jobs have their own function. */
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit < LOCK_LIMIT_END; limit++) {
-                size_t added = lock_change_adds(change, limit);
+                const uint64_t exceeded = check_count(table, flight, &payer, change, limit);
 
-                if (added == 0 || is_exempt(change, limit))
-                        continue;
-                size_t used_by_user = added + count_used(applied, limit) + count_used(in_flight, limit);
-                size_t used_by_all = added + lock_table_count(table, limit) + lock_flight_adds(flight, limit);
-                size_t cluster_most = lock_limit_most(limit, /* of_user= */ false);
-                bool user_is_over = !is_root && is_over(change, used_by_user, cluster_most / LIMIT_USERS);
-                bool cluster_is_over = is_over(change, used_by_all, cluster_most);
-
-                if ((user_is_over || cluster_is_over) && !would_remove_expired(table, flight, limit, cluster_ms))
-                        return user_is_over ? LOCK_LIMIT_OF_USER | limit : limit;
+                if (exceeded != WITHIN_LIMITS && !would_remove_expired(table, flight, limit, cluster_ms))
+                        return exceeded;
         }
-        if (added_bytes == 0)
-                return 0;
-        size_t bytes = added_bytes + count_used(applied, LOCK_LIMIT_BYTES) + count_used(in_flight, LOCK_LIMIT_BYTES);
-        return bytes > LIMIT_USER_BYTES ? LOCK_LIMIT_OF_USER | LOCK_LIMIT_BYTES : 0;
+        return check_bytes(&payer, change);
 }
 
 uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct lock_request *request,
@@ -109,13 +151,23 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
         bool is_root = is_trusted_root(user);
 
-        /* A job that has a record needs no new record. If root runs one of dlock's own jobs, such as an alarm, that job
-         * always gets a record, so that other jobs cannot crowd it out. */
-        if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
-                return 0;
+        /* A job that has a record needs no new one. */
+        if (period && period->job)
+                return WITHIN_LIMITS;
+        /* Other jobs must not crowd out those of dlock itself, such as an alarm. */
+        if (is_root && rule_is_reserved(request->name.text))
+                return WITHIN_LIMITS;
         if (!is_root && used_by_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
-        return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : 0;
+        return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : WITHIN_LIMITS;
+}
+
+/* --- how near a limit is --- */
+
+/* Compares the fractions used / most, without a division. */
+static bool is_fuller(const struct lock_usage *one, const struct lock_usage *other)
+{
+        return one->used * other->most > other->used * one->most;
 }
 
 static struct lock_usage measure_cluster(const struct lock_table *table, enum lock_limit limit)
@@ -125,7 +177,8 @@ static struct lock_usage measure_cluster(const struct lock_table *table, enum lo
                 return (struct lock_usage){ .most = (uint64_t)LIMIT_USER_BYTES * LIMIT_USERS };
         if (limit == LOCK_LIMIT_JOBS)
                 return (struct lock_usage){ .used = table->job_count, .most = LIMIT_JOBS };
-        return (struct lock_usage){ .used = lock_table_count(table, limit), .most = lock_limit_most(limit, false) };
+        return (struct lock_usage){ .used = lock_table_count(table, limit),
+                                    .most = lock_limit_most(limit, /* of_user= */ false) };
 }
 
 bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,
@@ -139,14 +192,21 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
          * warning about too many locks. */
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
-        /* Find the account that has used the largest fraction of its limit, if that is more than the cluster has used.
-         * The products compare count / user_most with used / most without a division.
-         *
-         * A user who is charged to a shared account is skipped, because the limits apply only to that account. */
-        for (const struct lock_account *each = NULL; (each = lock_account_next(&table->accounts, each));)
-                if (!each->shared && !is_trusted_root(&each->principal) &&
-                    each->counts[limit] * highest.most > highest.used * user_most)
-                        highest = (struct lock_usage){ each->principal.text, each->counts[limit], user_most };
+
+        const struct lock_account *account = NULL;
+        while ((account = lock_account_next(&table->accounts, account))) {
+                const struct lock_usage usage = {
+                        .account = account->principal.text,
+                        .used = account->counts[limit],
+                        .most = user_most,
+                };
+
+                /* If a user is charged to a shared account, the limits apply only to that account. */
+                if (account->shared || is_trusted_root(&account->principal))
+                        continue;
+                if (is_fuller(&usage, &highest))
+                        highest = usage;
+        }
         *ret_usage = highest;
         return true;
 }
