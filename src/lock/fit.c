@@ -1,8 +1,9 @@
 /* fit.c - checks that a committed change can be applied to this node's table.
  *
  * The leader accepts a change only if its own table has all that the change needs, for example the hold that a release
- * refers to (F1). All nodes apply the same entries, so the change must fit their tables too. If it does not, this table
- * differs from the leader's. The node then does not apply the entry, and counts as damaged (U4). */
+ * refers to (SAFETY.md F1). All nodes apply the same entries, so the change must fit their tables too. If it does not,
+ * this table differs from the leader's. The node then does not apply the entry, and counts as damaged
+ * (SAFETY.md U4). */
 #include "lock/record.h"
 
 /* True if the change's session is open, belongs to the change's client, and can take more locks. A session that was
@@ -43,7 +44,7 @@ static bool has_hold(const struct lock_table *table, const struct lock_change *c
         if (change->kind == LOCK_CHANGE_EXTEND)
                 return is_fixed && !hold->session->broken;
         if (change->kind == LOCK_CHANGE_RELEASE && is_fixed)
-                return true; /* X5: a rule may let another client release a fixed lease */
+                return true; /* a rule may let another client release a fixed lease (SAFETY.md X5) */
         /* In all other cases, only the holder may make the change. */
         return client_id_equal(&hold->owner->id, &change->client);
 }

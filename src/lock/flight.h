@@ -3,7 +3,7 @@
  * The leader decides each request on its table, which lacks the entries in flight. For example, a lock looks free in
  * the table while its grant to another client is still being replicated. So before the leader relies on a part of the
  * table, it asks here whether an entry in flight could change that part. If so, the request waits until the entry is
- * applied, and is then decided again (F1).
+ * applied, and is then decided again (SAFETY.md F1).
  *
  * This module records only which locks, holds, sessions, clients and requests the entries affect. It does not predict
  * what the entries will do to them. */
@@ -48,7 +48,8 @@ bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
 /* True if any CLOSE, EXPIRE or EVICT is in flight, whichever session it is for. */
 bool lock_flight_ends_some(const struct lock_flight *flight);
 /* True if an entry in flight ends this session, or if the session has ended and the leader is still freeing its locks.
- * Nothing is decided about those locks in the meantime (T7). False for session 0, which means "no session". */
+ * Nothing is decided about those locks in the meantime (SAFETY.md T7). False for session 0, which means "no
+ * session". */
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
 /* True if an entry in flight may expire or evict a session that has a lock-delay. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
@@ -77,7 +78,7 @@ size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_nam
 
 /* Marks a lock as "closed". The leader does that when a request for the lock has to wait for the entries in flight.
  * Until those entries are applied, the leader accepts no other request for a closed lock, because that request would
- * overtake the one that waits (F4). */
+ * overtake the one that waits (SAFETY.md F4). */
 void lock_flight_close(struct lock_flight *flight, const struct lock_name *name);
 bool lock_flight_is_closed(const struct lock_flight *flight, const struct lock_name *name);
 

@@ -1,5 +1,5 @@
-/* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry (SAFETY.md L3 to L7,
- * L13).
+/* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry
+ * (SAFETY.md L3 to L7, L13).
  *
  * After a run, a job must not run again for some time, called its period. Only a failed run may be followed by a
  * "retry" within the period. A person can also end the period early, with "dlockctl reset-period".

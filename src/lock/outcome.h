@@ -81,9 +81,9 @@ enum lock_outcome {
         LOCK_RENEWED = 66, /* RENEW: the session is alive, and may be renewed */
 };
 
-/* A node gives up on a request that is too old (A1), and it measures the age in cluster time. But a node's cluster time
- * jumps forward when the node catches up with the log, so a new request can look old. If the node gives up on such a
- * request, and the request has had no effect, the client should send it again.
+/* A node gives up on a request that is too old (SAFETY.md A1), and it measures the age in cluster time. But a node's
+ * cluster time jumps forward when the node catches up with the log, so a new request can look old. If the node gives up
+ * on such a request, and the request has had no effect, the client should send it again.
  *
  * To say so, the replica answers LOCK_NO_LEADER with LOCK_SEND_AGAIN in .token. The client never sees that answer:
  * finish_change in dlockd/clients/dispatch.c closes the connection instead. The client then connects again, and repeats

@@ -37,7 +37,8 @@ static bool is_result_of(const struct lock_result_view *result, const struct loc
 
 /* Decides the CANCEL of a request that was put into the queue of a lock. The parameter "id" is the id of the request's
  * waiter. If that waiter still exists, the CANCEL's entry names it, and applying the entry removes the waiter. The
- * waiter may get its locks just before the entry is applied. Applying the entry then frees those locks instead (A5). */
+ * waiter may get its locks just before the entry is applied. Applying the entry then frees those locks instead
+ * (SAFETY.md A5). */
 static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, uint64_t id, struct lock_decision *decision)
 {
@@ -46,7 +47,7 @@ static void cancel_wait(const struct lock_table *table, const struct lock_flight
         if (!lock_table_find_waiter(table, id, &waiter))
                 lock_accept(request, LOCK_CHANGE_CANCEL, 0, decision);
         else if (lock_flight_is_ending(flight, table, waiter.session))
-                decision->outcome = LOCK_LATER; /* T7: wait until the end of the session is complete */
+                decision->outcome = LOCK_LATER; /* wait until the session has ended completely (SAFETY.md T7) */
         else
                 lock_accept(request, LOCK_CHANGE_CANCEL, id, decision);
 }

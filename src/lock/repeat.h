@@ -1,9 +1,10 @@
 /* repeat.h - recognizes a request that the cluster has accepted before. Internal to lock/.
  *
  * A client that gets no answer sends its request again, perhaps through another node. The request must still take
- * effect only once (A1). So each request has an id, which has two parts: the "handle", a 128-bit id that the client
- * uses for a series of requests, and a sequence number within that series. The table keeps the result of the last
- * accepted request of each handle. If a copy of that request arrives, it gets the same answer, and makes no new entry.
+ * effect only once (SAFETY.md A1). So each request has an id, which has two parts: the "handle", a 128-bit id that the
+ * client uses for a series of requests, and a sequence number within that series. The table keeps the result of the
+ * last accepted request of each handle. If a copy of that request arrives, it gets the same answer, and makes no new
+ * entry.
  *
  * A CANCEL carries the id of the request that it cancels. So the result of that request is found in the same way. */
 #pragma once

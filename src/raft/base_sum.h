@@ -1,5 +1,5 @@
-/* base_sum.h - checks that the rows of a base snapshot are the ones that were written (U1). Shared by replica and
- * store.
+/* base_sum.h - checks that the rows of a base snapshot are the ones that were written (SAFETY.md U1). Shared by replica
+ * and store.
  *
  * The base snapshot is the lock table as the database stores it, one row for each record. A bad disk can change or lose
  * a row without any error. So from the feature level LEVEL_SUM on, each base snapshot includes one more row, with the

@@ -1,4 +1,4 @@
-/* repair.h - what Raft does while a node's lock table is damaged (U5, U6).
+/* repair.h - what Raft does while a node's lock table is damaged (SAFETY.md U5, U6).
  *
  * Only the table of such a node is wrong. Its log, its term and its vote are sound, so it still acknowledges entries
  * and votes. But it applies no more entries. The leader repairs it by sending a snapshot, and the node accepts any

@@ -10,7 +10,7 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
-/* --- a leader remembers what the other voters have acknowledged (P10) --- */
+/* --- a leader remembers what the other voters have acknowledged (SAFETY.md P10) --- */
 
 /* Returns the record of this voter. A voter without a record gets an unused one, or takes over the record of a node
  * that no longer votes. Returns NULL if all records are in use. */
@@ -69,7 +69,7 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
         raft->memories[place] = (struct voter_memory){ .node = node, .promise = *acked };
 }
 
-/* --- this node hears what it has acknowledged (P10) --- */
+/* --- this node hears what it has acknowledged (SAFETY.md P10) --- */
 
 /* True if a log reaches the acked index. The parameters "log_term" and "index" describe the last entry of that log.
  * Unlike in is_behind, a later term does not make up for a shorter log, because a log that ends before acked->index
@@ -94,7 +94,7 @@ uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked)
         return raft->promised_to;
 }
 
-/* --- this node's database is a copy, so it may have forgotten any entry that another voter has (P11) --- */
+/* --- this node's database is a copy, so it may lack any entry that another voter has (SAFETY.md P11) --- */
 
 void raft_doubt_log(struct raft *raft)
 {

@@ -6,9 +6,9 @@
  *
  * - A leader remembers each voter's acked index: the newest committed entry that the voter has acknowledged. It sends
  *   that index to the voter whenever their link comes up again. A voter that lacks the entry knows that it was rolled
- *   back. From then on, it votes only for candidates whose log reaches that entry (P10).
+ *   back. From then on, it votes only for candidates whose log reaches that entry (SAFETY.md P10).
  * - A node that finds that its database file is a copy doubts its log. It votes for nobody until it has caught up with
- *   a leader, or knows where the logs of all other voters end (P11).
+ *   a leader, or knows where the logs of all other voters end (SAFETY.md P11).
  * - A leader that lacks a committed entry may be elected all the same. A node that notices the missing entry stops. */
 #pragma once
 

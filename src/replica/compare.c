@@ -67,8 +67,8 @@ static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
  * are several voters.
  *
  * A single voter is a majority by itself, but its table may be the wrong one. For example, in a cluster of two, one
- * member gives up its vote while it restarts (M5), and its table is as trustworthy as the other's. So a single voter
- * outvotes this node only if this node is a guest. replica_believes is false for a guest. */
+ * member gives up its vote while it restarts (SAFETY.md M5), and its table is as trustworthy as the other's. So a
+ * single voter outvotes this node only if this node is a guest. replica_believes is false for a guest. */
 static bool can_be_outvoted(const struct replica *replica)
 {
         return replica->comparison.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));

@@ -1,4 +1,4 @@
-/* compare.h - the members compare their lock tables, to find a node whose table is wrong (U3).
+/* compare.h - the members compare their lock tables, to find a node whose table is wrong (SAFETY.md U3).
  *
  * All nodes apply the same entries, so their tables must be equal at the same index. A bug or bad memory can break
  * that. To notice it, each node computes the sum of its table, which is a checksum over all records. It sends the

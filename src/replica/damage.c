@@ -39,7 +39,7 @@ void damage_begin(struct replica *replica, enum damage damage)
         raft_mark_damaged(replica->raft);
         compare_reset(replica);
         /* A damaged leader cannot answer the requests that it has begun. They go to the next leader, as if this node
-         * had lost its leadership (F3). */
+         * had lost its leadership (SAFETY.md F3). */
         if (raft_role(replica->raft) == RAFT_LEADER)
                 questions_leader_changed(replica, true);
 }
@@ -164,7 +164,8 @@ bool damage_write_sum(struct replica *replica, struct raft_record *ret_row)
         /* Add the addresses of the members. */
         for (size_t i = 0; i < replica->directory.count; i++)
                 ret_row->number += replica->directory.items[i].hash;
-        /* The wrong sum stays on disk until the repair, because a damaged node takes no further base snapshot (U5). */
+        /* The wrong sum stays on disk until the repair, because a damaged node takes no further base snapshot
+         * (SAFETY.md U5). */
         if (must_spoil)
                 ret_row->number++;
         return true;

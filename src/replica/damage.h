@@ -1,4 +1,4 @@
-/* damage.h - a node notices that its lock table is wrong, and stops using it (U1, U4, U5).
+/* damage.h - a node notices that its lock table is wrong, and stops using it (SAFETY.md U1, U4, U5).
  *
  * A wrong table could grant a lock twice. So a damaged node applies no entries, decides no requests, and answers
  * nothing from its table. It reports the damage to the other members (compare.c), and the leader repairs it by sending

@@ -1,4 +1,4 @@
-/* rollback_guard.c - stores what the voters have acknowledged, and reminds them of it (P10).
+/* rollback_guard.c - stores what the voters have acknowledged, and reminds them of it (SAFETY.md P10).
  *
  * A voter that was restored from an older copy of its disk has forgotten entries, and does not know that. So a leader
  * remembers the acked index of each voter: the newest committed entry that the voter has acknowledged. Whenever the

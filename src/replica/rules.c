@@ -21,8 +21,8 @@ static const char *name_of(const struct replica *replica, uint64_t node)
  * 0 for this node.
  *
  * For the rules, the host of a request is the name of the member that the client asked. That member has proved its
- * identity on its link, so a client cannot claim another host (G2). The name is looked up only if a rule may cover the
- * request.
+ * identity on its link, so a client cannot claim another host (SAFETY.md G2). The name is looked up only if a rule may
+ * cover the request.
  *
  * Both fields stay empty for kinds of requests to which no rule applies. They also stay empty below the feature level
  * LEVEL_RULES, because older nodes would understand neither a refusal by a rule, nor an entry that contains

@@ -1,4 +1,4 @@
-/* users.h - lets users keep their client ids and locks when their host gets another node (K5).
+/* users.h - lets users keep their client ids and locks when their host gets another node (SAFETY.md K5).
  *
  * A client id belongs to a principal, which names a user and its host. The host is identified in one of three ways: by
  * its machine id, by the id of its node if that node is a guest, or by its address if the client uses TCP. So a user
