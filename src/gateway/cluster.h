@@ -27,9 +27,11 @@ struct cluster_call *cluster_forget(struct cluster_call *call);
 /* Ends the wait of a call for a lock. Its handler is still called, because the lock may have been granted meanwhile. */
 void cluster_end_wait(struct cluster_call *call);
 
+#define CLUSTER_NO_TOKEN 0
+
 /* A client may leave before it learns that it has got a lock. This function makes sure that the lock does not stay
- * held. If the request was granted, pass its token, and the locks are released. Otherwise pass 0, from within the
- * handler of the answer. If that answer is "unknown", the request is cancelled.
+ * held. If the request was granted, pass its token, and the locks are released. Otherwise pass CLUSTER_NO_TOKEN, from
+ * within the handler of the answer. If that answer is "unknown", the request is cancelled.
  *
  * Both are repeated until the outcome is certain. Each attempt that fails calls the handler with false. The last call,
  * with true, may come before this function returns. The array "locks" ends with NULL. */

@@ -182,10 +182,16 @@ static void on_preempt_decided(const struct dlock_answer *locked, void *context)
 }
 
 /* Terraform may send its request again while the first one is still open. The second one then replaces it. */
-static bool is_repeat(const struct holding *a, const struct holding *b)
+static bool is_same_request(const struct holding *a, const struct holding *b)
 {
         return strcmp(a->lock, b->lock) == 0 && lock_info_is_same(a->note, b->note);
 }
+
+static const struct holding_route lock_route = {
+        .is_same_request = is_same_request,
+        .start = holding_acquire,
+        .on_decided = on_preempt_decided,
+};
 
 void terraform_lock(struct server_request *request)
 {
@@ -194,7 +200,5 @@ void terraform_lock(struct server_request *request)
         if (!holding)
                 return;
         holding->ttl_ms = TTL_MS;
-        holding->decided = on_preempt_decided;
-        holding->is_repeat = is_repeat;
-        holding_start_after_earlier(holding, holding_acquire);
+        holding_start(holding, &lock_route);
 }

@@ -75,12 +75,12 @@ static void on_decided(const struct dlock_answer *answer, void *context)
 /* Returns what the client is told, if the cluster answers with this outcome. */
 static const char *acquire(uint64_t wait_ms, enum dlock_outcome outcome)
 {
+        static const struct holding_route route = { .start = holding_acquire, .on_decided = on_decided };
         struct server_request request = { .name = "db" };
         struct holding *holding = holding_new(&request, "");
 
         holding->wait_ms = wait_ms;
-        holding->decided = on_decided;
-        holding_acquire(holding);
+        holding_start(holding, &route);
         handler(&(struct dlock_answer){ .outcome = outcome }, holding);
         return result;
 }
