@@ -1,10 +1,6 @@
-/* undo.c - frees a lock that a gateway has asked for, if its client will never learn of the grant.
- *
- * That happens if the client has left, or if the request has ended as "unknown". A known grant is released by its
- * token. An unknown request may still be granted, so it is cancelled (A5). A "doubt" is the data that identifies it.
- *
- * send_release_or_cancel sends one request, and on_answer chooses the next step. A timer repeats the request until its
- * outcome is certain. */
+/* undo.c - cancels a preempt, or releases its locks. undo.h says when. */
+#include "gateway/undo.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,13 +8,14 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/os/clock.h"
-#include "gateway/internal.h"
+#include "libdlock/cancel.h"
 
 #define RETRY_MS 1000
 
 struct undo {
         LIST_ENTRY(undo) link;
         struct cluster *cluster;
+        struct channel *channel;
         struct loop_source *timer;
         const char *client; /* NULL, or client_text */
         char client_text[DLOCK_CLIENT_MAX + 1];
@@ -75,18 +72,20 @@ static void send_release_or_cancel(void *context, _unused_ uint32_t events)
         const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
                                                .lock = undo->locks[undo->locks_left - 1],
                                                .token = undo->token };
-        struct channel *channel = cluster_get_channel(undo->cluster, undo->client);
-        int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL)
-                                 : channel_begin_call(channel, undo->client, dlock_cancel(channel->dlock, &undo->doubt),
-                                                      on_answer, undo, NULL);
+        int64_t r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL)
+                                     : dlock_cancel(undo->channel->dlock, &undo->doubt);
 
+        if (r >= 0 && undo->token == 0)
+                (void)channel_add_call(undo->channel, (uint64_t)r, undo->client, on_answer, undo);
         if (r < 0)
                 loop_timer_set(undo->timer, clock_monotonic_ms() + RETRY_MS);
 }
 
-void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
-                  cluster_undo_handler handler, void *context)
+void undo_start(struct undo_list *undos, struct loop *loop, const struct undo_preempt *preempt,
+                cluster_undo_handler handler, void *context)
 {
+        const char *const *locks = preempt->locks, *client = preempt->client;
+        const uint64_t token = preempt->token;
         size_t count = 0;
 
         while (locks[count])
@@ -94,7 +93,8 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
 
         struct undo *undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
 
-        undo->cluster = cluster;
+        undo->cluster = preempt->cluster;
+        undo->channel = preempt->channel;
         undo->client = client ? strcpy(undo->client_text, client) : NULL;
         for (; undo->locks_left < count; undo->locks_left++)
                 (void)snprintf(undo->locks[undo->locks_left], sizeof(undo->locks[0]), "%s", locks[undo->locks_left]);
@@ -103,28 +103,31 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         /* By then any lease without renewals has expired. */
         undo->give_up_at_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
-        LIST_INSERT_HEAD(&cluster->undos, undo, link);
+        LIST_INSERT_HEAD(undos, undo, link);
         /* Without a token and without a doubt, the request has surely failed, and there is nothing to undo. */
-        if ((token != 0 || dlock_get_doubt(cluster_get_channel(cluster, client)->dlock, &undo->doubt)) &&
-            loop_add_timer(cluster->loop, send_release_or_cancel, undo, &undo->timer) == 0)
+        if ((token != 0 || dlock_get_doubt(undo->channel->dlock, &undo->doubt)) &&
+            loop_add_timer(loop, send_release_or_cancel, undo, &undo->timer) == 0)
                 send_release_or_cancel(undo, 0);
         else
                 end_undo(undo);
 }
 
-bool undos_are_too_many(const struct cluster *cluster, const char *client)
+size_t undo_count_of_user(const struct undo_list *undos, const char *client,
+                          bool (*is_same_user)(const char *client, const char *other))
 {
         const struct undo *undo;
         size_t count = 0;
 
-        LIST_FOREACH(undo, &cluster->undos, link)
-                count += cluster_is_same_user(cluster, client, undo->client);
-        return count >= cluster->settings.undos_of_one_max;
+        LIST_FOREACH(undo, undos, link)
+                if (is_same_user(client, undo->client))
+                        count++;
+
+        return count;
 }
 
-void undos_done(struct cluster *cluster)
+void undo_free_all(struct undo_list *undos)
 {
-        for (struct undo *undo = LIST_FIRST(&cluster->undos), *next; undo; undo = next) {
+        for (struct undo *undo = LIST_FIRST(undos), *next; undo; undo = next) {
                 next = LIST_NEXT(undo, link);
                 undo_free(undo);
         }
