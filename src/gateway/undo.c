@@ -1,4 +1,6 @@
-/* undo.c - cancels a preempt, or releases its locks. undo.h says when. */
+/* undo.c - cancels a preempt, or releases its locks one by one. undo.h says when.
+ *
+ * An undo always waits for one thing: the answer to its request, or the timer that repeats the request. */
 #include "gateway/undo.h"
 
 #include <stdio.h>
@@ -12,104 +14,189 @@
 
 #define RETRY_MS 1000
 
+enum undo_stage {
+        UNDO_CANCELLING,
+        UNDO_RELEASING,
+};
+
 struct undo {
         LIST_ENTRY(undo) link;
         struct cluster *cluster;
         struct channel *channel;
-        struct loop_source *timer;
         const char *client; /* NULL, or client_text */
         char client_text[DLOCK_CLIENT_MAX + 1];
-        struct dlock_doubt doubt;
-        uint64_t token; /* to release; 0: the request in doubt is cancelled */
-        uint64_t give_up_at_ms;
+
         cluster_undo_handler handler;
         void *context;
-        size_t locks_left; /* they are released from the last to the first */
+        struct loop_source *retry_timer;
+        uint64_t give_up_at_ms;
+
+        enum undo_stage stage;
+        struct dlock_doubt doubt; /* identifies the preempt to cancel */
+        uint64_t token;           /* identifies the grant to release */
+        size_t locks_left;        /* they are released from the last to the first */
         char locks[][DLOCK_NAME_MAX + 1];
 };
 
-static void undo_free(struct undo *undo)
+static void send_request(struct undo *undo);
+
+static struct undo *undo_new(struct undo_list *undos, const struct undo_preempt *preempt)
 {
-        LIST_REMOVE(undo, link);
-        loop_source_free(undo->timer);
-        free(undo);
-}
-
-static void send_release_or_cancel(void *context, uint32_t events);
-
-static void end_undo(struct undo *undo)
-{
-        cluster_undo_handler handler = undo->handler;
-        void *context = undo->context;
-
-        undo_free(undo);
-        handler(true, context);
-}
-
-static void on_answer(const struct dlock_answer *answer, void *context)
-{
-        struct undo *undo = context;
-        bool is_certain = answer->outcome != DLOCK_UNKNOWN && answer->outcome != DLOCK_UNREACHABLE;
-
-        if (undo->token == 0 && answer->outcome == DLOCK_YES) {
-                /* The cancel came too late. Release the grant instead. */
-                undo->token = answer->token;
-                send_release_or_cancel(undo, 0);
-        } else if (is_certain && undo->token != 0 && undo->locks_left > 1) {
-                undo->locks_left--;
-                send_release_or_cancel(undo, 0);
-        } else if (is_certain || clock_monotonic_ms() >= undo->give_up_at_ms) {
-                end_undo(undo);
-        } else {
-                loop_timer_set(undo->timer, clock_monotonic_ms() + RETRY_MS);
-                undo->handler(false, undo->context);
-        }
-}
-
-static void send_release_or_cancel(void *context, _unused_ uint32_t events)
-{
-        struct undo *undo = context;
-        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
-                                               .lock = undo->locks[undo->locks_left - 1],
-                                               .token = undo->token };
-        int64_t r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL)
-                                     : dlock_cancel(undo->channel->dlock, &undo->doubt);
-
-        if (r >= 0 && undo->token == 0)
-                (void)channel_add_call(undo->channel, (uint64_t)r, undo->client, on_answer, undo);
-        if (r < 0)
-                loop_timer_set(undo->timer, clock_monotonic_ms() + RETRY_MS);
-}
-
-void undo_start(struct undo_list *undos, struct loop *loop, const struct undo_preempt *preempt,
-                cluster_undo_handler handler, void *context)
-{
-        const char *const *locks = preempt->locks, *client = preempt->client;
-        const uint64_t token = preempt->token;
         size_t count = 0;
 
-        while (locks[count])
+        while (preempt->locks[count])
                 count++;
 
         struct undo *undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
 
         undo->cluster = preempt->cluster;
         undo->channel = preempt->channel;
-        undo->client = client ? strcpy(undo->client_text, client) : NULL;
-        for (; undo->locks_left < count; undo->locks_left++)
-                (void)snprintf(undo->locks[undo->locks_left], sizeof(undo->locks[0]), "%s", locks[undo->locks_left]);
-        undo->handler = handler;
-        undo->context = context;
+        if (preempt->client)
+                undo->client = strcpy(undo->client_text, preempt->client);
+
+        undo->stage = preempt->token == CLUSTER_NO_TOKEN ? UNDO_CANCELLING : UNDO_RELEASING;
+        undo->token = preempt->token;
+        undo->locks_left = count;
+        for (size_t i = 0; i < count; i++)
+                (void)snprintf(undo->locks[i], sizeof(undo->locks[i]), "%s", preempt->locks[i]);
+
         /* By then any lease without renewals has expired. */
         undo->give_up_at_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
-        undo->token = token;
+
         LIST_INSERT_HEAD(undos, undo, link);
-        /* Without a token and without a doubt, the request has surely failed, and there is nothing to undo. */
-        if ((token != 0 || dlock_get_doubt(undo->channel->dlock, &undo->doubt)) &&
-            loop_add_timer(loop, send_release_or_cancel, undo, &undo->timer) == 0)
-                send_release_or_cancel(undo, 0);
+        return undo;
+}
+
+static void undo_free(struct undo *undo)
+{
+        LIST_REMOVE(undo, link);
+        loop_source_free(undo->retry_timer);
+        free(undo);
+}
+
+static void finish_and_free(struct undo *undo)
+{
+        cluster_undo_handler handler = undo->handler;
+        void *context = undo->context;
+
+        undo_free(undo);
+        handler(/* is_undone= */ true, context);
+}
+
+/* --- answers --- */
+
+static bool is_uncertain(const struct dlock_answer *answer)
+{
+        return answer->outcome == DLOCK_UNKNOWN || answer->outcome == DLOCK_UNREACHABLE;
+}
+
+static void retry_later(struct undo *undo)
+{
+        loop_timer_set(undo->retry_timer, clock_monotonic_ms() + RETRY_MS);
+}
+
+static void retry_or_give_up(struct undo *undo)
+{
+        if (clock_monotonic_ms() >= undo->give_up_at_ms) {
+                finish_and_free(undo);
+                return;
+        }
+
+        retry_later(undo);
+        undo->handler(/* is_undone= */ false, undo->context);
+}
+
+static void on_cancel_answered(const struct dlock_answer *answer, void *context)
+{
+        struct undo *undo = context;
+
+        if (is_uncertain(answer)) {
+                retry_or_give_up(undo);
+        } else if (answer->outcome == DLOCK_YES) {
+                /* This is the yes to the preempt: the cancel came too late. */
+                undo->stage = UNDO_RELEASING;
+                undo->token = answer->token;
+                send_request(undo);
+        } else {
+                finish_and_free(undo);
+        }
+}
+
+/* A no is as good as a yes, because the lock is then not held under this token either. */
+static void on_release_answered(const struct dlock_answer *answer, void *context)
+{
+        struct undo *undo = context;
+
+        if (is_uncertain(answer)) {
+                retry_or_give_up(undo);
+                return;
+        }
+
+        undo->locks_left--;
+        if (undo->locks_left > 0)
+                send_request(undo);
         else
-                end_undo(undo);
+                finish_and_free(undo);
+}
+
+/* --- requests --- */
+
+static int send_cancel(struct undo *undo)
+{
+        const int64_t id = dlock_cancel(undo->channel->dlock, &undo->doubt);
+
+        if (id < 0)
+                return (int)id;
+
+        (void)channel_add_call(undo->channel, (uint64_t)id, undo->client, on_cancel_answered, undo);
+        return 0;
+}
+
+static int send_release(struct undo *undo)
+{
+        const struct dlock_request release = {
+                .operation = DLOCK_OP_RELEASE,
+                .lock = undo->locks[undo->locks_left - 1],
+                .token = undo->token,
+        };
+
+        return cluster_ask(undo->cluster, undo->client, &release, on_release_answered, undo, /* ret_call= */ NULL);
+}
+
+static void send_request(struct undo *undo)
+{
+        const int r = undo->stage == UNDO_CANCELLING ? send_cancel(undo) : send_release(undo);
+
+        if (r < 0)
+                retry_later(undo);
+}
+
+static void on_retry_timer(void *context, _unused_ uint32_t events)
+{
+        send_request(context);
+}
+
+void undo_start(struct undo_list *undos, struct loop *loop, const struct undo_preempt *preempt,
+                cluster_undo_handler handler, void *context)
+{
+        struct undo *undo = undo_new(undos, preempt);
+
+        undo->handler = handler;
+        undo->context = context;
+
+        /* The library has a doubt only if the answer that is being handled is "unknown". Otherwise the preempt has
+         * surely failed, and there is nothing to cancel. */
+        if (undo->stage == UNDO_CANCELLING && !dlock_get_doubt(undo->channel->dlock, &undo->doubt)) {
+                finish_and_free(undo);
+                return;
+        }
+
+        if (loop_add_timer(loop, on_retry_timer, undo, &undo->retry_timer) < 0) {
+                finish_and_free(undo);
+                return;
+        }
+
+        send_request(undo);
 }
 
 size_t undo_count_of_user(const struct undo_list *undos, const char *client,
