@@ -1,4 +1,4 @@
-/* server.h - the connections of clients. Each has a pipeline, and they take turns in the event loop. */
+/* server.h - the listening sockets of dlock-redis, and its orderly stop. */
 #pragma once
 
 #include "net/listen.h"
