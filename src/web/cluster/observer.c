@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "format/client_id.h"
+#include "web/cluster/changes.h"
 
 /* The machine id must not appear in client ids. So it is hashed with this random constant. */
 #define APPLICATION SD_ID128_MAKE(5b, 0c, 3e, 71, d2, 4a, 4f, 8e, 9b, 16, a7, e4, 08, 3d, 62, cf)
@@ -26,9 +27,17 @@ static int observe(void *context)
         struct observer *observer = context;
 
         view_deliver(&observer->views[VIEW_NODES], NULL);
-        changes_take(observer);
+        changes_take(observer->changes);
 
-        return changes_get_timeout(&observer->changes);
+        return changes_get_timeout(observer->changes);
+}
+
+struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
+                                               void (*on_gap)(uint64_t changes, void *context), void *context)
+{
+        struct observer *observer = cluster_get_context(cluster);
+
+        return changes_subscribe(observer->changes, after, handler, on_gap, context);
 }
 
 int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop)
@@ -50,6 +59,8 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop)
                 free(observer);
                 return r;
         }
+
+        observer->changes = changes_new(observer->cluster);
         *ret_cluster = observer->cluster;
         return 0;
 }
@@ -59,7 +70,7 @@ struct cluster *cluster_free_observed(struct cluster *cluster)
         if (!cluster)
                 return NULL;
         struct observer *observer = cluster_get_context(cluster);
-        changes_stop(&observer->changes);
+        changes_free(observer->changes);
         for (size_t i = 0; i < VIEW_KINDS; i++)
                 view_clear(&observer->views[i]);
         free(observer);
