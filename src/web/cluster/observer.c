@@ -1,16 +1,23 @@
 /* observer.c - creates dlock-web's handle of the cluster, and attaches the state that all HTTP clients share: the lists
  * of view.c, and the watch of changes.c. */
-#include "web/cluster/observer.h"
-
 #include <stdlib.h>
 #include <systemd/sd-id128.h>
 
 #include "base/alloc.h"
 #include "format/client_id.h"
 #include "web/cluster/changes.h"
+#include "web/cluster/view.h"
+#include "web/limits.h"
 
 /* The machine id must not appear in client ids. So it is hashed with this random constant. */
 #define APPLICATION SD_ID128_MAKE(5b, 0c, 3e, 71, d2, 4a, 4f, 8e, 9b, 16, a7, e4, 08, 3d, 62, cf)
+
+/* The context of the cluster. */
+struct observer {
+        struct cluster *cluster;
+        struct view views[VIEW_KINDS];
+        struct changes *changes;
+};
 
 uint32_t cluster_machine(void)
 {
@@ -26,10 +33,18 @@ static int observe(void *context)
 {
         struct observer *observer = context;
 
-        view_deliver(&observer->views[VIEW_NODES], NULL);
+        view_deliver_cached(&observer->views[VIEW_NODES]);
         changes_take(observer->changes);
 
         return changes_get_timeout(observer->changes);
+}
+
+int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_handler handler, void *context,
+                 struct cluster_look **ret_look)
+{
+        struct observer *observer = cluster_get_context(cluster);
+
+        return view_add_look(&observer->views[kind], handler, context, ret_look);
 }
 
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
@@ -60,6 +75,8 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop)
                 return r;
         }
 
+        for (enum view_kind kind = 0; kind < VIEW_KINDS; kind++)
+                view_init(&observer->views[kind], observer->cluster, kind);
         observer->changes = changes_new(observer->cluster);
         *ret_cluster = observer->cluster;
         return 0;
