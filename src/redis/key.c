@@ -1,8 +1,7 @@
 /* key.c - maps Redis keys to locks. A key exists while its lock is held. Its value is the note of the hold, and its
  * time to live is that of a fixed lease. Bytes that a name or note may not contain are written as "%XX".
  *
- * key->read is the lock as it was read. A command changes only the copy in the other fields. keys_plan compares the
- * two, and lists the requests that make the lock match the copy. */
+ * For example, the key "50%" of database 0 is the lock KEY_PREFIX "0/50%25". */
 #include "redis/key.h"
 
 #include <sha2.h>
@@ -48,7 +47,8 @@ static void make_lock_name(unsigned database, struct word name, char lock[DLOCK_
         if (escape(name, lock + prefix, room))
                 return;
         (void)escape(name, lock + prefix, room - strlen(CUT_MARK) - 2 * SHA256_DIGEST_LENGTH);
-        (void)SHA256Data((const uint8_t *)name.data, name.size, stpcpy(lock + strlen(lock), CUT_MARK));
+        char *hash_text = stpcpy(lock + strlen(lock), CUT_MARK);
+        (void)SHA256Data((const uint8_t *)name.data, name.size, hash_text);
 }
 
 struct key *keys_find(struct keys *keys, struct word name)
@@ -119,16 +119,20 @@ static int64_t find_left_ms(const struct dlock_row *row)
 
 void key_load(struct key *key, const struct dlock_row *row)
 {
-        key->exists = key->read.is_held = row;
-        key->is_time_set = key->is_time_read = false;
+        key->read.is_held = row != NULL;
+        key->exists = key->read.is_held;
+        key->is_time_set = false;
+        key->is_time_read = false;
         if (!row)
                 return;
         key->read.is_fixed = row->lease == DLOCK_LEASE_FIXED;
         key->read.is_broken = row->broken;
         key->read.token = row->token;
         unescape_note(row->note, &key->read.value);
+        key->read.left_ms = find_left_ms(row);
+
         key->value = key->read.value;
-        key->left_ms = key->read.left_ms = find_left_ms(row);
+        key->left_ms = key->read.left_ms;
 }
 
 void key_take_read(struct key *key, const struct key *other)
@@ -139,62 +143,4 @@ void key_take_read(struct key *key, const struct key *other)
         key->exists = key->read.is_held;
         key->value = key->read.value;
         key->left_ms = key->read.left_ms;
-}
-
-/* --- plans --- */
-
-/* The command has created a key. One preempt must then acquire all its keys, because only that proves that they are all
- * still free (Z1). */
-static bool plan_preempt(const struct keys *keys, struct plan *plan, struct reply *reply)
-{
-        const struct key *first = &keys->at[0];
-
-        for (const struct key *key = first; key < first + keys->count; key++)
-                if (key->read.is_held || !key->exists || key->left_ms != first->left_ms ||
-                    !key_value_equal(&key->value, &first->value))
-                        return reply_fail(reply,
-                                          "ERR a command must acquire all of its keys, with one value and one time");
-        plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_PREEMPT, first };
-        return true;
-}
-
-/* Returns why the command's change of a held key is not allowed, or NULL if it is. A key that still exists, and whose
- * time was not set, is unchanged. A release must not depend on the time that was read, because another client may have
- * extended the hold since. */
-static const char *find_refusal(const struct key *key)
-{
-        if (key->exists && !key->is_time_set)
-                return NULL;
-        if (!key->read.is_fixed)
-                return "was not acquired through dlock-redis: only its holder can change it";
-        if (!key->exists)
-                return key->is_time_read ? "cannot be released by a script that has read its time" : NULL;
-        if (!key_value_equal(&key->value, &key->read.value))
-                return "is held with another value: nobody overwrites a holder";
-        return key->read.is_broken ? "was broken by an operator: it cannot be extended" : NULL;
-}
-
-bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
-{
-        const struct key *const end = keys->at + keys->count;
-
-        plan->count = 0;
-        for (const struct key *key = keys->at; key < end; key++) {
-                const char *refusal = key->read.is_held ? find_refusal(key) : NULL;
-
-                if (refusal)
-                        return reply_fail(reply, "ERR %s %s", key->lock, refusal);
-        }
-        for (const struct key *key = keys->at; key < end; key++)
-                if (!key->read.is_held && key->exists)
-                        return plan_preempt(keys, plan, reply);
-        /* If a request fails, the command begins again. That is impossible after a release, so extensions come
-         * first. */
-        for (const struct key *key = keys->at; key < end; key++)
-                if (key->exists && key->is_time_set)
-                        plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_EXTEND, key };
-        for (const struct key *key = keys->at; key < end; key++)
-                if (key->read.is_held && !key->exists)
-                        plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_RELEASE, key };
-        return true;
 }

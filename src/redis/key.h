@@ -1,4 +1,10 @@
-/* key.h - keys as locks, and the copies of them on which a command runs. No I/O. */
+/* key.h - Redis keys as locks, and the copies of them on which a command runs. No I/O.
+ *
+ * The gateway first reads the lock of each key into key->read. The command changes only the copy in the other fields.
+ * plan.h then turns the difference into requests to the cluster.
+ *
+ * A "hold" is one grant of a lock. Its "token" identifies it, and its "note" is a free text. A "fixed lease" is a hold
+ * that ends at a set time. A struct word is a byte string from a command, without a final NUL. */
 #pragma once
 
 #include "dlock.h"
@@ -41,29 +47,17 @@ struct keys {
         struct key at[DLOCK_LOCKS_MAX];
 };
 
-/* Adds a free key, unless it is there. False: there are too many. */
+/* Adds a free key, unless it is there. Returns false if there are too many. */
 bool keys_add(struct keys *keys, unsigned database, struct word name);
-/* NULL: it is not there. */
+/* Returns NULL if the key is not there. */
 struct key *keys_find(struct keys *keys, struct word name);
-/* Sets the key to what a show has found. row NULL: the lock is free. */
+/* Sets the key to the hold that the cluster has reported. A row of NULL means that the lock is free. */
 void key_load(struct key *key, const struct dlock_row *row);
 /* Sets the key to what was read for another one with the same lock, without the changes of that copy. */
 void key_take_read(struct key *key, const struct key *other);
 
-/* False: the value does not fit into a note, and *ret_value is untouched. */
+/* Returns false if the value does not fit into a note. *ret_value is then untouched. */
 bool key_value_set(struct key_value *ret_value, struct word word);
 bool key_value_equal(const struct key_value *a, const struct key_value *b);
 /* Returns note. */
 const char *key_value_to_note(const struct key_value *value, char note[DLOCK_NOTE_MAX + 1]);
-
-/* The requests that make the locks equal to the copies: one preempt of all keys, or extensions and then releases. */
-struct plan {
-        size_t count;
-        struct plan_step {
-                enum dlock_operation operation;
-                const struct key *key;
-        } steps[DLOCK_LOCKS_MAX];
-};
-
-/* False: the change is refused, and the reply says why. */
-bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply);
