@@ -1,10 +1,22 @@
 /* command_keys.c - the commands that read and write keys. They only work on copies of the keys, and request.c then
  * changes the locks to match. Their replies and errors are those of Redis 7.0. DELEX follows Redis 8, and DELIFEQ and
- * SET IFEQ follow Valkey 9. */
+ * SET IFEQ follow Valkey 9.
+ *
+ * A struct call is one command. Its word 0 is the name, so "SET a 1" has its key in word 1. command.c has checked the
+ * number of words, and has made a struct key for each named key, also if that does not exist. Commands such as TTL and
+ * PTTL share a function, and differ in call->command->unit_ms.
+ *
+ * Each command writes one reply. reply_fail() writes an error and returns false. */
 #include <string.h>
 
 #include "base/os/clock.h"
 #include "redis/command.h"
+
+#define SECOND_MS 1000
+
+/* What TTL replies instead of a time. */
+#define TTL_NO_KEY (-2)
+#define TTL_NEVER (-1)
 
 static struct key *get_key(const struct call *call, size_t word)
 {
@@ -56,6 +68,8 @@ void command_getrange(struct call *call)
                 reply_fail(call->reply, ERROR_INTEGER);
                 return;
         }
+
+        /* Two negative places in the wrong order must give nothing, even if both become 0. */
         const bool is_reversed = last < first && first < 0;
         first = find_place(first, size);
         last = MIN(find_place(last, size), size - 1);
@@ -70,32 +84,52 @@ void command_ttl(struct call *call)
         struct key *key = get_key(call, 1);
         const int64_t unit_ms = call->command->unit_ms;
 
-        key->is_time_read = true;
+        key->is_time_read = true; /* a script that has seen the time may not release the key (plan.c) */
         if (!key->exists)
-                reply_integer(call->reply, -2);
+                reply_integer(call->reply, TTL_NO_KEY);
         else if (key->left_ms == KEY_NEVER)
-                reply_integer(call->reply, -1);
+                reply_integer(call->reply, TTL_NEVER);
         else
                 reply_integer(call->reply, (key->left_ms + unit_ms / 2) / unit_ms);
 }
 
 /* --- writes --- */
 
-/* Parses the word at this position as a time to live. A time of 0 or less is an error, unless may_be_over is set. It
- * then becomes 0, which deletes the key. */
-static bool read_time(struct call *call, size_t word, int64_t unit_ms, bool may_be_over, int64_t *ret_ms)
+static bool fail_invalid_time(struct call *call)
+{
+        return reply_fail(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
+}
+
+/* Parses a time to live. A negative one becomes 0, and one above the limit of the cluster becomes KEY_NEVER. */
+static bool read_time(struct call *call, struct word word, int64_t unit_ms, int64_t *ret_ms)
 {
         int64_t units, ms;
 
-        if (!word_to_integer(call->words->at[word], &units))
+        if (!word_to_integer(word, &units))
                 return reply_fail(call->reply, ERROR_INTEGER);
-        if (__builtin_mul_overflow(units, unit_ms, &ms) || ms > INT64_MAX - (int64_t)clock_wall_ms() ||
-            (ms <= 0 && !may_be_over))
-                return reply_fail(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
+
+        /* As in Redis, the end must fit into 64 bits. */
+        if (__builtin_mul_overflow(units, unit_ms, &ms) || ms > INT64_MAX - (int64_t)clock_wall_ms())
+                return fail_invalid_time(call);
+
         *ret_ms = ms > (int64_t)DLOCK_FIXED_MAX ? KEY_NEVER : MAX(ms, INT64_C(0));
         return true;
 }
 
+static bool read_positive_time(struct call *call, struct word word, int64_t unit_ms, int64_t *ret_ms)
+{
+        int64_t ms = 0;
+
+        if (!read_time(call, word, unit_ms, &ms))
+                return false;
+        if (ms == 0)
+                return fail_invalid_time(call);
+
+        *ret_ms = ms;
+        return true;
+}
+
+/* A time of 0 deletes the key. */
 static void set_time(struct key *key, int64_t left_ms)
 {
         key->exists = left_ms != 0;
@@ -118,54 +152,118 @@ static bool has_value(const struct key *key, struct word value)
         return key->exists && key->value.size == value.size && memcmp(key->value.data, value.data, value.size) == 0;
 }
 
+enum set_condition { SET_ALWAYS, SET_IF_FREE, SET_IF_HELD, SET_IF_EQUAL };
+
+struct set_options {
+        enum set_condition condition;
+        struct word expected; /* for SET_IF_EQUAL */
+        bool has_time;
+        struct word time;
+        int64_t unit_ms;
+};
+
+/* NX and XX may be repeated, but two conditions do not mix. */
+static bool choose_condition(struct set_options *options, enum set_condition condition)
+{
+        const bool is_repeat = options->condition == condition && condition != SET_IF_EQUAL;
+
+        if (options->condition != SET_ALWAYS && !is_repeat)
+                return false;
+
+        options->condition = condition;
+        return true;
+}
+
+/* EX and PX do not mix either. If one is repeated, its last time counts. */
+static bool choose_time(struct set_options *options, struct word time, int64_t unit_ms)
+{
+        if (options->has_time && options->unit_ms != unit_ms)
+                return false;
+
+        options->has_time = true;
+        options->time = time;
+        options->unit_ms = unit_ms;
+        return true;
+}
+
+/* Parses the option at *position, and moves behind it. Returns false for a syntax error. */
+static bool parse_set_option(const struct words *words, size_t *position, struct set_options *options)
+{
+        const struct word name = words->at[(*position)++];
+
+        if (word_is(name, "nx"))
+                return choose_condition(options, SET_IF_FREE);
+        if (word_is(name, "xx"))
+                return choose_condition(options, SET_IF_HELD);
+
+        if (*position == words->count)
+                return false;
+        const struct word operand = words->at[(*position)++];
+
+        if (word_is(name, "ex"))
+                return choose_time(options, operand, SECOND_MS);
+        if (word_is(name, "px"))
+                return choose_time(options, operand, /* unit_ms= */ 1);
+        if (word_is(name, "ifeq")) {
+                options->expected = operand;
+                return choose_condition(options, SET_IF_EQUAL);
+        }
+
+        return false;
+}
+
+static bool meets_condition(const struct key *key, const struct set_options *options)
+{
+        switch (options->condition) {
+        case SET_IF_FREE:
+                return !key->exists;
+        case SET_IF_HELD:
+                return key->exists;
+        case SET_IF_EQUAL:
+                return has_value(key, options->expected);
+        case SET_ALWAYS:
+                break;
+        }
+
+        return true;
+}
+
 /* SET KEY VALUE [NX | XX | IFEQ EXPECTED] [EX SECONDS | PX MILLISECONDS] */
 void command_set(struct call *call)
 {
-        const struct words *words = call->words;
         struct key *key = get_key(call, 1);
-        enum { ALWAYS, IF_FREE, IF_HELD, IF_EQUAL } condition = ALWAYS;
-        int64_t left_ms = KEY_NEVER, unit_ms = 0;
-        size_t time_at = 0, expected_at = 0;
+        struct set_options options = { .condition = SET_ALWAYS };
+        int64_t left_ms = KEY_NEVER;
 
-        for (size_t i = 3; i < words->count; i++) {
-                const bool has_operand = i + 1 < words->count;
-
-                if (word_is(words->at[i], "nx") && (condition == ALWAYS || condition == IF_FREE)) {
-                        condition = IF_FREE;
-                } else if (word_is(words->at[i], "xx") && (condition == ALWAYS || condition == IF_HELD)) {
-                        condition = IF_HELD;
-                } else if (word_is(words->at[i], "ifeq") && condition == ALWAYS && has_operand) {
-                        condition = IF_EQUAL;
-                        expected_at = ++i;
-                } else if (word_is(words->at[i], "ex") && unit_ms != 1 && has_operand) {
-                        unit_ms = 1000;
-                        time_at = ++i;
-                } else if (word_is(words->at[i], "px") && unit_ms != 1000 && has_operand) {
-                        unit_ms = 1;
-                        time_at = ++i;
-                } else {
+        for (size_t position = 3; position < call->words->count;) {
+                if (!parse_set_option(call->words, &position, &options)) {
                         reply_fail(call->reply, ERROR_SYNTAX);
                         return;
                 }
         }
-        if (time_at != 0 && !read_time(call, time_at, unit_ms, false, &left_ms))
+
+        if (options.has_time && !read_positive_time(call, options.time, options.unit_ms, &left_ms))
                 return;
-        if ((condition == IF_FREE && key->exists) || (condition == IF_HELD && !key->exists) ||
-            (condition == IF_EQUAL && !has_value(key, words->at[expected_at])))
+
+        if (!meets_condition(key, &options))
                 reply_nil(call->reply);
         else if (set_value(call, key, 2, left_ms))
                 reply_ok(call->reply);
 }
 
+/* SETEX KEY TIME VALUE */
 void command_setex(struct call *call)
 {
         int64_t left_ms = 0;
 
-        if (read_time(call, 2, call->command->unit_ms, false, &left_ms) &&
-            set_value(call, get_key(call, 1), 3, left_ms))
+        if (!read_positive_time(call, call->words->at[2], call->command->unit_ms, &left_ms))
+                return;
+
+        if (set_value(call, get_key(call, 1), 3, left_ms))
                 reply_ok(call->reply);
 }
 
+/* The words are pairs of a key and its value. */
 static bool set_all(struct call *call)
 {
         for (size_t i = 1; i < call->words->count; i += 2)
@@ -182,14 +280,18 @@ void command_mset(struct call *call)
 
 void command_msetnx(struct call *call)
 {
-        bool are_free = true;
+        for (size_t i = 1; i < call->words->count; i += 2) {
+                if (get_key(call, i)->exists) {
+                        reply_integer(call->reply, 0);
+                        return;
+                }
+        }
 
-        for (size_t i = 1; i < call->words->count; i += 2)
-                are_free = are_free && !get_key(call, i)->exists;
-        if (!are_free || set_all(call))
-                reply_integer(call->reply, are_free);
+        if (set_all(call))
+                reply_integer(call->reply, 1);
 }
 
+/* EXPIRE KEY TIME, without the options that Redis has. */
 void command_expire(struct call *call)
 {
         struct key *key = get_key(call, 1);
@@ -197,7 +299,7 @@ void command_expire(struct call *call)
 
         if (call->words->count > 3) {
                 reply_fail(call->reply, ERROR_SYNTAX);
-        } else if (read_time(call, 2, call->command->unit_ms, true, &left_ms)) {
+        } else if (read_time(call, call->words->at[2], call->command->unit_ms, &left_ms)) {
                 reply_integer(call->reply, key->exists);
                 if (key->exists)
                         set_time(key, left_ms);
@@ -227,20 +329,34 @@ void command_del(struct call *call)
         reply_integer(call->reply, count);
 }
 
-/* DELEX KEY, DELEX KEY CONDITION VALUE, and DELIFEQ KEY VALUE. Redis reads the condition only if the key exists. */
+static void refuse_delete_condition(struct call *call, struct word condition)
+{
+        const bool is_known_to_redis =
+                word_is(condition, "ifne") || word_is(condition, "ifdeq") || word_is(condition, "ifdne");
+
+        if (is_known_to_redis)
+                reply_fail(call->reply, ERROR_SYNTAX);
+        else
+                reply_fail(call->reply, "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+}
+
+/* DELEX KEY, DELIFEQ KEY VALUE, and DELEX KEY CONDITION VALUE */
 void command_delex(struct call *call)
 {
-        const struct word *words = call->words->at;
-        const size_t count = call->words->count;
+        const struct words *words = call->words;
+        const bool names_value = words->count >= 3;
+        const bool names_condition = words->count == 4;
         struct key *key = get_key(call, 1);
-        const bool deletes = count == 2 ? key->exists : has_value(key, words[count - 1]);
 
-        if (count < 4 || !key->exists || word_is(words[2], "ifeq")) {
-                reply_integer(call->reply, deletes);
-                key->exists = key->exists && !deletes;
-        } else if (word_is(words[2], "ifne") || word_is(words[2], "ifdeq") || word_is(words[2], "ifdne")) {
-                reply_fail(call->reply, ERROR_SYNTAX);
-        } else {
-                reply_fail(call->reply, "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+        /* Redis reads the condition only if the key exists. */
+        if (key->exists && names_condition && !word_is(words->at[2], "ifeq")) {
+                refuse_delete_condition(call, words->at[2]);
+                return;
         }
+
+        const bool deletes = names_value ? has_value(key, words->at[words->count - 1]) : key->exists;
+
+        if (deletes)
+                key->exists = false;
+        reply_integer(call->reply, deletes);
 }
