@@ -1,4 +1,5 @@
-/* access.h - who is served: root, the gateway's own user, and the members of its group, all on this host (Z4). */
+/* access.h - the gateway serves only root, its own user and the members of its group, and only on its own host
+ * (SAFETY.md Z4). */
 #pragma once
 
 #include <stdbool.h>

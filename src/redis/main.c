@@ -42,7 +42,7 @@ static int start_program(void *context)
         const struct cluster_settings settings = { .client = client, .undos_of_one_max = REDIS_UNDOS_MAX };
 
         /* The client id is random, so that no other user can take it first. After a restart, the gateway has another
-         * id, but can still release the old locks by their tokens (X5). */
+         * id, but can still release the old locks by their tokens (SAFETY.md X5). */
         client_id_of_redis(client);
         requests->loop = program->gateway.loop;
         const int r = cluster_new(&requests->cluster, requests->loop, &settings);

@@ -94,8 +94,8 @@ static void on_client_left(_unused_ struct server_request *request, void *contex
         free(question);
 }
 
-/* A hold normally has the host name of its holder. But if the node of this host is a guest, the holds of this host have
- * that node's name instead (K4). */
+/* A hold normally has the host name of its holder. But if the node of this host is a "guest", which is not trusted, the
+ * cluster accepts its requests only under the name of that node (SAFETY.md K4). */
 static void on_node_status(const struct cluster_view *view, void *context)
 {
         struct question *question = alloc_zeroed(1, sizeof(*question));
