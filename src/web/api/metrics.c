@@ -3,16 +3,16 @@
  * Collecting the metrics once is a "reading". HTTP requests that arrive during a reading share its result, so more
  * clients cause no more work for the nodes.
  *
- * metrics_answer starts a chain of callbacks. The event loop calls each with an answer, and each asks for the next
- * part:
+ * A reading is a chain of four steps. A read_ function asks, and the event loop passes the answer to an on_ function,
+ * which begins the next step. If a step fails, its metrics are left out.
  *
- * 1. on_local_metrics: the metrics of this host's nodes. On a host without a node, on_remote_metrics gets those of
- *    another node.
- * 2. on_locks: a page of the locks whose prefixes web.ini names.
- * 3. on_services: the services.
- * 4. on_jobs: the jobs.
+ * 1. The metrics of this host's nodes. A host without a node gets those of another node.
+ * 2. The locks whose prefixes web.ini names, page by page.
+ * 3. The services.
+ * 4. The jobs.
  *
- * The problems are fetched at the same time as that chain. The answer is sent when both have ended. */
+ * The problems are fetched at the same time, so that the timeouts do not add up. The answer is sent when both they and
+ * the chain have ended. cluster_ask() sends one request, and cluster_look() fetches a whole list. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -20,11 +20,11 @@
 #include "base/alloc.h"
 #include "base/text.h"
 #include "format/line.h"
-#include "report/services.h"
 #include "web/api/jobs.h"
 #include "web/api/merge.h"
 #include "web/api/problems.h"
 #include "web/api/routes.h"
+#include "web/api/services.h"
 #include "web/cluster/cluster.h"
 #include "web/cluster/node_metrics.h"
 #include "web/http/server.h"
@@ -44,28 +44,33 @@ static struct reading {
         LIST_HEAD(, asker) askers;
         struct cluster *cluster;
         const struct web_settings *settings;
-        struct node_metrics *nodes;
-        struct cluster_call *call; /* NULL: none is in progress */
-        char *remote;              /* metrics of a node on another host, when there is none on this one; NULL: none */
-        size_t prefix_index;       /* number of the prefix whose locks are read */
-        struct merge_locks locks;
-        struct cluster_look *view; /* first the services, then the jobs; NULL: neither is being read */
-        /* The problems are read beside all else, so their timeouts do not add up. */
-        struct cluster_look *problems; /* NULL: they are not being read */
+
+        /* What it waits for. Each is NULL unless it is open. */
+        struct cluster_call *call; /* steps 1 and 2 */
+        struct cluster_look *look; /* steps 3 and 4 */
+        struct cluster_look *problems_look;
+
+        size_t prefix_index; /* of the prefix that step 2 is reading */
         bool chain_has_ended;
+
+        /* What it has collected, and owns. */
+        struct node_metrics *nodes;
+        char *remote_text; /* the metrics of a node on another host, or NULL */
+        struct merge_locks locks;
         struct bytes tail; /* the metrics of services, jobs and problems */
 } reading;
 
+/* Cancels what is still open, and frees everything. */
 static void end_reading(void)
 {
         (void)node_metrics_free(reading.nodes);
         (void)cluster_forget(reading.call);
-        cluster_forget_look(reading.view);
-        cluster_forget_look(reading.problems);
+        cluster_forget_look(reading.look);
+        cluster_forget_look(reading.problems_look);
         bytes_done(&reading.tail);
         merge_free_locks(&reading.locks);
-        free(reading.remote);
-        reading = (struct reading){ .prefix_index = 0 };
+        free(reading.remote_text);
+        reading = (struct reading){ 0 };
 }
 
 /* --- the answer --- */
@@ -94,56 +99,9 @@ static void put_nodes(struct bytes *out)
 
         for (; node_metrics_get(reading.nodes, count); count++)
                 texts[count] = node_metrics_get(reading.nodes, count)->text;
-        if (reading.remote)
-                texts[count++] = reading.remote;
+        if (reading.remote_text)
+                texts[count++] = reading.remote_text;
         merge_texts(out, texts, count);
-}
-
-static void put_state(struct bytes *samples, const char *service, const char *host, enum service_phase phase)
-{
-        merge_put_value(samples, "dlock_service_state{service=", service);
-        merge_put_value(samples, ",host=", host);
-        merge_put_value(samples, ",state=", service_phase_name(phase));
-        line_put(samples, "} 1\n");
-}
-
-static void put_services(struct bytes *out, const struct services *services)
-{
-        struct bytes samples = { 0 };
-
-        for (const struct service *service = services->all; service < services->all + services->count; service++) {
-                const struct service_hosts *holders = &service->holders;
-
-                if (holders->count == 0)
-                        put_state(&samples, service->name, "", services->unsure ? SERVICE_UNKNOWN : SERVICE_STOPPED);
-                for (size_t i = 0; i < holders->count; i++)
-                        put_state(&samples, service->name, holders->all[i].name, holders->all[i].state.phase);
-        }
-        merge_put_metric(out, "dlock_service_state", "1 for the state of a service on each holder of its lock.",
-                         &samples);
-}
-
-/* Without a majority the numbers are not known. */
-static void put_host_counts(struct bytes *out, const struct services *services)
-{
-        struct bytes running = { 0 }, standbys = { 0 };
-
-        for (size_t at = 0; at < services->count && !services->unsure; at++) {
-                const struct service *service = &services->all[at];
-                size_t running_count = 0, standby_count = 0;
-
-                for (size_t i = 0; i < service->holders.count; i++)
-                        running_count += service_phase_serves(service->holders.all[i].state.phase);
-                for (size_t i = 0; i < service->next.count; i++)
-                        standby_count += !service->next.all[i].unhealthy;
-                merge_put_value(&running, "dlock_service_running{service=", service->name);
-                line_printf(&running, "} %zu\n", running_count);
-                merge_put_value(&standbys, "dlock_service_standbys{service=", service->name);
-                line_printf(&standbys, "} %zu\n", standby_count);
-        }
-        merge_put_metric(out, "dlock_service_running", "On how many hosts a service runs and is healthy.", &running);
-        merge_put_metric(out, "dlock_service_standbys", "How many healthy hosts wait to take a service over.",
-                         &standbys);
 }
 
 static void answer_when_complete(void)
@@ -151,7 +109,7 @@ static void answer_when_complete(void)
         _cleanup_(bytes_done) struct bytes out = { 0 };
         struct asker *asker;
 
-        if (reading.problems || !reading.chain_has_ended)
+        if (reading.problems_look || !reading.chain_has_ended)
                 return;
         put_reachability(&out);
         put_nodes(&out);
@@ -168,12 +126,12 @@ static void answer_when_complete(void)
 
 static void on_problems(const struct cluster_view *view, _unused_ void *context)
 {
-        reading.problems = NULL;
+        reading.problems_look = NULL;
         problems_put_metrics(&reading.tail, view->problems);
         answer_when_complete();
 }
 
-/* --- services and jobs --- */
+/* --- step 4: jobs --- */
 
 static void end_chain(const char *jobs, bool has_all_jobs)
 {
@@ -182,25 +140,47 @@ static void end_chain(const char *jobs, bool has_all_jobs)
         answer_when_complete();
 }
 
-/* A node of version 1.0.0 answers DLOCK_REJECTED, because it knows no jobs. The empty list is then complete. */
+static void end_chain_without_jobs(void)
+{
+        end_chain("", /* has_all_jobs= */ false);
+}
+
 static void on_jobs(const struct cluster_view *view, _unused_ void *context)
 {
-        reading.view = NULL;
-        end_chain(view->jobs, view->last->outcome == DLOCK_YES || view->last->outcome == DLOCK_REJECTED);
+        /* A node of version 1.0.0 answers DLOCK_REJECTED, because it knows no jobs. The empty list is then complete. */
+        const bool has_all_jobs = view->last->outcome == DLOCK_YES || view->last->outcome == DLOCK_REJECTED;
+
+        reading.look = NULL;
+        end_chain(view->jobs, has_all_jobs);
 }
+
+static void read_jobs(void)
+{
+        if (cluster_look(reading.cluster, VIEW_JOBS, on_jobs, NULL, &reading.look) < 0)
+                end_chain_without_jobs();
+}
+
+/* --- step 3: services. If it fails, the jobs are not tried. --- */
 
 static void on_services(const struct cluster_view *view, _unused_ void *context)
 {
-        reading.view = NULL;
-        if (view->services) {
-                put_services(&reading.tail, view->services);
-                put_host_counts(&reading.tail, view->services);
+        reading.look = NULL;
+        if (!view->services) {
+                end_chain_without_jobs();
+                return;
         }
-        if (!view->services || cluster_look(reading.cluster, VIEW_JOBS, on_jobs, NULL, &reading.view) < 0)
-                end_chain("", false);
+
+        services_put_metrics(&reading.tail, view->services);
+        read_jobs();
 }
 
-/* --- locks --- */
+static void read_services(void)
+{
+        if (cluster_look(reading.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &reading.look) < 0)
+                end_chain_without_jobs();
+}
+
+/* --- step 2: locks --- */
 
 /* Returns true if another prefix covers all locks of this one, as "db" covers "db/". Of two equal prefixes, the first
  * one counts. No lock may appear twice in the metrics. */
@@ -210,8 +190,10 @@ static bool is_redundant_prefix(size_t number)
 
         for (size_t i = 0; i < reading.settings->prefix_count; i++) {
                 const char *other = reading.settings->prefixes[i];
+                const bool covers = text_after(prefix, other) != NULL;
+                const bool is_preferred = strlen(other) < strlen(prefix) || i < number;
 
-                if (i != number && text_after(prefix, other) && (strlen(other) < strlen(prefix) || i < number))
+                if (covers && is_preferred)
                         return true;
         }
         return false;
@@ -219,21 +201,33 @@ static bool is_redundant_prefix(size_t number)
 
 static void on_locks(const struct dlock_answer *answer, void *context);
 
-/* Reads the locks after this name, and then those of the other prefixes. After the last, it goes on to the services. */
-static void read_locks(const char *after)
+/* Asks for the locks of the current prefix that follow this name, or with NULL for the first ones. */
+static void read_page(const char *after)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_LIST, .after = after, .timeout_ms = PATIENCE_MS };
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_LIST,
+                .lock = reading.settings->prefixes[reading.prefix_index],
+                .after = after,
+                .timeout_ms = PATIENCE_MS,
+        };
 
-        while (reading.prefix_index < reading.settings->prefix_count && is_redundant_prefix(reading.prefix_index))
-                reading.prefix_index++;
-        if (reading.prefix_index != reading.settings->prefix_count && !reading.locks.lacks_some) {
-                request.lock = reading.settings->prefixes[reading.prefix_index];
-                if (cluster_ask(reading.cluster, NULL, &request, on_locks, NULL, &reading.call) >= 0)
-                        return;
+        if (cluster_ask(reading.cluster, /* client= */ NULL, &request, on_locks, NULL, &reading.call) < 0) {
                 reading.locks.lacks_some = true;
+                read_services();
         }
-        if (cluster_look(reading.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &reading.view) < 0)
-                end_chain("", false);
+}
+
+static void read_locks(size_t first_prefix)
+{
+        for (size_t i = first_prefix; i < reading.settings->prefix_count; i++) {
+                if (!is_redundant_prefix(i)) {
+                        reading.prefix_index = i;
+                        read_page(/* after= */ NULL);
+                        return;
+                }
+        }
+
+        read_services();
 }
 
 static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
@@ -243,29 +237,55 @@ static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
                 reading.locks.lacks_some = true;
         for (size_t i = 0; i < answer->count; i++)
                 merge_add_lock(&reading.locks, &answer->rows[i]);
-        if (!answer->more)
-                reading.prefix_index++;
-        read_locks(answer->more ? answer->rows[answer->count - 1].lock : NULL);
+
+        /* merge_add_lock() also sets lacks_some, when there are too many locks. */
+        if (reading.locks.lacks_some)
+                read_services();
+        else if (answer->more)
+                read_page(answer->rows[answer->count - 1].lock);
+        else
+                read_locks(reading.prefix_index + 1);
 }
 
-/* --- nodes --- */
+/* --- step 1: nodes --- */
 
 static void on_remote_metrics(const struct dlock_answer *answer, _unused_ void *context)
 {
         reading.call = NULL;
         if (answer->outcome == DLOCK_YES && answer->data)
-                reading.remote = alloc_text(answer->data, answer->size);
-        read_locks(NULL);
+                reading.remote_text = alloc_text(answer->data, answer->size);
+        read_locks(0);
+}
+
+static void read_remote_metrics(void)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
+
+        if (cluster_ask(reading.cluster, /* client= */ NULL, &request, on_remote_metrics, NULL, &reading.call) < 0)
+                read_locks(0);
 }
 
 static void on_local_metrics(void)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
+        const bool has_own_node = node_metrics_get(reading.nodes, 0) != NULL;
 
-        /* Only a host that has no node of its own asks a remote one. */
-        if (node_metrics_get(reading.nodes, 0) ||
-            cluster_ask(reading.cluster, NULL, &request, on_remote_metrics, NULL, &reading.call) < 0)
-                read_locks(NULL);
+        if (has_own_node)
+                read_locks(0);
+        else
+                read_remote_metrics();
+}
+
+static int begin_reading(const struct server_request *request)
+{
+        reading.cluster = request->cluster;
+        reading.settings = request->settings;
+
+        const int r = node_metrics_query(&reading.nodes, request->loop, on_local_metrics);
+        if (r < 0)
+                return r;
+
+        (void)cluster_look(reading.cluster, VIEW_PROBLEMS, on_problems, NULL, &reading.problems_look);
+        return 0;
 }
 
 /* --- requests --- */
@@ -282,16 +302,13 @@ static void on_client_left(_unused_ struct server_request *request, void *contex
 
 void metrics_answer(struct server_request *request)
 {
-        if (LIST_EMPTY(&reading.askers)) {
-                reading.cluster = request->cluster;
-                reading.settings = request->settings;
-                if (node_metrics_query(&reading.nodes, request->loop, on_local_metrics) < 0) {
-                        server_problem(request, 503, "busy",
-                                       "This program has no memory or descriptor left to ask the nodes.");
-                        return;
-                }
-                (void)cluster_look(reading.cluster, VIEW_PROBLEMS, on_problems, NULL, &reading.problems);
+        const bool is_first = LIST_EMPTY(&reading.askers);
+
+        if (is_first && begin_reading(request) < 0) {
+                server_problem(request, 503, "busy", "This program has no memory or descriptor left to ask the nodes.");
+                return;
         }
+
         struct asker *asker = alloc_zeroed(1, sizeof(*asker));
         asker->request = request;
         request->gone = on_client_left;
