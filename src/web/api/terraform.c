@@ -8,13 +8,12 @@
  * dlock-web died while acquiring it. So the lock is first acquired as a lease, and made permanent just before the
  * answer.
  *
- * The event loop calls the on_ functions with the cluster's answers, in this order:
- * - To unlock: terraform_unlock, on_hold_to_unlock, perhaps on_found_without_query, on_unlocked.
- * - To lock: terraform_lock, on_preempt_decided, on_blocking_hold if the lock is taken, on_made_permanent.
+ * A "hold" is one grant of the lock, and its token identifies it. A "lease" is a hold that expires, and a "preempt" is
+ * the request that acquires a lock. The event loop calls the on_ functions with the cluster's answers.
  *
- * A struct holding is one HTTP request (holding.h). send_answer, holding_refuse and holding_fail answer and free it. If
- * the HTTP client has left, nobody would unlock the state. holding_undo then releases the lock, and also frees
- * the holding. */
+ * A struct holding is one HTTP request (holding.h). The finish_ functions, holding_refuse() and holding_fail() answer
+ * and free it. If the HTTP client has left, nobody would unlock the state. holding_undo() then releases the lock, and
+ * also frees the holding. */
 #include <json-c/json.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,26 +29,50 @@
 /* The time to live of that lease. It is longer than a request takes. */
 #define TTL_MS 30000
 
-/* NULL: the body is no lock info, and the request is answered. */
-static struct holding *begin_holding(struct server_request *request, bool has_info)
+static struct holding *begin_holding(struct server_request *request)
 {
         struct holding *holding = holding_new(request, PREFIX);
 
         url_append_query(server_url(request), holding->locks[0], sizeof(holding->locks[0]));
         (void)client_id_of_holder(cluster_machine(), request->uid, HOLDER, holding->client);
-        if (!has_info || lock_info_write(request->body, holding->note))
-                return holding;
-        holding_refuse(holding, 400, "bad-json", DLOCK_CAUSE_NONE,
-                       "The body must be a lock info with an ID, as Terraform sends it.");
-        return NULL;
+        return holding;
 }
 
-/* row: the hold whose lock info is the body. NULL: the body is empty. */
-static void send_answer(struct holding *holding, unsigned status, const struct dlock_row *row)
+static void finish_ok(struct holding *holding)
 {
-        server_json(holding->request, status,
-                    row ? lock_info_read(row, holding->lock + strlen(PREFIX)) : json_object_new_object());
+        server_json(holding->request, 200, json_object_new_object());
         holding_free(holding);
+}
+
+/* Tells Terraform which other run has the lock. */
+static void finish_locked_by(struct holding *holding, unsigned status, const struct dlock_row *hold)
+{
+        const char *state_name = holding->lock + strlen(PREFIX);
+
+        server_json(holding->request, status, lock_info_read(hold, state_name));
+        holding_free(holding);
+}
+
+static void finish_bad_body(struct holding *holding)
+{
+        holding_refuse(holding, 400, "bad-json", DLOCK_CAUSE_NONE,
+                       "The body must be a lock info with an ID, as Terraform sends it.");
+}
+
+static bool is_of_same_run(const struct holding *holding, const struct dlock_row *hold)
+{
+        return lock_info_is_same(holding->note, hold->note);
+}
+
+static bool is_of_same_user(const struct holding *holding, const struct dlock_row *hold)
+{
+        return client_id_is_of_user(cluster_machine(), holding->uid, hold->owner);
+}
+
+/* Returns the hold in the answer to find_holder(). Returns NULL if the lock is free, or the request has failed. */
+static const struct dlock_row *get_hold(const struct dlock_answer *answer)
+{
+        return answer->outcome == DLOCK_YES && answer->count > 0 ? &answer->rows[0] : NULL;
 }
 
 static void find_holder(struct holding *holding, cluster_handler handler)
@@ -64,25 +87,27 @@ static void find_holder(struct holding *holding, cluster_handler handler)
 static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 {
         if (unlocked->outcome == DLOCK_YES || unlocked->outcome == DLOCK_NO)
-                send_answer(context, 200, NULL);
+                finish_ok(context);
         else
                 holding_fail(context, unlocked);
 }
 
-/* "terraform force-unlock" sends no lock info, and means any lock of its user. */
-static void unlock(struct holding *holding, const struct dlock_row *row)
+static void unlock(struct holding *holding, const struct dlock_row *hold)
 {
         const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
                                                .lock = holding->lock,
-                                               .token = row->token };
+                                               .token = hold->token };
 
-        if (*holding->note && !lock_info_is_same(holding->note, row->note))
-                send_answer(holding, 409, row);
-        else if (!client_id_is_of_user(cluster_machine(), holding->uid, row->owner))
+        /* "terraform force-unlock" sends no lock info, and means any lock of its user. */
+        const bool is_forced = holding->note[0] == '\0';
+
+        if (!is_forced && !is_of_same_run(holding, hold))
+                finish_locked_by(holding, 409, hold);
+        else if (!is_of_same_user(holding, hold))
                 holding_refuse(holding, 403, "not-yours", DLOCK_CAUSE_PERMISSION,
                                "Another user, or a user of another host, has locked this state.");
         else
-                holding_ask(holding, row->owner, &release, on_unlocked);
+                holding_ask(holding, hold->owner, &release, on_unlocked);
 }
 
 /* Version 1.0.0 left the query, such as "?env=prod", out of the lock's name. Terraform may have locked its state before
@@ -90,35 +115,40 @@ static void unlock(struct holding *holding, const struct dlock_row *row)
 static void on_found_without_query(const struct dlock_answer *found, void *context)
 {
         struct holding *holding = context;
+        const struct dlock_row *hold = get_hold(found);
 
-        if (found->outcome == DLOCK_YES && found->count > 0 && lock_info_is_same(holding->note, found->rows->note))
-                unlock(holding, found->rows);
+        if (hold && is_of_same_run(holding, hold))
+                unlock(holding, hold);
         else
-                send_answer(holding, 200, NULL);
+                finish_ok(holding);
 }
 
 static void on_hold_to_unlock(const struct dlock_answer *found, void *context)
 {
         struct holding *holding = context;
-        size_t path_size = strlen(PREFIX) + strlen(holding->request->name);
+        const struct dlock_row *hold = get_hold(found);
+        const size_t path_size = strlen(PREFIX) + strlen(holding->request->name);
+        const bool has_query = strlen(holding->lock) > path_size;
 
-        if (found->outcome == DLOCK_YES && found->count > 0) {
-                unlock(holding, found->rows);
-        } else if (found->outcome == DLOCK_NO && strlen(holding->lock) > path_size) {
-                holding->lock[path_size] = 0;
-                find_holder(holding, on_found_without_query);
-        } else if (found->outcome == DLOCK_NO) {
-                send_answer(holding, 200, NULL);
-        } else {
+        if (hold) {
+                unlock(holding, hold);
+        } else if (found->outcome != DLOCK_NO) {
                 holding_fail(holding, found);
+        } else if (has_query) {
+                holding->lock[path_size] = '\0';
+                find_holder(holding, on_found_without_query);
+        } else {
+                finish_ok(holding);
         }
 }
 
 void terraform_unlock(struct server_request *request)
 {
-        struct holding *holding = begin_holding(request, request->body_size > 0);
+        struct holding *holding = begin_holding(request);
 
-        if (holding)
+        if (request->body_size > 0 && !lock_info_write(request->body, holding->note))
+                finish_bad_body(holding);
+        else
                 find_holder(holding, on_hold_to_unlock);
 }
 
@@ -131,10 +161,10 @@ static void on_made_permanent(const struct dlock_answer *kept, void *context)
         if (holding_detach_if_left(holding)) {
                 holding_undo(holding, holding->token);
         } else if (kept->outcome == DLOCK_YES) {
-                send_answer(holding, 200, NULL);
+                finish_ok(holding);
         } else {
                 outcome_answer_later(holding->request, "unknown",
-                                     *kept->reason ? kept->reason : "The lock was lost again.");
+                                     kept->reason[0] != '\0' ? kept->reason : "The lock was lost again.");
                 holding_undo(holding, holding->token);
         }
 }
@@ -148,23 +178,29 @@ static void make_permanent(struct holding *holding, uint64_t token)
         holding_ask(holding, holding->client, &question, on_made_permanent);
 }
 
-/* The preempt was refused. If this client holds the lock itself, the answer to its earlier request was lost. */
+/* This run has the lock already, because the answer to its earlier request was lost. It goes on as after a grant. */
+static void adopt_hold(struct holding *holding, const struct dlock_row *hold)
+{
+        (void)snprintf(holding->client, sizeof(holding->client), "%s", hold->owner);
+
+        if (holding_detach_if_left(holding))
+                holding_undo(holding, hold->token);
+        else
+                make_permanent(holding, hold->token);
+}
+
+/* The preempt was refused, and this answer says who has the lock. */
 static void on_blocking_hold(const struct dlock_answer *holder, void *context)
 {
         struct holding *holding = context;
-        const struct dlock_row *row = holder->outcome == DLOCK_YES && holder->count > 0 ? holder->rows : NULL;
+        const struct dlock_row *hold = get_hold(holder);
 
-        if (row && client_id_is_of_user(cluster_machine(), holding->uid, row->owner) &&
-            lock_info_is_same(holding->note, row->note)) {
-                (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
-                if (holding_detach_if_left(holding))
-                        holding_undo(holding, row->token);
-                else
-                        make_permanent(holding, row->token);
+        if (hold && is_of_same_user(holding, hold) && is_of_same_run(holding, hold)) {
+                adopt_hold(holding, hold);
         } else if (holding_detach_if_left(holding)) {
                 holding_free(holding);
-        } else if (row) {
-                send_answer(holding, 423, row);
+        } else if (hold) {
+                finish_locked_by(holding, 423, hold);
         } else if (holder->outcome == DLOCK_NO) {
                 holding_refuse(holding, 503, "busy", DLOCK_CAUSE_NONE,
                                "The lock has just changed hands. Send the request again.");
@@ -195,10 +231,13 @@ static const struct holding_route lock_route = {
 
 void terraform_lock(struct server_request *request)
 {
-        struct holding *holding = begin_holding(request, true);
+        struct holding *holding = begin_holding(request);
 
-        if (!holding)
+        if (!lock_info_write(request->body, holding->note)) {
+                finish_bad_body(holding);
                 return;
+        }
+
         holding->ttl_ms = TTL_MS;
         holding_start(holding, &lock_route);
 }
