@@ -1,15 +1,18 @@
-/* edit.c - changes single keys in the text of an ini file, and keeps all other lines. See edit.h. */
+/* edit.c - decides which keys of a node's ini file a join may change.
+ *
+ * The file is edited in memory, and the result is loaded as a trial. Only then is it written. So a join never leaves
+ * settings that cannot be loaded. Functions that can fail return 0, or -errno with a line for people in "error". */
 #include "config/edit.h"
 
 #include <errno.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "config/ini_text.h"
 #include "config/settings.h"
 
 #define MADE_BY_JOIN "; Made by dlockctl join. dlock.ini(5) has more settings.\n"
@@ -17,7 +20,7 @@
 struct file {
         enum config_role role;
         char path[CONFIG_PATH_BYTES];
-        char *text;
+        char *text;           /* owned */
         bool is_hand_written; /* a follower's file that no join has made: its values must stay */
         bool has_changed;
         struct config before; /* the settings before the edit */
@@ -25,90 +28,11 @@ struct file {
 
 /* --- one key --- */
 
-/* Where a key is in the file. Lines are counted from 1, and 0 means that there is no such line. */
-struct place {
-        const struct config_key *key;
-        unsigned key_line, next_key_line;
-        unsigned section_line; /* the line of the first key in the key's section */
+enum key_action {
+        KEY_KEEP,
+        KEY_WRITE,
+        KEY_CONFLICT, /* a person has written another value */
 };
-
-static bool ignore_section(_unused_ void *user, _unused_ const char *section, _unused_ char problem[READER_ERROR_BYTES])
-{
-        return true;
-}
-
-static bool note_key_line(void *user, unsigned line, const char *section, const char *name, _unused_ const char *value,
-                          _unused_ char problem[READER_ERROR_BYTES])
-{
-        struct place *place = user;
-
-        if (place->key_line != 0 && place->next_key_line == 0)
-                place->next_key_line = line;
-        if (strcasecmp(section, place->key->value.section) != 0)
-                return true;
-        if (place->section_line == 0)
-                place->section_line = line;
-        if (strcasecmp(name, place->key->value.name) == 0)
-                place->key_line = line;
-        return true;
-}
-
-static struct place find_key(char *text, const struct config_key *key)
-{
-        _cleanup_fclose_ FILE *stream = fmemopen(text, strlen(text), "r");
-        struct place place = { .key = key };
-        char error[READER_ERROR_BYTES];
-
-        if (stream)
-                (void)ini_read(stream, "", &(struct reader_target){ ignore_section, note_key_line, &place }, error);
-        return place;
-}
-
-/* False for an empty line, a comment and the heading of a section. An IPv6 address begins with "[" like a heading, but
- * has a colon before its "]". */
-static bool has_value(const char *line)
-{
-        line += strspn(line, " \t");
-        return *line == '[' ? line[strcspn(line, ":]")] == ':' : !strchr(";#\r\n", *line);
-}
-
-static size_t length_with_newline(const char *line)
-{
-        size_t length = strcspn(line, "\r\n");
-
-        if (strncmp(line + length, "\r\n", 2) == 0)
-                return length + 2;
-        return line[length] ? length + 1 : length;
-}
-
-/* The old value may continue over several lines, up to the next key. A new key goes to the top of its section, and a
- * new section to the end of the file. */
-static void replace_value(struct file *file, const struct place *place, const char *value)
-{
-        unsigned insert_at = place->key_line != 0 ? place->key_line : place->section_line, number = 1;
-        char *text = NULL;
-        size_t size;
-        FILE *out = open_memstream(&text, &size);
-
-        if (!out)
-                abort();
-        for (const char *line = file->text; *line; line += length_with_newline(line), number++) {
-                bool is_in_old_value = place->key_line != 0 && number >= place->key_line &&
-                                       (place->next_key_line == 0 || number < place->next_key_line);
-
-                if (number == insert_at)
-                        (void)fprintf(out, "%s = %s\n", place->key->value.name, value);
-                if (!is_in_old_value || !has_value(line))
-                        (void)fwrite(line, 1, length_with_newline(line), out);
-        }
-        if (insert_at == 0)
-                (void)fprintf(out, "\n[%s]\n%s = %s\n", place->key->value.section, place->key->value.name, value);
-        if (fclose(out) != 0)
-                abort();
-        free(file->text);
-        file->text = text;
-        file->has_changed = true;
-}
 
 /* A hand-written value may differ from the wanted one in two cases. "peers" may be a wildcard with the right port, and
  * "join" may name any members. */
@@ -121,29 +45,60 @@ static bool may_keep_old_value(const struct file *file, const struct config_key 
         return strcmp(key->value.name, "join") == 0;
 }
 
+static enum key_action choose_action(const struct file *file, const struct config_key *key,
+                                     const struct ini_place *place, const char *value)
+{
+        char current[CONFIG_VALUE_BYTES];
+
+        config_key_format(key, &file->before, current);
+        const bool is_right = strcmp(current, value) == 0;
+        const bool is_node_name = strcmp(key->value.name, "name") == 0;
+
+        /* A value that is right only by default is still written, except for the node's name. */
+        if (place->key_line == INI_TEXT_NO_LINE)
+                return is_right && is_node_name ? KEY_KEEP : KEY_WRITE;
+
+        if (is_right)
+                return KEY_KEEP;
+        if (!file->is_hand_written)
+                return KEY_WRITE;
+
+        return may_keep_old_value(file, key, value) ? KEY_KEEP : KEY_CONFLICT;
+}
+
+static void write_key(struct file *file, const struct ini_place *place, const char *value)
+{
+        char *text = ini_text_set(file->text, place, value);
+
+        free(file->text);
+        file->text = text;
+        file->has_changed = true;
+}
+
+/* Does nothing if the value is NULL, or if the node's role has no such key. */
 static int set_key(struct file *file, const char *section, const char *name, const char *value, char error[ERROR_BYTES])
 {
         const struct config_key *key = config_key_find(file->role, section, name);
-        char current[CONFIG_VALUE_BYTES];
-        struct place place;
 
         if (!key || !value)
                 return 0;
-        place = find_key(file->text, key);
-        config_key_format(key, &file->before, current);
-        /* A value that is right only by default is still written, except for the node's name. */
-        if (strcmp(current, value) == 0 && (place.key_line != 0 || strcmp(name, "name") == 0))
-                return 0;
-        if (place.key_line == 0 || !file->is_hand_written) {
-                replace_value(file, &place, value);
-                return 0;
+
+        const struct ini_place place = ini_text_find(file->text, key->value.section, key->value.name);
+
+        switch (choose_action(file, key, &place, value)) {
+        case KEY_KEEP:
+                break;
+        case KEY_WRITE:
+                write_key(file, &place, value);
+                break;
+        case KEY_CONFLICT:
+                (void)snprintf(error, ERROR_BYTES,
+                               "%.200s has other settings: expected %s = %.100s; correct it, or move it away",
+                               file->path, name, value);
+                return -EINVAL;
         }
-        if (may_keep_old_value(file, key, value))
-                return 0;
-        (void)snprintf(error, ERROR_BYTES,
-                       "%.200s has other settings: expected %s = %.100s; correct it, or move it away", file->path, name,
-                       value);
-        return -EINVAL;
+
+        return 0;
 }
 
 /* --- the file --- */
@@ -164,6 +119,7 @@ bool edit_has_file(const struct edit *edit)
         return access(path, F_OK) == 0;
 }
 
+/* A missing or empty file begins with the mark MADE_BY_JOIN. */
 static int read_text(struct file *file, char error[ERROR_BYTES])
 {
         size_t size = 0;
@@ -172,9 +128,12 @@ static int read_text(struct file *file, char error[ERROR_BYTES])
 
         if (!stream && r != -ENOENT)
                 return r;
-        if (stream && getdelim(&file->text, &size, 0, stream) > 0) {
-                file->is_hand_written =
-                        file->role == CONFIG_FOLLOWER && strncmp(file->text, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) != 0;
+
+        /* The text has no NUL, so this reads all of it. */
+        if (stream && getdelim(&file->text, &size, '\0', stream) > 0) {
+                const bool has_mark = strncmp(file->text, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) == 0;
+
+                file->is_hand_written = file->role == CONFIG_FOLLOWER && !has_mark;
                 return 0;
         }
         free(file->text);
@@ -184,6 +143,7 @@ static int read_text(struct file *file, char error[ERROR_BYTES])
         return 0;
 }
 
+/* Fills a zeroed file. The caller frees file->text, also after an error. */
 static int edit_in_memory(const struct edit *edit, struct file *file, char error[ERROR_BYTES])
 {
         const struct {
@@ -204,7 +164,10 @@ static int edit_in_memory(const struct edit *edit, struct file *file, char error
                 r = read_text(file, error);
         for (size_t i = 0; i < ARRAY_SIZE(wanted) && r == 0; i++)
                 r = set_key(file, wanted[i].section, wanted[i].name, wanted[i].value, error);
-        return r < 0 ? r : config_settings_try(edit->directory, edit->number, file->path, file->text, &config, error);
+        if (r < 0)
+                return r;
+
+        return config_settings_try(edit->directory, edit->number, file->path, file->text, &config, error);
 }
 
 int edit_check(const struct edit *edit, char error[ERROR_BYTES])

@@ -1,4 +1,4 @@
-/* edit.h - the settings that a node needs when it has joined with a code.
+/* edit.h - writes the settings that a node needs when "dlockctl join" has added it to a cluster.
  *
  * They go into the node's own file, leader.ini or follower-N.ini, and all other lines stay. A follower-N.ini that
  * somebody else made only gets the keys that it lacks. */
