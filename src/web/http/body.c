@@ -1,3 +1,8 @@
+/* body.c - reads the fields of a request into a struct, from its JSON body or its query.
+ *
+ * A table of struct value describes the fields: the name, the kind, the limits, and the place in the struct "target".
+ * value_set() and value_parse() check a number or a text against such a row, store it, and return false if it is
+ * invalid. Each function here that takes the request has answered it with status 400 when it returns false. */
 #include "web/http/body.h"
 
 #include <stdio.h>
@@ -12,7 +17,9 @@
 /* Up to here, a double is exact. */
 #define EXACT_MAX 0x1p53
 
-/* NULL: it is no JSON object. ret_error says what is wrong with the text. */
+/* --- JSON --- */
+
+/* Returns a new object, or NULL if the text is no JSON object. *ret_error is always set. */
 static struct json_object *parse(const char *text, size_t size, int flags, enum json_tokener_error *ret_error)
 {
         struct json_tokener *tokener = json_tokener_new_ex(DEPTH_MAX);
@@ -42,27 +49,52 @@ static bool is_whole_number(struct json_object *value)
 
 static bool read_text(const struct value *field, struct json_object *value, void *target)
 {
-        size_t size = (size_t)json_object_get_string_len(value);
-        const char *text = json_object_get_string(value);
+        if (!json_object_is_type(value, json_type_string))
+                return false;
 
-        return json_object_is_type(value, json_type_string) && strlen(text) == size && name_is_clean_utf8(text, size) &&
-               value_parse(field, text, target);
+        const char *text = json_object_get_string(value);
+        const size_t size = (size_t)json_object_get_string_len(value);
+        const bool has_zero_byte = strlen(text) != size;
+
+        if (has_zero_byte || !name_is_clean_utf8(text, size))
+                return false;
+
+        return value_parse(field, text, target);
+}
+
+static bool read_number(const struct value *field, struct json_object *value, void *target)
+{
+        return json_object_get_int64(value) >= 0 && value_set(field, json_object_get_uint64(value), target);
+}
+
+static bool read_list(const struct value *field, struct json_object *value, void *target)
+{
+        if (!json_object_is_type(value, json_type_array))
+                return false;
+
+        for (size_t i = 0; i < json_object_array_length(value); i++)
+                if (!read_text(field, json_object_array_get_idx(value, i), target))
+                        return false;
+
+        return true;
 }
 
 static bool read_field(const struct value *field, struct json_object *value, void *target)
 {
-        bool is_good = json_object_is_type(value, json_type_array);
-
+        if (field->kind == VALUE_LIST)
+                return read_list(field, value, target);
         if (field->kind == VALUE_NUMBER && is_whole_number(value))
-                return json_object_get_int64(value) >= 0 && value_set(field, json_object_get_uint64(value), target);
-        if (field->kind != VALUE_LIST)
-                return (field->kind == VALUE_TEXT || field->parse) && read_text(field, value, target);
-        for (size_t i = 0; is_good && i < json_object_array_length(value); i++)
-                is_good = read_text(field, json_object_array_get_idx(value, i), target);
-        return is_good;
+                return read_number(field, value, target);
+
+        /* A number with a parser of its own may also be a word, as in "slots": "shared". */
+        if (field->kind == VALUE_TEXT || field->parse)
+                return read_text(field, value, target);
+
+        return false;
 }
 
-/* NULL: there is none. */
+/* --- requests --- */
+
 static const struct value *find_field(const struct value *fields, const char *name)
 {
         for (; fields->name; fields++)
@@ -71,7 +103,6 @@ static const struct value *find_field(const struct value *fields, const char *na
         return NULL;
 }
 
-/* Both return false. */
 static bool refuse_value(struct server_request *request, const char *kind, const struct value *field)
 {
         char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
@@ -82,6 +113,7 @@ static bool refuse_value(struct server_request *request, const char *kind, const
         return false;
 }
 
+/* The answer repeats the name only if that is short and harmless. */
 static bool refuse_name(struct server_request *request, const char *name)
 {
         bool is_plain = strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name));
@@ -92,7 +124,7 @@ static bool refuse_name(struct server_request *request, const char *name)
         return false;
 }
 
-/* False: the request is answered. */
+/* A field with the value null counts as absent. */
 static bool read_fields_in_body(struct server_request *request, const struct value *fields, struct json_object *object,
                                 void *target)
 {
@@ -117,7 +149,7 @@ static bool read_query_value(const struct value *field, const char *text, void *
         return value_parse(field, text, target);
 }
 
-/* Skips the fields that the body has. False: the request is answered. */
+/* Skips the fields that the body has, and unknown ones. */
 static bool read_fields_in_query(struct server_request *request, const struct value *fields, struct json_object *body,
                                  void *target)
 {
@@ -126,8 +158,9 @@ static bool read_fields_in_query(struct server_request *request, const struct va
         for (size_t i = 0; i < url->count; i++) {
                 const struct value *field = find_field(fields, url->values[i].key);
 
-                if (field && !json_object_object_get(body, field->name) &&
-                    !read_query_value(field, url->values[i].value, target))
+                if (!field || json_object_object_get(body, field->name))
+                        continue;
+                if (!read_query_value(field, url->values[i].value, target))
                         return refuse_value(request, "bad-field", field);
         }
         return true;
@@ -144,22 +177,40 @@ bool query_read(struct server_request *request, const struct value *fields, void
         return true;
 }
 
+static bool refuse_body(struct server_request *request)
+{
+        server_problem(request, 400, "bad-json", "The body must be a JSON object.");
+        return false;
+}
+
+/* From json-c 0.18 on, a number above 2^64 makes the strict parser refuse the whole body. The body is then parsed again
+ * leniently, only so that the refusal can name the field. */
+static bool refuse_bad_number(struct server_request *request, const struct value *fields, void *target)
+{
+        enum json_tokener_error ignored;
+        _cleanup_json_ struct json_object *lenient = parse(request->body, request->body_size, /* flags= */ 0, &ignored);
+
+        if (lenient && !read_fields_in_body(request, fields, lenient, target))
+                return false;
+
+        return refuse_body(request);
+}
+
 bool body_read(struct server_request *request, const struct value *fields, void *target)
 {
         enum json_tokener_error error = json_tokener_success;
-        _cleanup_json_ struct json_object *object =
-                request->body_size > 0 ? parse(request->body, request->body_size, JSON_TOKENER_STRICT, &error)
-                                       : json_object_new_object();
-        _cleanup_json_ struct json_object *lenient = NULL;
+        _cleanup_json_ struct json_object *object = NULL;
 
-        if (object)
-                return read_fields_in_query(request, fields, object, target) &&
-                       read_fields_in_body(request, fields, object, target);
-        /* From json-c 0.18 on, a number above 2^64 makes the strict parser refuse the whole body. The body is then
-         * parsed again leniently, only so that the refusal can name the field. */
-        if (error == json_tokener_error_parse_number)
-                lenient = parse(request->body, request->body_size, 0, &error);
-        if (!lenient || read_fields_in_body(request, fields, lenient, target))
-                server_problem(request, 400, "bad-json", "The body must be a JSON object.");
-        return false;
+        if (request->body_size == 0)
+                object = json_object_new_object();
+        else
+                object = parse(request->body, request->body_size, JSON_TOKENER_STRICT, &error);
+
+        if (!object && error == json_tokener_error_parse_number)
+                return refuse_bad_number(request, fields, target);
+        if (!object)
+                return refuse_body(request);
+
+        return read_fields_in_query(request, fields, object, target) &&
+               read_fields_in_body(request, fields, object, target);
 }
