@@ -18,7 +18,8 @@ import re
 import sys
 
 NAME = re.compile(r"([A-Z][A-Z0-9_]*): (.+)")
-SPACE = r"(?:\s|/\*.*?\*/)+"
+# A comment ends at its first "*/". Otherwise it could swallow the code up to the end of a later comment.
+SPACE = r"(?:\s|/\*(?:(?!\*/).)*\*/)+"
 FILE = re.compile(r"(?:src|tests)/\S+\.c")
 RARE = "only scenarios find it: "
 
