@@ -1,5 +1,9 @@
 /* complete.c - tells a shell how the word that is being typed can go on.
  *
+ * If a person presses Tab after "dlockctl show ba", the shell calls "dlockctl --complete show ba". complete_line()
+ * reads the earlier words to find the position in the command line. The table of that command (command.h) names a
+ * "completer" for this position, here complete_locks(), which prints the offers.
+ *
  * Each line of the output is a word, a tab and what it is. A line that begins with a tab is for what the shell
  * completes itself: "file", or "command N" for the command line that begins at word N. */
 #include <glob.h>
@@ -12,78 +16,125 @@
 #include "user_text.h"
 
 #define WORDS_MAX 100
+#define TIMEOUT_MS 1000
 
+/* What a completer gets. Words are numbered from 1, which is the word after "dlockctl". */
 struct completion {
+        struct tool tool;              /* to ask the cluster */
         const struct command *command; /* NULL before its name */
-        struct tool tool;
-        const struct command_option *option; /* takes the next word as its value */
-        int operands;                        /* after the command */
-        bool takes_files;                    /* the verb does */
-        bool only_operands;                  /* no option follows */
-        int program_word;                    /* number of the word PROGRAM in "run NAME PROGRAM"; 0: none yet */
-        int at;                              /* number of the word that is typed; dlockctl is number 0 */
-        const char *whole_word;              /* the word that is typed, such as "--server=lo" */
-        const char *typed;                   /* the end of it that is completed, such as "lo" */
+        const char *whole_word;        /* the word that is typed, such as "--server=lo" */
+        const char *typed;             /* the end of it that is completed, such as "lo" */
+        int program_word;              /* the number of the word at which complete_program() lets the program begin */
 };
 
-/* --- the words before the one that is typed --- */
+/* --- the earlier words: this follows the rules of options.c, but skips what is wrong --- */
 
-/* word: "--ttl" or "--ttl=5s". */
-static const struct command_option *find_option(const struct completion *line, const char *word)
+enum operands {
+        OWN_OPERANDS,      /* the command's table has a completer for each */
+        FILE_OPERANDS,     /* after a verb such as that of "job apply FILE..." */
+        PROGRAM_ARGUMENTS, /* after the PROGRAM of "run NAME PROGRAM" */
+};
+
+struct position {
+        const struct command *command;            /* NULL before its name */
+        const char *servers;                      /* the value of --server, or NULL */
+        const struct command_option *open_option; /* the next word is its value; or NULL */
+        bool only_operands;                       /* after "--" */
+        enum operands operands;
+        int operand_count;
+        int program_word; /* with PROGRAM_ARGUMENTS, the number of the word PROGRAM */
+};
+
+/* word is "--ttl" or "--ttl=5s". Returns NULL for an unknown option. */
+static const struct command_option *find_long_option(const struct command *command, const char *word)
 {
-        const char *name = phrase("%.*s", (int)strcspn(word + 2, "="), word + 2);
+        const char *name = word + strlen("--");
 
-        return options_find(line->command, name);
+        return options_find(command, phrase("%.*s", (int)strcspn(name, "="), name));
 }
 
-/* Sets line->option if the next word is the value of this option. An option takes a value if it has a word for that
- * in the help (option->word), such as TIME. */
-static void read_option(struct completion *line, const char *word)
+/* An option takes a value if the help has a word for that, such as TIME. */
+static bool takes_value(const struct command_option *option)
 {
-        const struct command_option *option;
+        return option && option->word;
+}
 
-        if (strcmp(word, "--") == 0) {
-                line->only_operands = true;
-        } else if (text_after(word, "--server=")) {
-                line->tool.servers = strchr(word, '=') + 1;
-        } else if (word[1] == '-') {
-                option = find_option(line, word);
-                if (option && option->word && !option->may_lack_value && !strchr(word, '='))
-                        line->option = option;
-        } else {
-                /* Short options may share a dash, as in -qt. Find the first that takes a value. If it is
-                 * the last letter, the value is the next word. */
-                do
-                        option = options_find_letter(line->command, *++word);
-                while (word[1] && !(option && option->word));
-                if (!word[1] && option && option->word)
-                        line->option = option;
+/* Returns the option in this word whose value is the next word, or NULL. */
+static const struct command_option *find_open_option(const struct command *command, const char *word)
+{
+        if (text_after(word, "--")) {
+                const struct command_option *option = find_long_option(command, word);
+
+                if (!takes_value(option) || option->may_lack_value || strchr(word, '='))
+                        return NULL;
+                return option;
+        }
+
+        /* Short options may share a dash. In "-qt", the value of -t is the next word. In "-qt5s", it is the rest. */
+        for (const char *letter = word + 1; *letter != '\0'; letter++) {
+                const struct command_option *option = options_find_letter(command, *letter);
+
+                if (takes_value(option))
+                        return letter[1] == '\0' ? option : NULL;
+        }
+
+        return NULL;
+}
+
+static void read_option(struct position *position, const char *word)
+{
+        if (strcmp(word, "--") == 0)
+                position->only_operands = true;
+        else if (text_after(word, "--server="))
+                position->servers = text_after(word, "--server=");
+        else
+                position->open_option = find_open_option(position->command, word);
+}
+
+static void read_operand(struct position *position, const char *word, int word_number)
+{
+        const struct command *command = position->command;
+
+        if (position->operand_count == 0 && command_takes_files(command, word)) {
+                position->operands = FILE_OPERANDS;
+                return;
+        }
+
+        position->operand_count++;
+        /* Options may follow the name even after "--", as in "run -- NAME --try PROGRAM". */
+        if (position->operand_count == command->name_at)
+                position->only_operands = false;
+        if (position->operand_count == command->program_at) {
+                position->operands = PROGRAM_ARGUMENTS;
+                position->program_word = word_number;
         }
 }
 
-static void read_word(struct completion *line, const char *word, int at)
+static struct position find_position(char **words, int count)
 {
-        if (line->option) {
-                if (line->option->complete == complete_servers)
-                        line->tool.servers = word;
-                line->option = NULL;
-        } else if (!line->only_operands && *word == '-' && word[1]) {
-                read_option(line, word);
-        } else if (!line->command) {
-                line->command = command_find(word);
-        } else if (line->takes_files || (line->operands == 0 && command_takes_files(line->command, word))) {
-                line->takes_files = true;
-        } else {
-                line->operands++;
-                /* Options may follow the name even after "--", as in "run -- NAME --try PROGRAM". */
-                if (line->operands == line->command->name_at)
-                        line->only_operands = false;
-                if (line->operands == line->command->program_at)
-                        line->program_word = at;
+        struct position position = { .operands = OWN_OPERANDS };
+
+        for (int i = 0; i < count; i++) {
+                const char *word = words[i];
+                const bool is_option = !position.only_operands && word[0] == '-' && word[1] != '\0';
+
+                if (position.open_option) {
+                        if (position.open_option->complete == complete_servers)
+                                position.servers = word;
+                        position.open_option = NULL;
+                } else if (is_option) {
+                        read_option(&position, word);
+                } else if (!position.command) {
+                        position.command = command_find(word);
+                } else if (position.operands == OWN_OPERANDS) {
+                        read_operand(&position, word, i + 1);
+                }
         }
+
+        return position;
 }
 
-/* --- the word that is typed --- */
+/* --- the completers --- */
 
 void complete_offer(const struct completion *line, const char *word, const char *about)
 {
@@ -102,6 +153,7 @@ void complete_locks(struct completion *line)
         for (size_t i = 0; i < answer.count; i++) {
                 const struct dlock_row *row = &answer.rows[i];
 
+                /* A shared lock has a row for each holder. */
                 if (strcmp(row->lock, last) != 0)
                         complete_offer(line, row->lock, user_text_holder(row));
                 last = row->lock;
@@ -119,7 +171,8 @@ static void offer_job(const struct job *job, void *line)
 void complete_jobs(struct completion *line)
 {
         if (tool_open(&line->tool) == 0)
-                (void)jobs_ask(line->tool.dlock, NULL, false, offer_job, line, &(struct dlock_answer){ 0 });
+                (void)jobs_ask(line->tool.dlock, NULL, /* consistent= */ false, offer_job, line,
+                               &(struct dlock_answer){ 0 });
 }
 
 void complete_nodes(struct completion *line)
@@ -201,7 +254,7 @@ void complete_files(_unused_ struct completion *line)
 
 void complete_program(struct completion *line)
 {
-        (void)printf("\tcommand %d\n", line->program_word ? line->program_word : line->at);
+        (void)printf("\tcommand %d\n", line->program_word);
 }
 
 static void offer_options(struct completion *line)
@@ -217,43 +270,66 @@ static void offer_options(struct completion *line)
         }
 }
 
-/* NULL: there is nothing to offer. */
-static complete_word *choose_completer(struct completion *line)
-{
-        const struct command *command = line->command;
-        const char *equals = strchr(line->typed, '=');
+/* --- choosing the completer --- */
 
-        if (line->program_word)
-                return complete_program;
-        if (line->option)
-                return line->option->complete;
-        if (!line->only_operands && *line->typed == '-') {
-                if (!equals || line->typed[1] != '-')
-                        return offer_options;
-                line->option = find_option(line, line->typed);
-                line->typed = equals + 1;
-                return line->option ? line->option->complete : NULL;
-        }
+/* Returns NULL if there is nothing to offer. */
+static complete_word *choose_for_operand(const struct position *position)
+{
+        const struct command *command = position->command;
+        const int index = position->operand_count;
+
         if (!command)
                 return complete_commands;
-        if (line->takes_files)
+        if (position->operands == FILE_OPERANDS)
                 return complete_files;
-        if (line->operands + 1 == command->program_at)
+        if (index + 1 == command->program_at)
                 return complete_program;
-        if (line->operands < (int)ARRAY_SIZE(command->complete) && command->complete[line->operands])
-                return command->complete[line->operands];
+        if (index < (int)ARRAY_SIZE(command->complete) && command->complete[index])
+                return command->complete[index];
         return command->complete_more;
+}
+
+/* Completes the name of an option, or the value in "--server=lo". */
+static void complete_option(struct completion *line)
+{
+        const char *equals = strchr(line->whole_word, '=');
+
+        if (!equals || !text_after(line->whole_word, "--")) {
+                offer_options(line);
+                return;
+        }
+
+        const struct command_option *option = find_long_option(line->command, line->whole_word);
+        line->typed = equals + 1;
+        if (option && option->complete)
+                option->complete(line);
+}
+
+static complete_word *choose_completer(const struct position *position, const char *word)
+{
+        if (position->operands == PROGRAM_ARGUMENTS)
+                return complete_program;
+        if (position->open_option)
+                return position->open_option->complete;
+        if (!position->only_operands && word[0] == '-')
+                return complete_option;
+        return choose_for_operand(position);
 }
 
 void complete_line(char **words, int count)
 {
-        struct completion line = { .tool = { .timeout_ms = 1000 }, .at = count, .whole_word = words[count - 1] };
+        const char *word = words[count - 1];
+        const struct position position = find_position(words, count - 1);
+        complete_word *completer = choose_completer(&position, word);
+        struct completion line = {
+                .tool = { .servers = position.servers, .timeout_ms = TIMEOUT_MS },
+                .command = position.command,
+                .whole_word = word,
+                .typed = word,
+                .program_word = position.operands == PROGRAM_ARGUMENTS ? position.program_word : count,
+        };
 
-        line.typed = line.whole_word;
-        for (int i = 0; i < count - 1; i++)
-                read_word(&line, words[i], i + 1);
-        complete_word *offer = choose_completer(&line);
-        if (offer)
-                offer(&line);
+        if (completer)
+                completer(&line);
         (void)dlock_free(line.tool.dlock);
 }
