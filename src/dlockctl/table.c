@@ -1,10 +1,6 @@
-/* table.c - collects rows, and prints them in aligned columns.
+/* table.c - collects rows, and prints them in aligned columns. table_layout.c narrows them for a terminal.
  *
- * Each column begins as wide as its widest text. If the terminal is too narrow for that, narrow_columns takes these
- * steps. It shortens the column of notes (table->prose), leaves out optional columns (table->spare), and cuts the
- * widest of the others. The notes then get back the width that is still free.
- *
- * struct table numbers its columns from 1, but the arrays here begin at 0. */
+ * A width counts the cells of a terminal, and not bytes: a letter in UTF-8 takes 0, 1 or 2 of them. */
 #include "table.h"
 
 #include <assert.h>
@@ -16,13 +12,10 @@
 
 #include "base/alloc.h"
 #include "color.h"
+#include "table_layout.h"
 #include "tool.h"
 
 #define GAP 2
-/* No column becomes narrower. */
-#define NARROWEST 8
-/* A note is cut to this width before a column is left out. */
-#define NARROWEST_NOTE 12
 #define TEXT_COLUMNS 80
 #define ELLIPSIS "..."
 
@@ -63,42 +56,45 @@ static size_t fit_text(const char *text, int free_columns)
 
 static int width_of(const char *text)
 {
-        int columns = 0;
+        int total = 0;
 
-        for (int width; *text; columns += width)
+        while (*text != '\0') {
+                int width;
+
                 text += tool_measure_letter(text, &width);
-        return columns;
+                total += width;
+        }
+
+        return total;
+}
+
+/* Prints as much of the text as fits, and returns the rest. It breaks the line at a space, if it can. */
+static const char *print_one_line(const char *text, int indent, int line_width)
+{
+        const size_t bytes = fit_text(text, MAX(line_width - indent, TABLE_NARROWEST));
+        const char *end = text + bytes;
+        /* The search includes the first byte that does not fit, but not a space at the start. */
+        const char *space = *end != '\0' ? memrchr(text + 1, ' ', bytes) : NULL;
+
+        if (space)
+                end = space;
+        tool_say("%*s%.*s", indent, "", (int)(end - text), text);
+
+        return space ? space + 1 : end;
 }
 
 void table_print_wrapped(const char *text)
 {
-        int width = MIN(table_terminal_columns(), TEXT_COLUMNS);
+        const int line_width = MIN(table_terminal_columns(), TEXT_COLUMNS);
+        int indent = 0;
 
-        for (int indent = 0; *text; indent = 2) {
-                size_t bytes = fit_text(text, MAX(width - indent, NARROWEST));
-                const char *space = text[bytes] ? memrchr(text + 1, ' ', bytes) : NULL;
-
-                if (space)
-                        bytes = (size_t)(space - text);
-                tool_say("%*s%.*s", indent, "", (int)bytes, text);
-                text += bytes + (space != NULL);
+        while (*text != '\0') {
+                text = print_one_line(text, indent, line_width);
+                indent = 2;
         }
 }
 
-/* Cuts the text to width. Returns the columns that it takes. */
-static int print_cell(const struct table_cell *cell, int width)
-{
-        PHRASE_SCOPE;
-        const char *text = cell->text;
-
-        if (width_of(text) > width)
-                text = phrase("%.*s" ELLIPSIS, (int)fit_text(text, width - (int)strlen(ELLIPSIS)), text);
-        if (cell->is_bad)
-                color_print_bad(text);
-        else
-                tool_print(stdout, text);
-        return width_of(text);
-}
+/* --- collecting rows --- */
 
 static size_t column_count(const struct table *table)
 {
@@ -123,130 +119,115 @@ void table_add(struct table *table, const char *const texts[])
                 table->cells[table->count++] = (struct table_cell){ .text = alloc_text(texts[i], strlen(texts[i])) };
 }
 
-void table_mark_bad(struct table *table, int column)
+/* column counts from 1. */
+static struct table_cell *cell_in_last_row(struct table *table, int column)
 {
-        size_t columns = column_count(table);
+        const size_t columns = column_count(table);
 
         assert(column > 0 && (size_t)column <= columns && table->count > 0);
-        table->cells[table->count - columns + (size_t)column - 1].is_bad = true;
+        return &table->cells[table->count - columns + (size_t)column - 1];
+}
+
+void table_mark_bad(struct table *table, int column)
+{
+        cell_in_last_row(table, column)->is_bad = true;
 }
 
 void table_mark_vital(struct table *table)
 {
-        struct table_cell *note = &table->cells[table->count - column_count(table) + (size_t)table->prose - 1];
+        struct table_cell *note = cell_in_last_row(table, table->prose);
 
         note->is_vital = true;
         table->vital_width = MAX(table->vital_width, width_of(note->text));
 }
 
-struct layout {
-        int widths[TABLE_COLUMNS_MAX]; /* 0: the column is left out */
-        size_t count;
-        int gap;
-        int line_width;
-};
+/* --- printing them --- */
 
-/* The width that the columns leave free in a line. It is negative if they do not fit. */
-static int free_width(const struct layout *layout)
+/* Cuts the text to width. Returns the columns that it takes. */
+static int print_cell(const struct table_cell *cell, int width)
 {
-        int left = layout->line_width + layout->gap;
+        PHRASE_SCOPE;
+        const char *text = cell->text;
 
-        for (size_t i = 0; i < layout->count; i++)
-                left -= layout->widths[i] > 0 ? layout->widths[i] + layout->gap : 0;
-        return left;
-}
-
-/* Leaves out all spare columns, and then takes back each that fits, beginning with the most important one. */
-static void leave_out_columns(const struct table *table, struct layout *layout)
-{
-        const struct layout wanted = *layout;
-
-        for (size_t i = 0; i < TABLE_SPARE_MAX; i++)
-                if (table->spare[i] > 0)
-                        layout->widths[table->spare[i] - 1] = 0;
-        for (size_t i = TABLE_SPARE_MAX; i-- > 0;) {
-                int at = table->spare[i] - 1;
-
-                if (at >= 0 && layout->gap + wanted.widths[at] <= free_width(layout))
-                        layout->widths[at] = wanted.widths[at];
-        }
-}
-
-/* The widest column gives way first, so short columns stay whole. */
-static void cut_columns(const struct table *table, struct layout *layout)
-{
-        while (free_width(layout) < 0) {
-                int *widest = NULL;
-
-                for (int i = 0; i < (int)layout->count; i++)
-                        if (i + 1 != table->whole && i + 1 != table->state && (!widest || layout->widths[i] > *widest))
-                                widest = &layout->widths[i];
-                if (!widest || *widest <= NARROWEST)
-                        return;
-                (*widest)--;
-        }
-}
-
-/* If the table has no column of notes, note_width points to a dummy width of 0. */
-static void narrow_columns(const struct table *table, struct layout *layout)
-{
-        int *note_width = table->prose > 0 ? &layout->widths[table->prose - 1] : &(int){ 0 }, wanted = *note_width;
-
-        *note_width = MIN(wanted, NARROWEST_NOTE);
-        leave_out_columns(table, layout);
-        /* A vital note must not be cut. If it does not fit, give up the least important column for it. */
-        if (table->vital_width > *note_width && table->vital_width - *note_width > free_width(layout))
-                layout->widths[table->spare[0] - 1] = 0;
-        cut_columns(table, layout);
-        while (*note_width > 0 && *note_width < wanted && free_width(layout) > 0)
-                (*note_width)++;
+        if (width_of(text) > width)
+                text = phrase("%.*s" ELLIPSIS, (int)fit_text(text, width - (int)strlen(ELLIPSIS)), text);
+        if (cell->is_bad)
+                color_print_bad(text);
+        else
+                tool_print(stdout, text);
+        return width_of(text);
 }
 
 /* Spaces are printed only before a text, so that no line ends with them. */
-static void print_row(const struct table_cell cells[], const struct layout *layout)
+static void print_row(const struct table_cell cells[], const struct table_layout *layout)
 {
-        const int *widths = layout->widths;
         const char *note_below = NULL;
         int cell_start = 0, cursor = 0; /* positions in the line */
 
         for (size_t i = 0; i < layout->count; i++) {
-                if (cells[i].is_vital && width_of(cells[i].text) > widths[i])
-                        note_below = cells[i].text;
-                if (widths[i] == 0 || note_below == cells[i].text)
+                const struct table_cell *cell = &cells[i];
+                const int width = layout->widths[i];
+
+                if (cell->is_vital && width_of(cell->text) > width) {
+                        note_below = cell->text;
                         continue;
-                if (*cells[i].text) {
-                        (void)printf("%*s", cell_start - cursor, "");
-                        cursor = cell_start + print_cell(&cells[i], widths[i]);
                 }
-                cell_start += widths[i] + layout->gap;
+                if (width == 0)
+                        continue; /* the column is left out */
+
+                if (cell->text[0] != '\0') {
+                        (void)printf("%*s", cell_start - cursor, "");
+                        cursor = cell_start + print_cell(cell, width);
+                }
+                cell_start += width + layout->gap;
         }
+
         (void)printf("\n");
         if (note_below)
                 table_print_wrapped(phrase("  %s", note_below));
 }
 
-void table_print(struct table *table, int columns)
+static void print_titles(const struct table *table, const struct table_layout *layout)
 {
-        size_t count = column_count(table);
-        struct table_cell titles[TABLE_COLUMNS_MAX];
-        struct layout layout = { .count = count, .gap = GAP + table->extra_gap, .line_width = columns };
+        struct table_cell cells[TABLE_COLUMNS_MAX];
+
+        for (size_t i = 0; i < layout->count; i++)
+                cells[i] = (struct table_cell){ .text = (char *)table->titles[i] };
+        print_row(cells, layout);
+}
+
+/* Each column is as wide as its widest text, unless the line is too narrow for that. */
+static struct table_layout make_layout(const struct table *table, int line_width)
+{
+        const size_t count = column_count(table);
+        struct table_layout layout = { .count = count, .gap = GAP + table->extra_gap, .line_width = line_width };
 
         assert(count > 0 && count <= TABLE_COLUMNS_MAX);
-        for (size_t i = 0; i < count; i++) {
-                titles[i] = (struct table_cell){ .text = (char *)table->titles[i] };
+        for (size_t i = 0; i < count; i++)
                 layout.widths[i] = width_of(table->titles[i]);
-        }
         for (size_t i = 0; i < table->count; i++)
                 layout.widths[i % count] = MAX(layout.widths[i % count], width_of(table->cells[i].text));
-        if (columns > 0)
-                narrow_columns(table, &layout);
-        if (table->count > 0)
-                print_row(titles, &layout);
-        for (size_t i = 0; i < table->count; i += count)
-                print_row(&table->cells[i], &layout);
+
+        return line_width > 0 ? table_layout_fit(table, &layout) : layout;
+}
+
+static void free_rows(struct table *table)
+{
         for (size_t i = 0; i < table->count; i++)
                 free(table->cells[i].text);
         free(table->cells);
         table->cells = NULL;
         table->count = table->capacity = 0;
+}
+
+void table_print(struct table *table, int columns)
+{
+        const struct table_layout layout = make_layout(table, columns);
+
+        if (table->count > 0)
+                print_titles(table, &layout);
+        for (size_t i = 0; i < table->count; i += layout.count)
+                print_row(&table->cells[i], &layout);
+
+        free_rows(table);
 }
