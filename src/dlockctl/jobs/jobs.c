@@ -1,0 +1,73 @@
+/* jobs.c - what several verbs of "dlockctl job" share: requests whose failure ends the command, and warnings. */
+#include "jobs.h"
+
+#include <glob.h>
+
+#include "dlockctl/host/job_units.h"
+#include "dlockctl/host/systemctl.h"
+#include "dlockctl/host/units.h"
+#include "report/services.h"
+#include "schedule.h"
+
+struct json_object *job_list_files(const char *name, bool with_files)
+{
+        struct json_object *files = json_object_new_array();
+
+        if (with_files) {
+                (void)json_object_array_add(files, json_object_new_string(job_unit_path(name, "timer")));
+                (void)json_object_array_add(files, json_object_new_string(job_unit_path(name, "service")));
+        }
+        return files;
+}
+
+bool job_is_yes(const struct tool *tool, const char *name, int r, const struct dlock_answer *answer)
+{
+        if (r < 0)
+                return tool_is_yes(tool_call_failed(tool));
+        if (answer->outcome != DLOCK_REJECTED)
+                return tool_is_yes(tool_outcome(answer));
+
+        const char *refusal = phrase("%s: refused: %s", name, answer->reason);
+        /* If some members are too old for schedules, that explains the refusal better. */
+        tool_die(EXIT_FORBIDDEN, "%s", schedule_find_old_members(tool->dlock) ?: refusal);
+}
+
+bool job_ask(const struct tool *tool, const struct dlock_request *request)
+{
+        struct dlock_answer answer;
+
+        return job_is_yes(tool, request->lock, dlock_ask(tool->dlock, request, &answer), &answer);
+}
+
+void job_read_or_exit(const struct tool *tool, const char *name, struct job *ret_job)
+{
+        struct dlock_answer answer;
+
+        *ret_job = (struct job){ .run_count = 0 };
+        (void)job_is_yes(tool, name, jobs_ask(tool->dlock, name, /* consistent= */ true, jobs_copy, ret_job, &answer),
+                         &answer);
+}
+
+static bool has_alarm(void)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+
+        return glob(phrase("%s/alarm.d/*", host_config_directory()), 0, NULL, &found) == 0 &&
+               systemctl_is("dlock-alarm.timer", "active");
+}
+
+void job_warn_of_host(struct dlock *dlock)
+{
+        _cleanup_services_ struct services *services = services_new(SERVICES_UNITS, 1);
+
+        (void)services_ask(services, dlock, &(struct dlock_answer){ 0 });
+        for (size_t i = 0; i < services->count; i++)
+                if (job_has_units(services->all[i].lock))
+                        tool_warn(
+                                "warning: the service %s has the same lock as the job %s, "
+                                "so the job cannot run beside it: give the job another name",
+                                services->all[i].name, services->all[i].lock);
+        units_warn_of_disabled();
+        if (!has_alarm())
+                tool_warn("no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");
+}
