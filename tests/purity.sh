@@ -48,8 +48,8 @@ alarm hold locks service top watch
 lease
 host
 .'
-# The list of commands, the default command, tool_request(), and the fork into the cgroup of a run.
-upwards='^(command.o [a-z_]+_command|options.o status_command|tool.o waiting_ask|lease/spawn.o cgroup_fork)$'
+# The list of commands, tool_request(), and the fork into the cgroup of a run.
+upwards='^(command.o [a-z_]+_command|tool.o waiting_ask|lease/spawn.o cgroup_fork)$'
 objects=$(cd src/dlockctl && find . -name '*.c' | sed 's,^\./,,; s,c$,o,')
 symbols=$(cd "$build/obj/dlockctl" && nm -A -g -P $objects)
 echo "$symbols" | LAYERS=$layers awk -v upwards="$upwards" '
@@ -72,7 +72,7 @@ echo "$symbols" | LAYERS=$layers awk -v upwards="$upwards" '
                                 continue
                         if (depth[home[word[2]]] <= depth[from])
                                 fail(word[1] " uses " word[2] " of " home[word[2]] "/, which is not below it")
-                        else if (from == "host" && word[2] ~ /^(commands?|options|help)(_|$)/)
+                        else if (from == "host" && word[2] ~ /^(commands?|options|usage|help)(_|$)/)
                                 fail(word[1] " uses " word[2] ", but host/ knows no command")
                 }
                 exit status

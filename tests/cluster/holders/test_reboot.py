@@ -15,7 +15,7 @@ from kinds import needs_root, takes_long
 from nodes import PATIENCE, Cluster, wait_until
 from reboot_host import HERE, MACHINE, Host
 
-APPLICATION = "fd249606edbd478c87663737aa1f101f"  # of src/reboot/holders.c
+APPLICATION = "fd249606edbd478c87663737aa1f101f"  # of src/reboot/this_host.c
 # It tells when it has begun, and waits.
 SLOW = '[ ! -e "$D/slow" ] || { touch "$D/checks"; until [ -e "$D/go" ] || [ ! -d "$D" ]; do sleep 0.02; done; }'
 # It fails, and waits when it is run again.
