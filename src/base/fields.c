@@ -13,7 +13,8 @@ void lock_fields_code(struct codec codec, struct lock_fields *fields)
         codec_names(codec, &fields->name, &fields->further);
 }
 
-/* A lease with a fixed end is exclusive, and is granted at once or not at all. Its time is its only option. */
+/* A lease with a fixed end is exclusive, and is granted at once or not at all. It has no session, lock-delay or
+ * period. */
 static bool is_valid_fixed_lease(const struct lock_fields *fields)
 {
         const bool has_other_option = fields->wait || fields->session != 0 || fields->delay_ms != 0 ||

@@ -19,7 +19,7 @@ struct lock_job_user {
 struct lock_job_user lock_job_user_of(const struct principal *principal);
 bool lock_job_is_user(const struct principal *principal, const char *user);
 
-/* Returns the text of the owner, which points into *job. */
+/* Returns the text of the owner, or "" if there is none. It is valid as long as *job. */
 const char *lock_job_find_owner(const struct lock_job *job);
 
 /* Suppose that Alice's backup has failed, and root allows an extra run and makes it by hand. That is a run "for another

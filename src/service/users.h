@@ -19,7 +19,7 @@
 enum urgency {
         URGENCY_TERM,  /* send SIGTERM, once to each process */
         URGENCY_KILL,  /* send SIGKILL */
-        URGENCY_HURRY, /* also, give a dlockctl no time for its release, because the service's lease is about to end */
+        URGENCY_HURRY, /* also, give a dlockctl almost no time to release, because the service's lease ends soon */
 };
 
 /* The time between the end of a command and the SIGKILL for its dlockctl. */

@@ -18,8 +18,8 @@
 #include "dlock.h"
 #include "move_rules.h"
 
-/* The whole state of "dlockctl hold" (hold.h). These functions change only its fields "move" and "standing". They read
- * the lock's name, the client id and the token from "record", and ask the cluster through lease.dlock. */
+/* The whole state of "dlockctl hold" (hold.h). These functions change its fields "move", "standing" and "stop". They
+ * read the lock's name, the client id and the token from "record", and ask the cluster through lease.dlock. */
 struct hold;
 
 struct hold_move {

@@ -155,7 +155,7 @@ static bool wait_for_consent(struct supervision *run)
         return atomic_compare_exchange_strong(&run->plan->shared->phase, &expected, RUN_HELD);
 }
 
-/* Returns 0, -ECANCELED if the lock or the parent is gone, or the -errno of the fork. */
+/* Returns 0, -ECANCELED if the lock or the parent is gone, or the -errno of child_fork(). */
 static int start_command(struct supervision *run)
 {
         const struct run_plan *plan = run->plan;

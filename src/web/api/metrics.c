@@ -4,7 +4,7 @@
  * clients cause no more work for the nodes.
  *
  * A reading is a chain of four steps. A read_ function asks, and the event loop passes the answer to an on_ function,
- * which begins the next step. If a step fails, its metrics are left out.
+ * which begins the next step. If a step fails, the answer has what was read.
  *
  * 1. The metrics of this host's nodes. A host without a node gets those of another node.
  * 2. The locks whose prefixes web.ini names, page by page.
