@@ -169,10 +169,12 @@ def test_a_rename_waits_until_the_old_job_is_at_rest_on_all_hosts():
         (site.directory / "slow").touch()
         site.go_to("01-02 02:30")
         with web2.fire() as run:
-            wait_until(lambda: site.job()["result"] == "runs", "the run begins")
-            assert web1.follow(refused(web1, new, "--remove"), "web2 would do the work a second time. First")[0] == 0
-            assert "dump comes, but backup still runs on web2" in refused(web1, new, "--remove")
-            (site.directory / "slow").unlink()
+            try:
+                wait_until(lambda: site.job()["result"] == "runs", "the run begins")
+                assert web1.follow(refused(web1, new, "--remove"), "web2 would do the work a second time. First")[0] == 0
+                assert "dump comes, but backup still runs on web2" in refused(web1, new, "--remove")
+            finally:
+                (site.directory / "slow").unlink()
             run.communicate(timeout=PATIENCE)
         assert applied(web1, new, "--remove") == "backup: removed, but is still on web2\ndump: added\n" and site.job()["paused"]
         assert applied(web2, new, "--remove") == "backup: removed\ndump: added\n" and not site.job() and site.problems() == []
