@@ -7,7 +7,7 @@
  * The table stores a job as bytes in the struct period_record of its lock. So a change decodes a copy with
  * lock_job_read(), changes that, and stores it with lock_job_write(). A missing job is decoded as all zero.
  * table->last_index and table->last_wall_ms belong to the entry that is being applied. */
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 /* Returns false if the job is paused already. */
 static bool try_pause(const struct lock_table *table, struct lock_job *job)

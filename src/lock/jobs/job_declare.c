@@ -11,7 +11,7 @@
  *
  * choose_effect() says what a declaration does. The table stores a job as bytes in the struct period_record of its
  * lock, so apply_declaration() decodes a copy, changes that, and stores it. A missing job is decoded as all zero. */
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 enum effect {
         EFFECT_NONE,

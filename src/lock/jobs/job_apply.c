@@ -1,5 +1,5 @@
 /* job_apply.c - the steps that several entries about jobs have in common. job_apply.h explains the words. */
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 #include <stdio.h>
 #include <string.h>

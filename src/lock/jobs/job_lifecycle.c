@@ -1,5 +1,5 @@
 /* job_lifecycle.c - the transitions of a job's status, its repeat, its undo and its mark. */
-#include "lock/job_lifecycle.h"
+#include "lock/jobs/job_lifecycle.h"
 
 #include "lock/record.h"
 

@@ -14,7 +14,7 @@
  *   for each due time, plus retries, and one more after a reset. */
 #include <string.h>
 
-#include "lock/job_users.h"
+#include "lock/jobs/job_users.h"
 
 static bool has_same_note(struct holder_view one, struct holder_view other)
 {

@@ -1,5 +1,5 @@
 /* job_hosts.c - adds hosts to the list of a job, and removes them. job_hosts.h says what the list is for. */
-#include "lock/job_hosts.h"
+#include "lock/jobs/job_hosts.h"
 
 #include <string.h>
 

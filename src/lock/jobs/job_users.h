@@ -8,7 +8,7 @@
  * These functions change nothing. "job" is all zero if the lock is not a job. job->runs[0] is the newest run. */
 #pragma once
 
-#include "lock/job_lifecycle.h"
+#include "lock/jobs/job_lifecycle.h"
 #include "lock/record.h"
 
 /* A text such as "uid:1000". A guest is a host that is not trusted, so its root is the ordinary user "guest uid:0". */

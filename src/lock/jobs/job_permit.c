@@ -11,7 +11,7 @@
  *   a job that all hosts have removed  also give it any other schedule */
 #include <string.h>
 
-#include "lock/job_users.h"
+#include "lock/jobs/job_users.h"
 
 static bool may_stranger_add_host(const struct lock_job *job, const struct lock_fields *asked,
                                   const struct principal *stranger)

@@ -4,7 +4,7 @@
  * time zone. Clients show the list, and warn if the hosts disagree. The leader does not use the list to decide who may
  * run the job.
  *
- * These functions change only the struct. job.c stores the struct in the record of the job. */
+ * These functions change only the struct. lock/job.c stores the struct in the record of the job. */
 #pragma once
 
 #include "base/fields.h"

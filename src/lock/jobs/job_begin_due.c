@@ -13,7 +13,7 @@
  * and stores it. For a new job, the record is NULL and the copy is all zero. job->runs[0] is the newest run. */
 #include <assert.h>
 
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 /* Other hosts may still start the same job with --every, and only the period keeps them from running it again. It ends
  * two thirds of the way to the next due time, so those hosts skip this due time but not the next one.

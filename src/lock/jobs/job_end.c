@@ -13,7 +13,7 @@
  * before that run. An older run can still be in progress only if the lock is shared. */
 #include <string.h>
 
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 static bool is_newest(const struct lock_job *job, const struct lock_run *run)
 {

@@ -1,5 +1,5 @@
 /* job_users.c - finds the owner of a job. job_permit.c says what other users may do to it. */
-#include "lock/job_users.h"
+#include "lock/jobs/job_users.h"
 
 #include <stdio.h>
 #include <string.h>

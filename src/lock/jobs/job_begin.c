@@ -15,7 +15,7 @@
  * lock_job_read(), changes that, and stores it with lock_job_write(). A missing job is decoded as all zero. */
 #include <assert.h>
 
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 /* All that is known of the run before anything changes. */
 struct new_run {

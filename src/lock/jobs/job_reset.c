@@ -7,7 +7,7 @@
  * lock_job_write stores it. job->runs[0] is the last run. */
 #include <string.h>
 
-#include "lock/job_apply.h"
+#include "lock/jobs/job_apply.h"
 
 static bool belongs_to(const struct period_record *period, const char *user)
 {

@@ -12,7 +12,7 @@
  * copy, and stores it again with lock_job_write. If there is no job, the copy is all zero. */
 #pragma once
 
-#include "lock/job_users.h"
+#include "lock/jobs/job_users.h"
 
 /* As the length of a period: leave the start and the end of the current period as they are. */
 #define KEEP_PERIOD 0
