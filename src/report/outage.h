@@ -32,7 +32,7 @@ struct outage_entry {
         enum service_phase phase; /* not set with AVAILABILITY_UNKNOWN */
 };
 
-/* Sums up the entries that were replayed so far, and begins as all zero. problems_service.c judges the result.
+/* Sums up the entries that were replayed so far, and begins as all zero. problems/problems_service.c judges the result.
  * A "run" lasts while the service is up, and an "outage" from one run to the next. */
 struct service_outage {
         struct outage_entry last;

@@ -7,8 +7,8 @@
 #include "base/os/clock.h"
 #include "dlockctl/jobs_read.h"
 #include "format/note.h"
-#include "report/job_state.h"
-#include "report/job_yield.h"
+#include "report/jobs/job_state.h"
+#include "report/jobs/job_yield.h"
 #include "report/requests.h"
 
 #define LEASE_MS 15000

@@ -9,7 +9,7 @@
 #include "base/fields.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
-#include "report/job_hosts.h"
+#include "report/jobs/job_hosts.h"
 #include "units.h"
 
 static bool has_schedule(const struct job *job)

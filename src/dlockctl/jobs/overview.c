@@ -7,7 +7,7 @@
 
 #include "base/alloc.h"
 #include "dlockctl/table.h"
-#include "report/job_hosts.h"
+#include "report/jobs/job_hosts.h"
 #include "list_one.h"
 
 /* A longer list is shown as a number. */

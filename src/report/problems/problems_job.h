@@ -1,8 +1,8 @@
 /* problems_job.h - finds the problems of a job and of its hosts.
  *
- * A job is a command that several hosts start, and one of them runs. job_state.c has judged it already. job->condition
- * says what is wrong with it, if anything, and job->late says that a deadline has passed. A job can fail before it is
- * late.
+ * A job is a command that several hosts start, and one of them runs. report/jobs/job_state.c has judged it already.
+ * job->condition says what is wrong with it, if anything, and job->late says that a deadline has passed. A job can fail
+ * before it is late.
  *
  * The "alarm" mails each problem when it begins and when it is over, but waits while the problem has may_heal. It knows
  * only one problem for each topic and job. So failed runs, differing hosts, a broken host and killed processes have

@@ -1,10 +1,10 @@
-#include "report/service_search.h"
+#include "report/services/service_search.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "report/requests.h"
-#include "report/service_locks.h"
+#include "report/services/service_locks.h"
 
 static struct dlock_request continue_list(const struct service_search *search, struct dlock_request request)
 {

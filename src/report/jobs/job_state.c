@@ -1,4 +1,4 @@
-#include "report/job_state.h"
+#include "report/jobs/job_state.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* problems_cluster.c - adds the problems that affect all locks: no node answers, the node has no majority or is no
- * member, or the cluster grants nothing yet. problems.c calls these functions with the answers that it has collected.
+ * member, or the cluster grants nothing yet. report/problems.c calls these functions with the answers that it has
+ * collected.
  *
  * PROBLEM(kind, subject, advised command) makes a problem, and problems_add lists it. With may_heal, it may still end
  * by itself, so the alarm waits. */
@@ -7,7 +8,7 @@
 
 #include "base/text.h"
 #include "report/no_leader.h"
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 /* An election takes a few seconds at most. */
 #define ELECTION_MS 10000

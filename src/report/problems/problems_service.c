@@ -1,13 +1,13 @@
 /* problems_service.c - gathers the evidence about a service, chooses one finding, and puts that into words. */
-#include "report/problems_service.h"
+#include "report/problems/problems_service.h"
 
 #include <inttypes.h>
 
 #include "base/level.h"
 #include "base/os/clock.h"
-#include "report/job_words.h"
-#include "report/problems_internal.h"
-#include "report/service_words.h"
+#include "report/jobs/job_words.h"
+#include "report/problems/problems_internal.h"
+#include "report/services/service_words.h"
 
 /* After a move, the old holder joins the queue within this time. */
 #define REQUEUE_MS 10000

@@ -1,5 +1,5 @@
-#include "json.h"
-#include "problems.h"
+#include "report/json.h"
+#include "report/problems.h"
 
 struct json_object *problems_json(const struct problems *problems, size_t most)
 {

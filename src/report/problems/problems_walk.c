@@ -1,9 +1,9 @@
-#include "report/problems_walk.h"
+#include "report/problems/problems_walk.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 /* A walk makes at most SEARCHES_MAX searches. The last SEARCHES_RESERVED are only for services that are down. */
 #define SEARCHES_MAX 128U

@@ -1,10 +1,10 @@
-#include "report/job_reliability.h"
+#include "report/jobs/job_reliability.h"
 
 #include <string.h>
 
 #include "base/fields.h"
-#include "report/job_state.h"
-#include "report/job_yield.h"
+#include "report/jobs/job_state.h"
+#include "report/jobs/job_yield.h"
 
 /* The numbers of the rules 1, 2 and 3 in the header. */
 #define UNRELIABLE_FAILURES 5

@@ -1,9 +1,9 @@
 /* service_words.c - words the warnings about a service: the faults that its hosts report, and settings that differ. */
-#include "report/service_words.h"
+#include "report/services/service_words.h"
 
 #include <string.h>
 
-#include "report/job_words.h"
+#include "report/jobs/job_words.h"
 
 const struct service_host *service_host_at(const struct service *service, size_t at)
 {

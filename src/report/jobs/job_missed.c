@@ -1,4 +1,4 @@
-#include "report/job_missed.h"
+#include "report/jobs/job_missed.h"
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"

@@ -1,12 +1,12 @@
-/* problems_internal.h - problems.c has the requests, and problems_list.c the list. The other files decide what is a
- * problem. */
+/* problems_internal.h - report/problems.c has the requests, and problems_list.c the list. The other files decide what
+ * is a problem. */
 #pragma once
 
 #include "report/outage.h"
 #include "report/problems.h"
-#include "report/problems_job.h"
-#include "report/problems_service.h"
-#include "report/problems_service_now.h"
+#include "report/problems/problems_job.h"
+#include "report/problems/problems_service.h"
+#include "report/problems/problems_service_now.h"
 
 #define PROBLEM_CLUSTER "cluster"
 #define JOURNAL_COMMAND "journalctl -x -p warning -u 'dlock-*'"

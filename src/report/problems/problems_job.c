@@ -1,4 +1,4 @@
-#include "report/problems_job.h"
+#include "report/problems/problems_job.h"
 
 #include <string.h>
 
@@ -6,11 +6,11 @@
 #include "base/os/clock.h"
 #include "base/text.h"
 #include "format/principal.h"
-#include "report/job_hosts.h"
-#include "report/job_reliability.h"
-#include "report/job_words.h"
+#include "report/jobs/job_hosts.h"
+#include "report/jobs/job_reliability.h"
+#include "report/jobs/job_words.h"
 #include "report/lost_host.h"
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 /* If an alarm program fails to send a message, the other hosts try at once, and all try again after 5 minutes. So the
  * failure may still heal within this time. */

@@ -1,4 +1,4 @@
-/* problems_list.c - stores what a reading of the cluster finds (problems.c), and says whether a problem is over.
+/* problems_list.c - stores what a reading of the cluster finds (report/problems.c), and says whether a problem is over.
  *
  * A problem is identified by its "topic", such as TOPIC_JOB, and its "subject", such as the job "backup". The alarm
  * asks problems_judge about each problem that it has announced. A problem may be missing from the list only because
@@ -13,7 +13,7 @@
 #include "base/os/clock.h"
 #include "base/sanitize.h"
 #include "base/text.h"
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 static const struct {
         const char *name;

@@ -1,4 +1,4 @@
-#include "report/service_locks.h"
+#include "report/services/service_locks.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -6,9 +6,9 @@
 #include "format/client_id.h"
 #include "format/note.h"
 #include "format/principal.h"
-#include "report/job_words.h"
+#include "report/jobs/job_words.h"
 #include "report/lost_host.h"
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 /* A lock is abandoned if somebody waits for it, but nobody will release it: the hold has no lease, and its host was
  * removed or has been away for minutes. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "format/principal.h"
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 static const struct limit_words {
         const char *name, *counted, *command;

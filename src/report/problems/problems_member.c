@@ -11,8 +11,8 @@
  * For the same purpose, problems->seen[TOPIC] says that all subjects of a topic were checked. */
 #include <string.h>
 
-#include "report/job_words.h"
-#include "report/problems_internal.h"
+#include "report/jobs/job_words.h"
+#include "report/problems/problems_internal.h"
 
 /* A "gap" is a pair of running voters without a link to each other. Short gaps are normal while a host goes down or
  * comes up, because the voters do not all notice that at once. So the alarm waits for this time. */

@@ -1,10 +1,10 @@
-#include "report/job_yield.h"
+#include "report/jobs/job_yield.h"
 
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "report/job_hosts.h"
-#include "report/job_state.h"
+#include "report/jobs/job_hosts.h"
+#include "report/jobs/job_state.h"
 
 static const struct broken_host not_broken = { .first_failure = NULL };
 

@@ -9,7 +9,7 @@
  * dlockctl, the list of problems, the metrics and the dashboard only show what this file has decided. */
 #pragma once
 
-#include "report/job_missed.h"
+#include "report/jobs/job_missed.h"
 #include "report/jobs.h"
 
 /* Sets the fields that a node does not send. jobs_next calls it once for each record. The main ones are:

@@ -16,7 +16,7 @@
 #include "base/text.h"
 #include "format/job_unit.h"
 #include "format/trouble.h"
-#include "report/problems_internal.h"
+#include "report/problems/problems_internal.h"
 
 /* A host may have several nodes, and "dlockctl status" also looks at its own host. So a trouble can come twice. */
 static bool is_listed(const struct problems *problems, enum problem_kind kind, const char *key, const char *subject)

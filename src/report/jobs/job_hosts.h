@@ -7,7 +7,7 @@
  * An "age" is a time on the cluster's own clock. job->age_ms is now, and host->since_ms is when a record was made. */
 #pragma once
 
-#include "report/job_yield.h"
+#include "report/jobs/job_yield.h"
 #include "report/jobs.h"
 
 /* Returns NULL if no host of this name is recorded. */

@@ -1,7 +1,7 @@
 /* job_words.h - the times, results and troubles of jobs, as phrases. */
 #pragma once
 
-#include "report/job_state.h"
+#include "report/jobs/job_state.h"
 #include "report/words.h"
 
 /* "today 02:30", "yesterday 01:00", "Tuesday 02:42", "tomorrow 02:30", "2026-11-02 02:30" */

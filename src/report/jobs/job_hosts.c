@@ -1,4 +1,4 @@
-#include "report/job_hosts.h"
+#include "report/jobs/job_hosts.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,11 @@
-#include "report/problems_service_now.h"
+#include "report/problems/problems_service_now.h"
 
 #include <inttypes.h>
 
 #include "base/os/clock.h"
 #include "format/client_id.h"
-#include "report/job_words.h"
-#include "report/problems_internal.h"
+#include "report/jobs/job_words.h"
+#include "report/problems/problems_internal.h"
 
 /* A failing holder is the worst. The least bad is one with PACE_TIMELY, which stops the service and is not overdue. */
 static bool outranks(const struct service_host *host, const struct service_host *worst_so_far)
