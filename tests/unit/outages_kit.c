@@ -8,7 +8,7 @@
 #include "base/diag.h"
 #include "dlockctl/hold/move_rules.h"
 #include "report/problems/problems_internal.h"
-#include "service/supervisor.h"
+#include "service/supervisor/supervisor.h"
 
 #define APP "app.service"
 #define FIRST_MS UINT64_C(1000000000)

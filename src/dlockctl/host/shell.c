@@ -9,7 +9,7 @@
 #include "base/os/tree.h"
 #include "dlockctl/tool.h"
 #include "service/disk.h"
-#include "service/file_system.h"
+#include "service/guard/file_system.h"
 
 #define SYSTEMD_MS 10000
 

@@ -1,5 +1,5 @@
 /* Whether the supervisor waits, restarts a service, or asks for a move (SAFETY.md V5). */
-#include "service/remedy.h"
+#include "service/supervisor/remedy.h"
 #include "unit/suite.h"
 
 static struct remedy_history history;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/diag.h"
-#include "service/supervisor.h"
+#include "service/supervisor/supervisor.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 

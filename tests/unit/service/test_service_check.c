@@ -6,7 +6,7 @@
 #include "base/cleanup.h"
 #include "base/floating.h"
 #include "format/service_state.h"
-#include "service/check.h"
+#include "service/supervisor/check.h"
 #include "service/record.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"

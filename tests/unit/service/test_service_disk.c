@@ -8,7 +8,7 @@
 
 #include "base/phrase.h"
 #include "service/disk.h"
-#include "service/file_system.h"
+#include "service/guard/file_system.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 
 #include "base/os/pidfd.h"
-#include "service/ended.h"
+#include "service/guard/ended.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/diag.h"
 #include "base/phrase.h"
-#include "disk.h"
+#include "service/disk.h"
 #include "trouble/report.h"
 #include "users.h"
 

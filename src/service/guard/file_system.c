@@ -12,7 +12,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/phrase.h"
-#include "disk.h"
+#include "service/disk.h"
 #include "mounts.h"
 #include "unix_sockets.h"
 

@@ -1,9 +1,9 @@
 /* supervisor.h - starts, watches and restarts a service on the host that holds its lock (SAFETY.md V3 to V5).
  *
  * Two programs on each host share the work: the "hold unit" (dlock-hold@) and the supervisor (dlock-check@). The hold
- * unit decides where the service may run. The units of the service form its "group" (group.h). Each of them has a start
- * condition, the "gate", so systemd skips them unless the hold unit has opened that gate. The hold unit opens it when
- * it gets the lock, and stops the group before the lease ends.
+ * unit decides where the service may run. The units of the service form its "group" (service/group.h). Each of them has
+ * a start condition, the "gate", so systemd skips them unless the hold unit has opened that gate. The hold unit opens
+ * it when it gets the lock, and stops the group before the lease ends.
  *
  * The supervisor makes the service run on the host with the lock, and reports what it sees. It never opens the gate, so
  * it cannot start the service on a second host. A host without the lock is a "standby". There, the supervisor stops any

@@ -2,7 +2,7 @@
 
 #include <sys/sysmacros.h>
 
-#include "disk.h"
+#include "service/disk.h"
 
 /* In the line of a btrfs, this comes before the path of the disk. */
 #define BTRFS_TYPE " - btrfs "

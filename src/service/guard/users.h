@@ -14,7 +14,7 @@
 #pragma once
 
 #include "file_system.h"
-#include "group.h"
+#include "service/group.h"
 
 enum urgency {
         URGENCY_TERM,  /* send SIGTERM, once to each process */

@@ -4,7 +4,7 @@
 
 #include "base/phrase.h"
 #include "base/text.h"
-#include "disk.h"
+#include "service/disk.h"
 #include "trouble/report.h"
 
 /* Reports that this service shares a disk with another one (SAFETY.md V20). "dlockctl service add" refuses that, but an

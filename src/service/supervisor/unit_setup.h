@@ -1,7 +1,8 @@
 /* unit_setup.h - reads how the units of a service are set up on this host, and finds the faults of that setup.
  *
  * "dlockctl service add" has set the units up, but a package or a person can change them at any time. So the supervisor
- * reads them again every few seconds. group.h explains the "group" of a service, and the "gate" of its units. */
+ * reads them again every few seconds. service/group.h explains the "group" of a service, and the "gate" of its units.
+ */
 #pragma once
 
 #include "base/floating.h"

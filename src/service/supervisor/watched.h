@@ -5,7 +5,7 @@
  * unit depends on it. */
 #pragma once
 
-#include "group.h"
+#include "service/group.h"
 
 #define UNITS_MAX (2 * GROUP_MAX)
 

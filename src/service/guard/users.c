@@ -9,7 +9,7 @@
 #include "base/os/pidfd.h"
 #include "base/os/tree.h"
 #include "base/phrase.h"
-#include "processes.h"
+#include "service/processes.h"
 
 /* After the end of its command, dlockctl gets this time to release its lock. */
 #define RELEASE_MS 1000
