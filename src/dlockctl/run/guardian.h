@@ -9,7 +9,7 @@
  *     ending           is the result of a job, which its release carries
  *
  * A job is a command that starts on several hosts, of which only one is to run it. The cluster records its runs, and
- * job.h decides whether this one takes place. supervise.h runs the command. */
+ * job/job.h decides whether this one takes place. supervise.h runs the command. */
 #pragma once
 
 #include "run.h"

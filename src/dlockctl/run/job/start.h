@@ -5,7 +5,7 @@
 #pragma once
 
 #include "report/jobs.h"
-#include "run.h"
+#include "dlockctl/run/run.h"
 
 /* The timeout of a read that the start can do without. */
 #define OPTIONAL_READ_MS 2000
