@@ -2,7 +2,7 @@
  *
  *   due_host.c      each host does what "dlockctl run --at" does, and asks the shipped due_judge
  *   due_watch.c     judges the committed entries in true time (L7 to L9, L12, L13)
- *   sentence_due.c  lets scenarios drive the hosts
+ *   sentences/sentence_due.c  lets scenarios drive the hosts
  *
  * The job is due every few seconds, and its interval divides an hour. A wrong clock is off by whole hours (wall.c).
  * So each due time tells which true due time it stands for. */

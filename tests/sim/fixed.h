@@ -2,7 +2,7 @@
  *
  *   fixed_worker.c    each worker acquires, extends, releases and reads, also the leases of the others
  *   fixed_watch.c     a second model judges entries, timers and answers (X1 to X5)
- *   sentence_fixed.c  lets scenarios drive the workers
+ *   sentences/sentence_fixed.c  lets scenarios drive the workers
  *
  * A worker has the id and the user of the client with its number. */
 #pragma once

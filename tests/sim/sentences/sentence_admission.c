@@ -1,5 +1,5 @@
 /* sentence_admission.c - what scenarios say of keys, invites and guests. */
-#include "sentence.h"
+#include "sim/sentence.h"
 
 #include <string.h>
 

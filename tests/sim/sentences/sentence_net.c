@@ -1,5 +1,5 @@
 /* sentence_net.c - what scenarios say of the network, disks and time. */
-#include "sentence.h"
+#include "sim/sentence.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* sentence_damage.c - what scenarios say of damaged tables. */
-#include "rare.h"
+#include "sim/rare.h"
 #include "replica/compare.h"
-#include "sentence.h"
+#include "sim/sentence.h"
 
 static bool has_stored_all(struct sim *sim, const struct words *words)
 {

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sentence.h"
+#include "sim/sentence.h"
 
 /* The later requests of this client have that state. */
 static bool sets_state(struct sim *sim, const struct words *words)

@@ -1,8 +1,8 @@
 /* sentence_due.c - clients are the hosts of a job with a schedule. eve is another user. */
 #include <string.h>
 
-#include "due.h"
-#include "sentence.h"
+#include "sim/due.h"
+#include "sim/sentence.h"
 
 static struct due_host *host_of(struct sim *sim, const struct words *words)
 {

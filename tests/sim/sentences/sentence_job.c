@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "lock/job.h"
-#include "sentence.h"
+#include "sim/sentence.h"
 
 static bool begins(struct sim *sim, const struct words *words, uint64_t period_ms, uint16_t kind)
 {

@@ -1,5 +1,5 @@
 /* sentence_client.c - what scenarios say of clients and their locks. */
-#include "sentence.h"
+#include "sim/sentence.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* sentence_node.c - what scenarios say of nodes and their members. */
-#include "sentence.h"
+#include "sim/sentence.h"
 
 #include <stdio.h>
 #include <string.h>

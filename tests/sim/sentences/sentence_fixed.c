@@ -1,8 +1,8 @@
 /* sentence_fixed.c - clients are workers with fixed leases. They know the token of each lock. */
 #include <string.h>
 
-#include "fixed.h"
-#include "sentence.h"
+#include "sim/fixed.h"
+#include "sim/sentence.h"
 
 static struct fixed_worker *worker_of(struct sim *sim, const struct words *words)
 {
