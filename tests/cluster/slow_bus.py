@@ -1,6 +1,6 @@
 """Stands in for the system bus and systemd behind it. A test sets the properties of units, and the time of each answer.
 
-The format is that of the D-Bus Specification. system/test_slow_host.py slows the real bus down.
+The format is that of the D-Bus Specification. system/service/test_slow_host.py slows the real bus down.
 """
 import contextlib
 import re

@@ -75,7 +75,7 @@ def test_1024_clients_are_served_at_once_and_no_more():
 
 @needs_root
 def test_other_users_are_refused_and_take_no_connections_away():
-    """tests/system/test_redis.py has the members of the group."""
+    """tests/system/client/test_redis.py has the members of the group."""
     with two_gateways(followers=0) as (_, first, second):
         for address in first.port, first.socket:
             assert as_user(first.user.pw_uid, lambda address=address: Client(address)("PING")) == "PONG"

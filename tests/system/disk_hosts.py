@@ -46,7 +46,7 @@ def app_on(labs, kind):
         hosts[0].run(f"{'btrfs subvolume create' if kind == 'btrfs' else 'mkdir'} /mnt/data && umount /mnt")
         write_units(hosts, app=APP_UNIT, late=LATE_UNIT, helper=HELPER_UNIT)
         for host in hosts:
-            host.push(pathlib.Path(__file__).with_name("disk_user.py"), "/srv/disk_user.py")
+            host.push(pathlib.Path(__file__).parent / "programs/disk_user.py", "/srv/disk_user.py")
             host.write("/etc/fstab", f"{DISK} {APP.mount} {kind} noauto,nofail{OPTIONS[kind]} 0 0\n")
             host.write(f"{UNITS}/srv-app.mount.d/helper.conf", "[Unit]\nRequires=helper.service\n")
             host.run("systemctl -q add-wants app.service late.service")

@@ -2,7 +2,7 @@
 
 A new host has Debian's defaults and almost nothing on it, which hides faults. A test that is marked
 @layer.needs("lived-in") can call boot() instead of labs.boot(). Its hosts then have all SETTINGS, also after a reboot.
-test_lived_in.py shows the effect of each. run.py gives all other tests the settings in FREE.
+setup/test_lived_in.py shows the effect of each. run.py gives all other tests the settings in FREE.
 
 Host.run() does not log in, so it keeps the umask of the test. Commands get the host's umask through sudo or a login.
 """

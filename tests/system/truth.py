@@ -1,6 +1,6 @@
 """A cluster in which canaries do real work, and the comparison of their fate with the list of problems.
 
-The canaries are the truth. Each host takes locks through dlockctl, HTTP and Redis (canary.py). A job of root and one of
+The canaries are the truth. Each host takes locks through dlockctl, HTTP and Redis (programs/canary.py). A job of root and one of
 ann are due every minute. The service "app" runs with an address. And host3 needs a reboot, for which it waits in the queue.
 """
 import json
@@ -88,7 +88,7 @@ class Site:
         host.run("useradd -m ann")
         for path, text in FILES.items():
             host.write(path, text, 0o755 if text.startswith("#!") else None)
-        host.push(ROOT / "tests/system/canary.py", "/usr/local/bin/canary.py")
+        host.push(ROOT / "tests/system/programs/canary.py", "/usr/local/bin/canary.py")
         host.write("/usr/local/bin/hasty", (BUILD / "tests/hasty").read_bytes(), 0o755)
 
     def join(self, host, options=""):

@@ -85,7 +85,7 @@ def install(host):
     host.install_debs(debs(names=PACKAGES))
     for path, text in OWN_FILES.items():
         host.write(path, text)
-    host.push(ROOT / "tests/system/canary.py", "/usr/local/bin/canary.py")
+    host.push(ROOT / "tests/system/programs/canary.py", "/usr/local/bin/canary.py")
     host.write("/usr/local/bin/hasty", (BUILD / "tests/hasty").read_bytes(), 0o755)
     walk_alarm.install(host)
     host.run(MOVE_IN)

@@ -1,8 +1,8 @@
 /* outages_kit.h - hosts that run one service in virtual time, with the shipped supervisor and list of problems.
  *
  * remedy_decide() and move_rules_choose_yield() decide each restart and move, as on real hosts. The kit models
- * systemd, the rest of the hold units, and the log. system/test_effects.py plays some of the same cases on booted
- * hosts.
+ * systemd, the rest of the hold units, and the log. system/service/test_effects.py plays some of the same cases on
+ * booted hosts.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-"""The shipped programs of the alarm, by themselves. tests/system/test_alarms.py has real mailers."""
+"""The shipped programs of the alarm, by themselves. tests/system/alarm/test_alarms.py has real mailers."""
 import json
 import os
 import pathlib

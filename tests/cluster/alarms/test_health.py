@@ -1,4 +1,4 @@
-"""Can a client on each member get a lock, and would the cluster survive a failure? system/test_truth.py has real hosts."""
+"""Can a client on each member get a lock, and would the cluster survive a failure? system/alarm/test_truth.py has real hosts."""
 import contextlib
 import json
 import resource

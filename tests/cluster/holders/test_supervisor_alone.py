@@ -1,4 +1,4 @@
-"""The program dlock-check without a booted host. slow_bus.py stands in for systemd, and system/test_supervisor.py has the real one."""
+"""The program dlock-check without a booted host. slow_bus.py stands in for systemd, and system/service/test_supervisor.py has the real one."""
 import contextlib
 import pathlib
 import signal

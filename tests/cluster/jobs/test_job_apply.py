@@ -1,4 +1,4 @@
-"""dlockctl job apply and job export, on hosts without systemd. tests/system/test_apply.py has systemd and cron."""
+"""dlockctl job apply and job export, on hosts without systemd. tests/system/job/test_apply.py has systemd and cron."""
 import json
 import random
 import shlex

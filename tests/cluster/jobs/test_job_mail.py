@@ -1,4 +1,4 @@
-"""L19: which starts of a job mail their output. tests/system/test_failures.py has systemd and exim4."""
+"""L19: which starts of a job mail their output. tests/system/alarm/test_failures.py has systemd and exim4."""
 import contextlib
 import os
 import pathlib

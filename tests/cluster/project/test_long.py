@@ -204,7 +204,7 @@ def test_an_interrupted_run_resumes_with_the_step_that_was_running():
 def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
     """The real files read these variables, so they are copied too."""
     with scratch_tree() as tree:
-        for name in ("tests.mk", "system/system.mk", "system/services.py", "system/watcher.py", "system/test_service.py", "cluster/wire.py",
+        for name in ("tests.mk", "system/system.mk", "system/services.py", "system/watcher.py", "system/service/test_service.py", "cluster/wire.py",
                      "unit/lock/test_reload.c", "packages.sh"):
             tree.write(f"tests/{name}", (ROOT / "tests" / name).read_text())
         for name in "WORDS", "SYSTEM", "ONLY", "SLACK", "TRIALS", "PATIENCE", "RELOAD_SEEDS", "CHECKS", "MUTATION", "CK_RUN_CASE":

@@ -399,7 +399,7 @@ TEST_LOOP(an_acquisition_that_nobody_hears_of_is_undone_and_its_value_is_not_sho
         ck_assert_str_eq(replied, "");
 }
 
-/* Z4. tests/system/test_redis.py has the members of the group. */
+/* Z4. tests/system/client/test_redis.py has the members of the group. */
 TEST(other_users_and_other_hosts_are_refused)
 {
         char refusal[160];

@@ -136,7 +136,7 @@ TEST_LOOP(a_mail_comes_when_promised_and_once_and_never_for_a_service_that_is_we
         }
 }
 
-/* The cases that system/test_effects.py plays with systemd. */
+/* The cases that system/service/test_effects.py plays with systemd. */
 static const struct behaviour examples[] = {
         { ENDS_BY_RESTART, .run_ms = 60000, .stop_ms = 3600000, .hosts = 3 },
         { ENDS_IN_CRASH, .run_ms = 3000, .pause_ms = 90000, .hosts = 3 },

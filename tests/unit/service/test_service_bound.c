@@ -183,8 +183,8 @@ TEST(a_unit_whose_stop_has_failed_stays_alive)
         ck_assert(look() && !bound_first_alive(&bound, true));
 }
 
-/* V10. The values are those of systemd 252 and 257: see system/test_service_stops.py. ExecMainCode is 1 after an exit,
- * and 2 after a signal. */
+/* V10. The values are those of systemd 252 and 257: see system/service/test_service_stops.py. ExecMainCode is 1 after
+ * an exit, and 2 after a signal. */
 TEST(only_a_failed_stop_command_keeps_a_unit_with_a_daemon_alive)
 {
         static const struct {

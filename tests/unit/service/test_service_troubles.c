@@ -1,4 +1,4 @@
-/* Which states of dlock's units are troubles of the host. system/test_troubles.py has a real systemd. */
+/* Which states of dlock's units are troubles of the host. system/alarm/test_troubles.py has a real systemd. */
 #include <check.h>
 #include <errno.h>
 

@@ -21,7 +21,7 @@ def refusal(lock, user, host, rule):
 
 
 def three_hosts(labs):
-    """On each host, lived_in.py has given alice the number that deploy gets on the next one."""
+    """On each host, system/lived_in.py has given alice the number that deploy gets on the next one."""
     lab = labs.boot("a", "b", "c")
     lab.each(install)
     web1, db1, web2 = lab.hosts

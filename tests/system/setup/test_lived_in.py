@@ -1,4 +1,4 @@
-"""Each setting of lived_in.py has its effect. Otherwise, the tests on such hosts would pass for no reason."""
+"""Each setting of system/lived_in.py has its effect. Otherwise, the tests on such hosts would pass for no reason."""
 import time
 
 import layer

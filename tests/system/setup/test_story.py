@@ -1,7 +1,7 @@
 """The manual as one story: a reader follows the README and then the guides, on the same three hosts.
 
 Other tests give each page new hosts, so they miss an example that undoes an earlier one. Here each page leaves checks
-of what it has set up, and all checks must pass after each page. The hosts are those of lived_in.py, and the reader
+of what it has set up, and all checks must pass after each page. The hosts are those of system/lived_in.py, and the reader
 types through sudo. A host gets only those packages of dlock that the text installs on it.
 """
 import json

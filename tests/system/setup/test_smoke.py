@@ -56,7 +56,7 @@ def test_packages_install_work_and_leave_nothing(labs):
 
 @layer.needs("nginx")
 def test_nginx_runs_on_one_of_two_hosts(labs):
-    """A short choice of test_postgresql.py, test_servers.py and test_supervisor.py."""
+    """A short choice of system/service/test_postgresql.py, system/service/test_servers.py and system/service/test_supervisor.py."""
     def prepare(host):
         host.install_debs(debs(names=WITH_WEB))
         host.write(f"{UNITS}/dlock-hold@.service.d/slow.conf", "[Service]\nEnvironment='OPTIONS=--ttl 10min'\n")

@@ -1,6 +1,6 @@
 """The list of problems is compared with the truth: each fault is listed with its host, and no planned event alarms.
 
-A fault is one row. truth.py has the canaries, and explains the columns. ONLY=WORD,WORD runs the rows and events with these words.
+A fault is one row. system/truth.py has the canaries, and explains the columns. ONLY=WORD,WORD runs the rows and events with these words.
 A name such as "etcd-io/etcd#3068" is the public bug report that gave the idea, before anybody looked at the kinds of problems.
 """
 import errno
