@@ -24,6 +24,7 @@
 #include "redis/access.h"
 #include "redis/client_socket.h"
 #include "redis/pipeline.h"
+#include "redis/refusal.h"
 
 enum connection_state {
         CONNECTION_SERVING,
@@ -91,7 +92,7 @@ static void refuse_and_quit(struct connection *connection, const char *kind, con
 
         reply_fail(&reply, "%s%s", kind, details);
         reply.kind = kind;
-        request_log_refusal(&reply);
+        refusal_log(&reply);
         bytes_put(&connection->socket.out, reply.bytes.data, reply.bytes.size);
         connection->set->unsent_bytes += reply.bytes.size;
         send_replies(connection);

@@ -59,6 +59,14 @@ struct key *keys_find(struct keys *keys, struct word name)
         return NULL;
 }
 
+const struct key *keys_find_lock(const struct keys *keys, const char *lock)
+{
+        for (size_t i = 0; i < keys->count; i++)
+                if (strcmp(keys->at[i].lock, lock) == 0)
+                        return &keys->at[i];
+        return NULL;
+}
+
 bool keys_add(struct keys *keys, unsigned database, struct word name)
 {
         if (keys_find(keys, name))

@@ -25,7 +25,7 @@ struct key {
         struct word name;
         char lock[DLOCK_NAME_MAX + 1];
         bool has_valid_read;    /* false: the lock was not read yet, or may have changed since */
-        uint64_t read_sequence; /* when the read was sent, as a sequence number (request.h) */
+        uint64_t read_sequence; /* when the read was sent, as a sequence number (reads.h) */
         struct {
                 bool is_held;
                 bool is_fixed; /* false: it was not acquired through a gateway, so no gateway changes it */
@@ -51,6 +51,8 @@ struct keys {
 bool keys_add(struct keys *keys, unsigned database, struct word name);
 /* Returns NULL if the key is not there. */
 struct key *keys_find(struct keys *keys, struct word name);
+/* The same by the name of its lock, which also has the database. */
+const struct key *keys_find_lock(const struct keys *keys, const char *lock);
 /* Sets the key to the hold that the cluster has reported. A row of NULL means that the lock is free. */
 void key_load(struct key *key, const struct dlock_row *row);
 /* Sets the key to what was read for another one with the same lock, without the changes of that copy. */

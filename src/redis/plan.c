@@ -3,6 +3,8 @@
  * reply_fail() replaces the reply by an error, and returns false. */
 #include "redis/plan.h"
 
+#include <assert.h>
+
 #define NOT_OF_GATEWAY "was not acquired through dlock-redis: only its holder can change it"
 
 enum key_change {
@@ -97,6 +99,8 @@ static bool plan_preempt(const struct keys *keys, struct plan *plan, struct repl
 bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
 {
         plan->count = 0;
+        plan->steps_done = 0;
+        plan->has_released = false;
 
         for (size_t i = 0; i < keys->count; i++) {
                 const char *refusal = why_not_change(&keys->at[i]);
@@ -118,5 +122,56 @@ bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
                 if (find_change(&keys->at[i]) == KEY_DELETED)
                         add_step(plan, DLOCK_OP_RELEASE, &keys->at[i]);
 
+        return true;
+}
+
+/* --- following the plan --- */
+
+bool plan_is_done(const struct plan *plan)
+{
+        return plan->steps_done == plan->count;
+}
+
+struct dlock_request plan_make_request(const struct plan *plan, const char *const locks[], size_t lock_count,
+                                       char note[DLOCK_NOTE_MAX + 1])
+{
+        assert(!plan_is_done(plan));
+
+        const struct plan_step *step = &plan->steps[plan->steps_done];
+        const struct key *key = step->key;
+        const uint64_t wanted_ms = key->left_ms == KEY_NEVER ? DLOCK_FIXED_NEVER : (uint64_t)key->left_ms;
+        struct dlock_request request = { .operation = step->operation, .lock = key->lock };
+
+        if (step->operation == DLOCK_OP_PREEMPT) {
+                /* The further keys have the same value and time as the first one. */
+                request.fixed_ms = wanted_ms;
+                request.further = locks + 1;
+                request.further_count = lock_count - 1;
+                request.note = key_value_to_note(&key->value, note);
+                return request;
+        }
+
+        /* The token is the number of the grant. So only the hold that was read is changed (SAFETY.md Z1). */
+        request.token = key->read.token;
+
+        if (step->operation == DLOCK_OP_EXTEND) {
+                request.fixed_ms = wanted_ms;
+                /* A command that has read 5 s and asks for 10 s means to prolong the hold. If another client has
+                 * extended it to 60 s in between, those must stay (SAFETY.md Z6). Only one that asks for less than 5 s
+                 * means to shorten it. */
+                request.only_longer = wanted_ms >= (uint64_t)key->read.left_ms;
+        }
+        return request;
+}
+
+bool plan_take_answer(struct plan *plan, const struct dlock_answer *answer)
+{
+        /* A no means that the hold has changed since the read. But a command that has released another key cannot begin
+         * again. Only releases are left then, and a hold that is gone counts as released. */
+        if (answer->outcome == DLOCK_NO && !plan->has_released)
+                return false;
+
+        plan->has_released = answer->operation == DLOCK_OP_RELEASE;
+        plan->steps_done++;
         return true;
 }

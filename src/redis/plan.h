@@ -23,7 +23,18 @@ struct plan_step {
 struct plan {
         size_t count;
         struct plan_step steps[DLOCK_LOCKS_MAX];
+        size_t steps_done;
+        bool has_released; /* one of the steps that are done was a release */
 };
 
 /* Returns false if the change is refused. The reply then has the error. */
 bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply);
+
+/* The steps are sent one by one, until the plan is done. */
+bool plan_is_done(const struct plan *plan);
+/* Returns the request for the next step. "locks" has the names of the locks of all keys. The request points into the
+ * keys, into "locks", and into the buffer "note". */
+struct dlock_request plan_make_request(const struct plan *plan, const char *const locks[], size_t lock_count,
+                                       char note[DLOCK_NOTE_MAX + 1]);
+/* Takes the yes or no to an extension or a release. Returns false if the command must begin again. */
+bool plan_take_answer(struct plan *plan, const struct dlock_answer *answer);
