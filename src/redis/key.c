@@ -14,30 +14,75 @@
  * because a key's own '%' becomes "%25". */
 #define CUT_MARK "%-"
 
+/* The length of "%XX". */
+#define ESCAPE_BYTES 3
+
+/* --- escapes --- */
+
+/* Returns the length of the first UTF-8 character, or 0 if the first byte must be escaped. */
+static size_t measure_plain_character(const char *data, size_t size)
+{
+        uint32_t code;
+        const size_t length = sanitize_decode(data, size, &code);
+
+        if (length == 0 || code == '%' || !name_is_clean_utf8(data, length))
+                return 0;
+        return length;
+}
+
 /* Writes the escaped word as a string of at most "size" bytes. If it does not fit, this stops after a whole character,
  * and returns false. */
 static bool escape(struct word word, char *text, size_t size)
 {
-        *text = '\0';
-        for (size_t used = 0; word.size > 0;) {
-                uint32_t code;
-                size_t length = sanitize_decode(word.data, word.size, &code);
-                bool is_plain = length > 0 && code != '%' && name_is_clean_utf8(word.data, length);
+        size_t taken = 0;
+        size_t written = 0;
 
-                if (used + (is_plain ? length : 3) >= size)
+        text[0] = '\0';
+        while (taken < word.size) {
+                const char *next = word.data + taken;
+                const size_t plain_length = measure_plain_character(next, word.size - taken);
+                const size_t needed = plain_length > 0 ? plain_length : ESCAPE_BYTES;
+
+                if (written + needed >= size)
                         return false;
-                if (is_plain) {
-                        memcpy(text + used, word.data, length);
-                        used += length;
-                        text[used] = '\0';
+
+                if (plain_length > 0) {
+                        memcpy(text + written, next, plain_length);
+                        taken += plain_length;
                 } else {
-                        length = 1;
-                        used += (size_t)snprintf(text + used, size - used, "%%%02X", (uint8_t)*word.data);
+                        (void)snprintf(text + written, size - written, "%%%02X", (uint8_t)next[0]);
+                        taken++;
                 }
-                word = (struct word){ word.data + length, word.size - length };
+                written += needed;
+                text[written] = '\0';
         }
         return true;
 }
+
+static bool begins_with_escape(const char *text)
+{
+        return text[0] == '%' && strspn(text + 1, "0123456789ABCDEF") >= 2;
+}
+
+/* If the lock was acquired with dlockctl, its note may have a '%' that begins no escape. That '%' is kept. */
+static void unescape_note(const char *note, struct key_value *value)
+{
+        value->size = 0;
+        while (note[0] != '\0' && value->size < sizeof(value->data)) {
+                if (begins_with_escape(note)) {
+                        const char digits[] = { note[1], note[2], '\0' };
+
+                        value->data[value->size] = (char)strtoul(digits, NULL, 16);
+                        note += ESCAPE_BYTES;
+                } else {
+                        value->data[value->size] = note[0];
+                        note++;
+                }
+                value->size++;
+        }
+}
+
+/* --- the keys of a command --- */
 
 static void make_lock_name(unsigned database, struct word name, char lock[DLOCK_NAME_MAX + 1])
 {
@@ -46,7 +91,9 @@ static void make_lock_name(unsigned database, struct word name, char lock[DLOCK_
 
         if (escape(name, lock + prefix, room))
                 return;
-        (void)escape(name, lock + prefix, room - strlen(CUT_MARK) - 2 * SHA256_DIGEST_LENGTH);
+
+        const size_t hash_digits = 2 * (size_t)SHA256_DIGEST_LENGTH;
+        (void)escape(name, lock + prefix, room - strlen(CUT_MARK) - hash_digits);
         char *hash_text = stpcpy(lock + strlen(lock), CUT_MARK);
         (void)SHA256Data((const uint8_t *)name.data, name.size, hash_text);
 }
@@ -73,8 +120,11 @@ bool keys_add(struct keys *keys, unsigned database, struct word name)
                 return true;
         if (keys->count == DLOCK_LOCKS_MAX)
                 return false;
-        keys->at[keys->count] = (struct key){ .name = name };
-        make_lock_name(database, name, keys->at[keys->count++].lock);
+
+        struct key *key = &keys->at[keys->count];
+        *key = (struct key){ .name = name };
+        make_lock_name(database, name, key->lock);
+        keys->count++;
         return true;
 }
 
@@ -102,26 +152,14 @@ const char *key_value_to_note(const struct key_value *value, char note[DLOCK_NOT
         return note;
 }
 
-/* If the lock was acquired with dlockctl, its note may have a '%' that begins no escape. That '%' is kept. */
-static void unescape_note(const char *note, struct key_value *value)
-{
-        for (value->size = 0; *note && value->size < sizeof(value->data); note++) {
-                char byte = *note;
-
-                if (byte == '%' && strspn(note + 1, "0123456789ABCDEF") >= 2) {
-                        byte = (char)strtoul((char[]){ note[1], note[2], '\0' }, NULL, 16);
-                        note += 2;
-                }
-                value->data[value->size++] = byte;
-        }
-}
+/* --- reads --- */
 
 static int64_t find_left_ms(const struct dlock_row *row)
 {
         /* A lease whose time is over is still held until its end is committed, so at least 1 ms is left. */
         if (row->expires_ms >= 0)
                 return MAX(row->expires_ms, INT64_C(1));
-        /* For a lease in a session, only the leader knows how much time is left. So use its full length. */
+        /* For a lease that its holder renews, only the leader knows the time left. So use its full length. */
         return row->ttl_ms > 0 ? (int64_t)row->ttl_ms : KEY_NEVER;
 }
 
