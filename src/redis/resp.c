@@ -19,6 +19,8 @@ bool word_to_integer(struct word word, int64_t *ret_value)
                 return false;
         memcpy(text, word.data, word.size);
         text[word.size] = '\0';
+
+        /* Printing the number again refuses "+1", "01", "1x" and an overflow alike. */
         const int64_t value = strtoll(text, NULL, 10);
         (void)snprintf(shortest, sizeof(shortest), "%" PRId64, value);
         if (!word_is(word, shortest))
@@ -27,7 +29,10 @@ bool word_to_integer(struct word word, int64_t *ret_value)
         return true;
 }
 
-/* --- commands --- */
+/* --- commands ---
+ *
+ * Each read_ function returns 0, -EAGAIN if the input ends too early, -EBADMSG, or -E2BIG. A reader that was asked for
+ * more bytes than it has is "bad" from then on. */
 
 static int read_byte(struct bytes_reader *reader, uint8_t expected)
 {
@@ -45,41 +50,72 @@ static int read_line_end(struct bytes_reader *reader)
         return r < 0 ? r : read_byte(reader, '\n');
 }
 
-/* Reads a line such as "$12", and returns its number. */
-static int read_header(struct bytes_reader *reader, uint8_t kind, int most)
+static bool is_at_digit(const struct bytes_reader *reader)
 {
-        int r = read_byte(reader, kind), number = 0, digits = 0;
+        return reader->left > 0 && reader->data[0] >= '0' && reader->data[0] <= '9';
+}
 
-        if (r < 0)
-                return r;
-        for (; reader->left > 0 && *reader->data >= '0' && *reader->data <= '9'; digits++) {
-                if (digits > 0 && number == 0)
+static int read_number(struct bytes_reader *reader, size_t max, size_t *ret_number)
+{
+        size_t number = 0;
+
+        if (reader->left == 0)
+                return -EAGAIN;
+        if (!is_at_digit(reader))
+                return -EBADMSG;
+
+        for (size_t digits = 0; is_at_digit(reader); digits++) {
+                const bool has_leading_zero = digits > 0 && number == 0;
+                if (has_leading_zero)
                         return -EBADMSG;
-                number = 10 * number + bytes_get_u8(reader) - '0';
-                if (number > most)
+
+                number = 10 * number + (size_t)(bytes_get_u8(reader) - '0');
+                if (number > max)
                         return -E2BIG;
         }
-        if (digits == 0 && reader->left > 0)
-                return -EBADMSG;
-        r = read_line_end(reader);
-        return r < 0 ? r : number;
+
+        *ret_number = number;
+        return 0;
+}
+
+/* Reads a line such as "$12". */
+static int read_length(struct bytes_reader *reader, uint8_t type, size_t max, size_t *length)
+{
+        int r = read_byte(reader, type);
+        if (r < 0)
+                return r;
+
+        r = read_number(reader, max, length);
+        if (r < 0)
+                return r;
+
+        return read_line_end(reader);
+}
+
+static int read_word(struct bytes_reader *reader, struct word *word)
+{
+        const int r = read_length(reader, '$', REDIS_COMMAND_BYTES_MAX, &word->size);
+        if (r < 0)
+                return r;
+
+        word->data = (const char *)bytes_get(reader, word->size);
+        return read_line_end(reader); /* also notices it if the word was cut off */
 }
 
 static int read_words(struct bytes_reader *reader, struct words *words)
 {
-        int count = read_header(reader, '*', REDIS_WORDS_MAX), r = 0;
+        int r = read_length(reader, '*', REDIS_WORDS_MAX, &words->count);
+        if (r < 0)
+                return r;
+        if (words->count == 0)
+                return -EBADMSG;
 
-        if (count <= 0)
-                return count < 0 ? count : -EBADMSG;
-        for (words->count = 0; r == 0 && words->count < (size_t)count; words->count++) {
-                int size = read_header(reader, '$', REDIS_COMMAND_BYTES_MAX);
-
-                if (size < 0)
-                        return size;
-                words->at[words->count] = (struct word){ (const char *)bytes_get(reader, (size_t)size), (size_t)size };
-                r = read_line_end(reader);
+        for (size_t i = 0; i < words->count; i++) {
+                r = read_word(reader, &words->at[i]);
+                if (r < 0)
+                        return r;
         }
-        return r;
+        return 0;
 }
 
 int resp_parse(const void *data, size_t size, struct words *words)
@@ -88,6 +124,7 @@ int resp_parse(const void *data, size_t size, struct words *words)
         struct bytes_reader reader = bytes_reader_of(data, looked_at);
         int r = read_words(&reader, words);
 
+        /* A command that is still incomplete at the limit can never become valid. */
         if (r == -EAGAIN)
                 return looked_at == REDIS_COMMAND_BYTES_MAX ? -E2BIG : 0;
         return r < 0 ? r : (int)(looked_at - reader.left);
@@ -95,11 +132,12 @@ int resp_parse(const void *data, size_t size, struct words *words)
 
 /* --- replies --- */
 
-static void put_number(struct reply *reply, char kind, int64_t value)
+static void put_number(struct reply *reply, char type, int64_t value)
 {
         char text[32];
+        const int length = snprintf(text, sizeof(text), "%c%" PRId64 "\r\n", type, value);
 
-        bytes_put(&reply->bytes, text, (size_t)snprintf(text, sizeof(text), "%c%" PRId64 "\r\n", kind, value));
+        bytes_put(&reply->bytes, text, (size_t)length);
 }
 
 void reply_integer(struct reply *reply, int64_t value)
@@ -135,11 +173,14 @@ void reply_map(struct reply *reply, size_t pairs)
                 reply_array(reply, 2 * pairs);
 }
 
-void reply_line(struct reply *reply, char kind, const char *text)
+void reply_line(struct reply *reply, char type, const char *text)
 {
-        bytes_put_u8(&reply->bytes, (uint8_t)kind);
-        for (; *text; text++)
-                bytes_put_u8(&reply->bytes, (uint8_t)*text < ' ' ? ' ' : (uint8_t)*text);
+        bytes_put_u8(&reply->bytes, (uint8_t)type);
+        for (size_t i = 0; text[i] != '\0'; i++) {
+                const uint8_t byte = (uint8_t)text[i];
+
+                bytes_put_u8(&reply->bytes, byte < ' ' ? ' ' : byte);
+        }
         bytes_put(&reply->bytes, "\r\n", 2);
 }
 
