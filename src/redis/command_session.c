@@ -1,4 +1,8 @@
-/* command_session.c - the commands without keys. Clients send most of them when they connect. */
+/* command_session.c - the Redis commands without keys. Clients send most of them when they connect.
+ *
+ * A struct call is one command. Its "words" are the name and the arguments, whose number command.c has checked. Its
+ * "session" has the settings of the connection. Each command writes one reply. reply_fail() writes an error, and
+ * returns false. */
 #include <string.h>
 
 #include "redis/command.h"
@@ -12,6 +16,12 @@ static void reply_text(struct reply *reply, const char *text)
         reply_string(reply, text, strlen(text));
 }
 
+static void reply_pair(struct reply *reply, const char *name, const char *text)
+{
+        reply_text(reply, name);
+        reply_text(reply, text);
+}
+
 static void fail_subcommand(struct call *call)
 {
         const struct word name = call->words->at[1];
@@ -21,22 +31,36 @@ static void fail_subcommand(struct call *call)
                    (int)MIN(name.size, (size_t)64), name.data);
 }
 
-/* Parses HELLO VERSION [AUTH USER PASSWORD] [SETNAME NAME]. Both options are ignored. */
-static bool read_hello(struct call *call)
+static bool has_valid_hello_options(const struct words *words)
+{
+        size_t position = 2;
+
+        while (position < words->count) {
+                if (word_is(words->at[position], "auth"))
+                        position += 3;
+                else if (word_is(words->at[position], "setname"))
+                        position += 2;
+                else
+                        return false;
+        }
+        return position == words->count;
+}
+
+/* Obeys HELLO VERSION [AUTH USER PASSWORD] [SETNAME NAME]. Both options are ignored. */
+static bool switch_protocol(struct call *call)
 {
         const struct words *words = call->words;
         int64_t version;
-        size_t i = 2;
 
         if (!word_to_integer(words->at[1], &version))
                 return reply_fail(call->reply, "ERR Protocol version is not an integer or out of range");
         if (version != 2 && version != 3)
                 return reply_fail(call->reply, "NOPROTO unsupported protocol version");
-        while (i < words->count && (word_is(words->at[i], "auth") || word_is(words->at[i], "setname")))
-                i += word_is(words->at[i], "auth") ? 3 : 2;
-        if (i != words->count)
+        if (!has_valid_hello_options(words))
                 return reply_fail(call->reply, ERROR_SYNTAX);
-        call->session->is_resp3 = call->reply->is_resp3 = version == 3;
+
+        call->session->is_resp3 = version == 3;
+        call->reply->is_resp3 = version == 3;
         return true;
 }
 
@@ -44,25 +68,23 @@ void command_hello(struct call *call)
 {
         struct reply *reply = call->reply;
 
-        if (call->words->count > 1 && !read_hello(call))
+        if (call->words->count > 1 && !switch_protocol(call))
                 return;
-        reply_map(reply, 7);
-        reply_text(reply, "server");
-        reply_text(reply, "redis");
-        reply_text(reply, "version");
-        reply_text(reply, REDIS_VERSION);
+
+        reply_map(reply, /* pairs= */ 7);
+        reply_pair(reply, "server", "redis");
+        reply_pair(reply, "version", REDIS_VERSION);
         reply_text(reply, "proto");
         reply_integer(reply, reply->is_resp3 ? 3 : 2);
         reply_text(reply, "id");
         reply_integer(reply, (int64_t)call->session->id);
-        reply_text(reply, "mode");
-        reply_text(reply, "standalone");
-        reply_text(reply, "role");
-        reply_text(reply, "master");
+        reply_pair(reply, "mode", "standalone");
+        reply_pair(reply, "role", "master");
         reply_text(reply, "modules");
         reply_array(reply, 0);
 }
 
+/* PING [TEXT], and ECHO TEXT */
 void command_ping(struct call *call)
 {
         if (call->words->count == 1)
@@ -104,6 +126,7 @@ void command_info(struct call *call)
                                 "# Cluster\r\ncluster_enabled:0\r\n");
 }
 
+/* CLIENT SETNAME NAME and CLIENT SETINFO KEY VALUE are accepted, and ignored. */
 void command_client(struct call *call)
 {
         const struct words *words = call->words;
@@ -122,28 +145,56 @@ void command_auth(struct call *call)
         reply_ok(call->reply);
 }
 
-void command_script(struct call *call)
+/* --- SCRIPT. A script is named by the digest of its text. script_load() and script_find() return a reference. --- */
+
+/* SCRIPT LOAD TEXT */
+static void load_script(struct call *call)
+{
+        struct script *script = script_load(call->words->at[2], call->reply);
+        if (!script)
+                return; /* the reply has the error */
+
+        reply_text(call->reply, script->digest);
+        (void)script_unref(script);
+}
+
+/* SCRIPT EXISTS DIGEST... */
+static void report_scripts(struct call *call)
+{
+        reply_array(call->reply, call->words->count - 2);
+        for (size_t i = 2; i < call->words->count; i++) {
+                struct script *script = script_find(call->words->at[i]);
+
+                reply_integer(call->reply, script != NULL);
+                (void)script_unref(script);
+        }
+}
+
+/* SCRIPT FLUSH [SYNC | ASYNC] */
+static void flush_scripts(struct call *call)
 {
         const struct words *words = call->words;
-        const struct word last = words->at[words->count - 1];
+        const bool has_mode = words->count == 3 && (word_is(words->at[2], "sync") || word_is(words->at[2], "async"));
 
-        if (word_is(words->at[1], "load") && words->count == 3) {
-                struct script *script = script_load(last, call->reply);
-                if (script)
-                        reply_text(call->reply, script->digest);
-                (void)script_unref(script);
-        } else if (word_is(words->at[1], "exists") && words->count > 2) {
-                reply_array(call->reply, words->count - 2);
-                for (size_t i = 2; i < words->count; i++) {
-                        struct script *script = script_find(words->at[i]);
-                        reply_integer(call->reply, script != NULL);
-                        (void)script_unref(script);
-                }
-        } else if (word_is(words->at[1], "flush") &&
-                   (words->count == 2 || (words->count == 3 && (word_is(last, "sync") || word_is(last, "async"))))) {
-                scripts_forget();
-                reply_ok(call->reply);
-        } else {
+        if (words->count > 2 && !has_mode) {
                 fail_subcommand(call);
+                return;
         }
+
+        scripts_forget();
+        reply_ok(call->reply);
+}
+
+void command_script(struct call *call)
+{
+        const struct word subcommand = call->words->at[1];
+
+        if (word_is(subcommand, "load") && call->words->count == 3)
+                load_script(call);
+        else if (word_is(subcommand, "exists") && call->words->count > 2)
+                report_scripts(call);
+        else if (word_is(subcommand, "flush"))
+                flush_scripts(call);
+        else
+                fail_subcommand(call);
 }
