@@ -33,13 +33,13 @@ enum connection_state {
 };
 
 struct connection {
-        struct pipeline pipeline; /* comes first, so that its callbacks can cast it to the connection */
+        struct pipeline pipeline;
         TAILQ_ENTRY(connection) link;
         struct connection_set *set;
 
         struct client_socket socket;
-        struct loop_source *io; /* watches the socket; NULL after a hangup, and while it lingers */
-        struct loop_source *turn;
+        struct loop_source *io;   /* watches the socket; NULL after a hangup, and while it lingers */
+        struct loop_source *turn; /* fires after loop_want_turn() */
 
         enum connection_state state;
         uint64_t linger_until_ms;
@@ -62,6 +62,12 @@ static void connection_free(struct connection *connection)
         client_socket_done(&connection->socket);
         pipeline_done(&connection->pipeline);
         free(connection);
+}
+
+/* The flag is in the session, because the command QUIT sets it too. */
+static bool has_quit(const struct connection *connection)
+{
+        return connection->pipeline.session.has_quit;
 }
 
 static void quit(struct connection *connection)
@@ -104,7 +110,7 @@ static void refuse_and_quit(struct connection *connection, const char *kind, con
 
 static bool may_take_command(const struct connection *connection)
 {
-        if (connection->pipeline.session.has_quit || !pipeline_has_space(&connection->pipeline))
+        if (has_quit(connection) || !pipeline_has_space(&connection->pipeline))
                 return false;
 
         /* A client may leave more replies unread than its own limit allows, as long as the common limit is kept. */
@@ -175,8 +181,7 @@ static void take_commands(struct connection *connection, uint64_t until_ms)
 
 static bool has_sent_last_reply(const struct connection *connection)
 {
-        return connection->pipeline.session.has_quit && connection->pipeline.count == 0 &&
-               connection->socket.out.size == 0;
+        return has_quit(connection) && connection->pipeline.count == 0 && connection->socket.out.size == 0;
 }
 
 static void end_connection(struct connection *connection)
@@ -241,19 +246,28 @@ static void on_io(void *context, uint32_t events)
 
 static bool has_left(struct pipeline *pipeline)
 {
-        return client_socket_has_left(&((struct connection *)pipeline)->socket);
+        const struct connection *connection = pipeline->context;
+
+        return client_socket_has_left(&connection->socket);
 }
 
 static void wake(struct pipeline *pipeline)
 {
-        loop_want_turn(((struct connection *)pipeline)->turn);
+        const struct connection *connection = pipeline->context;
+
+        loop_want_turn(connection->turn);
 }
 
 static struct connection *connection_new(struct connection_set *set, int fd)
 {
         struct connection *connection = alloc_zeroed(1, sizeof(*connection));
 
-        connection->pipeline = (struct pipeline){ .requests = set->requests, .has_left = has_left, .wake = wake };
+        connection->pipeline = (struct pipeline){
+                .requests = set->requests,
+                .has_left = has_left,
+                .wake = wake,
+                .context = connection,
+        };
         connection->pipeline.session.id = ++set->last_id;
         pipeline_init(&connection->pipeline);
 

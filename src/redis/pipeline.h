@@ -18,6 +18,7 @@ struct pipeline {
         struct session session;
         bool (*has_left)(struct pipeline *pipeline); /* returns true if nobody will read the replies */
         void (*wake)(struct pipeline *pipeline);     /* asks for a later call of pipeline_advance() */
+        void *context;                               /* for these two callbacks */
 
         TAILQ_HEAD(, slot) slots; /* one for each command, the oldest first */
         size_t count;

@@ -441,7 +441,7 @@ TEST(a_command_waits_only_for_its_own_key_and_a_pipeline_leaves_a_share)
         ck_assert_uint_eq(pipeline.count, REDIS_PIPELINED_MAX / 2);
         requests_done(&requests);
         pipeline_done(&pipeline);
-        ck_assert(requests.weight == 0 && requests.pipelines == 0);
+        ck_assert(requests.pipelines.weight == 0 && requests.pipelines.busy_count == 0);
 }
 
 /* The words have one space between them. */
