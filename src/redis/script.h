@@ -6,7 +6,7 @@
 /* It lives until it is forgotten, and no command has a reference to it. */
 struct script {
         unsigned references;
-        struct sandbox_image *image; /* of sandbox.c, for free(3); NULL: it has none */
+        struct arena_image *image; /* of sandbox.c, for free(3); NULL: it has none */
         char digest[41];
         size_t size;
         char text[];
