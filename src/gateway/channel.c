@@ -10,7 +10,7 @@
 #include "base/diag.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
-#include "gateway/program.h"
+#include "gateway/health.h"
 #include "libdlock/cancel.h"
 
 #define NEVER UINT64_MAX

@@ -18,7 +18,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "gateway/limit.h"
-#include "gateway/program.h"
+#include "gateway/health.h"
 #include "net/loop.h"
 #include "net/owner.h"
 #include "redis/access.h"
