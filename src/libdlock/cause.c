@@ -14,27 +14,27 @@ static const struct {
         const char *name;
         bool is_temporary; /* the same request may succeed later */
 } causes[] = {
-        [DLOCK_CAUSE_NONE] = { "", false },
-        [DLOCK_CAUSE_HELD] = { "held", true },
-        [DLOCK_CAUSE_RESERVED] = { "reserved", true },
-        [DLOCK_CAUSE_LOCK_DELAY] = { "lock-delay", true },
-        [DLOCK_CAUSE_TOO_SOON] = { "too-soon", true },
-        [DLOCK_CAUSE_RULE] = { "rule", false },
-        [DLOCK_CAUSE_RULE_TCP] = { "rule-tcp", false },
-        [DLOCK_CAUSE_FOREIGN_CLIENT] = { "foreign-client", false },
-        [DLOCK_CAUSE_LIMIT] = { "limit", true },
-        [DLOCK_CAUSE_OLD_VERSION] = { "old-version", false },
-        [DLOCK_CAUSE_RECOVERING] = { "recovering", true },
-        [DLOCK_CAUSE_NOT_READY] = { "not-ready", true },
-        [DLOCK_CAUSE_TIMED_OUT] = { "timed-out", true },
-        [DLOCK_CAUSE_GIVEN_UP] = { "given-up", true },
-        [DLOCK_CAUSE_ENDED] = { "ended", false },
-        [DLOCK_CAUSE_BROKEN] = { "broken", false },
-        [DLOCK_CAUSE_NOT_HELD] = { "not-held", false },
-        [DLOCK_CAUSE_NOT_FOUND] = { "not-found", false },
-        [DLOCK_CAUSE_PERMISSION] = { "permission", false },
-        [DLOCK_CAUSE_INVALID] = { "invalid", false },
-        [DLOCK_CAUSE_FAILED] = { "failed", false },
+        [DLOCK_CAUSE_NONE] = { .name = "" },
+        [DLOCK_CAUSE_HELD] = { .name = "held", .is_temporary = true },
+        [DLOCK_CAUSE_RESERVED] = { .name = "reserved", .is_temporary = true },
+        [DLOCK_CAUSE_LOCK_DELAY] = { .name = "lock-delay", .is_temporary = true },
+        [DLOCK_CAUSE_TOO_SOON] = { .name = "too-soon", .is_temporary = true },
+        [DLOCK_CAUSE_RULE] = { .name = "rule" },
+        [DLOCK_CAUSE_RULE_TCP] = { .name = "rule-tcp" },
+        [DLOCK_CAUSE_FOREIGN_CLIENT] = { .name = "foreign-client" },
+        [DLOCK_CAUSE_LIMIT] = { .name = "limit", .is_temporary = true },
+        [DLOCK_CAUSE_OLD_VERSION] = { .name = "old-version" },
+        [DLOCK_CAUSE_RECOVERING] = { .name = "recovering", .is_temporary = true },
+        [DLOCK_CAUSE_NOT_READY] = { .name = "not-ready", .is_temporary = true },
+        [DLOCK_CAUSE_TIMED_OUT] = { .name = "timed-out", .is_temporary = true },
+        [DLOCK_CAUSE_GIVEN_UP] = { .name = "given-up", .is_temporary = true },
+        [DLOCK_CAUSE_ENDED] = { .name = "ended" },
+        [DLOCK_CAUSE_BROKEN] = { .name = "broken" },
+        [DLOCK_CAUSE_NOT_HELD] = { .name = "not-held" },
+        [DLOCK_CAUSE_NOT_FOUND] = { .name = "not-found" },
+        [DLOCK_CAUSE_PERMISSION] = { .name = "permission" },
+        [DLOCK_CAUSE_INVALID] = { .name = "invalid" },
+        [DLOCK_CAUSE_FAILED] = { .name = "failed" },
 };
 
 const char *dlock_cause_name(int cause)
@@ -109,20 +109,28 @@ static int infer_no(enum wire_type type, const struct wire_result *result)
         return search_reason(result->reason, type == WIRE_PREEMPT ? DLOCK_CAUSE_HELD : DLOCK_CAUSE_NOT_HELD);
 }
 
-int cause_of_result(enum wire_type type, const struct wire_result *result)
+static int infer_rejection(enum wire_type type, const struct wire_result *result)
 {
         static const char over_tcp[] = "a client over TCP";
 
+        /* In a rejection, the field "holders" says whether an access rule has refused the user. */
+        const bool is_by_rule = result->holders == WIRE_HOLDERS_FORBIDDEN;
+        if (!is_by_rule)
+                return cause_infer_rejection(type, result->reason);
+
+        /* Only the beginning is compared, because the rest has the rule's name, which may contain any words. */
+        if (strncmp(result->reason, over_tcp, strlen(over_tcp)) == 0)
+                return DLOCK_CAUSE_RULE_TCP;
+        return DLOCK_CAUSE_RULE;
+}
+
+int cause_of_result(enum wire_type type, const struct wire_result *result)
+{
         if (result->cause != DLOCK_CAUSE_NONE)
                 return result->cause;
         if (result->outcome == WIRE_NO)
                 return infer_no(type, result);
-        if (result->outcome != WIRE_REJECTED)
-                return DLOCK_CAUSE_NONE;
-        /* In a rejection, the field "holders" is a flag that says whether a rule has refused the user. */
-        if (result->holders != WIRE_HOLDERS_FORBIDDEN)
-                return cause_infer_rejection(type, result->reason);
-        /* Only the beginning of the reason is compared, because the rest has the rule's name, which may contain any
-         * words. */
-        return strncmp(result->reason, over_tcp, strlen(over_tcp)) == 0 ? DLOCK_CAUSE_RULE_TCP : DLOCK_CAUSE_RULE;
+        if (result->outcome == WIRE_REJECTED)
+                return infer_rejection(type, result);
+        return DLOCK_CAUSE_NONE;
 }
