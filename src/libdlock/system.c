@@ -14,17 +14,20 @@
 #include "base/name.h"
 #include "base/os/unit.h"
 
+static void set_option(int fd, int level, int option, int value)
+{
+        (void)setsockopt(fd, level, option, &value, sizeof(value));
+}
+
 /* Sends small requests without delay, and lets TCP notice a dead peer after 30 seconds of silence: 15 idle seconds, and
  * then 3 probes of 5 seconds each. */
-static void tune(int fd)
+static void tune_tcp(int fd)
 {
-        static const int one = 1, idle_s = 15, interval_s = 5, count = 3;
-
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
+        set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+        set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+        set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, 15);
+        set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, 5);
+        set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, 3);
 }
 
 int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd)
@@ -34,12 +37,13 @@ int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd)
         if (fd < 0)
                 return -errno;
         if (address->sa_family != AF_UNIX)
-                tune(fd);
+                tune_tcp(fd);
+
         const int r = connect(fd, address, size) < 0 ? -errno : 0;
         if (r < 0 && r != -EINPROGRESS)
                 return r;
         *ret_fd = TAKE_FD(fd);
-        return r == 0 ? 0 : 1;
+        return r == 0 ? 0 : SOCKET_CONNECTING;
 }
 
 int socket_connected(int fd)
@@ -49,8 +53,10 @@ int socket_connected(int fd)
         int error = 0;
 
         if (poll(&ready, 1, 0) != 1)
-                return 1;
-        return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0 ? -errno : -error;
+                return SOCKET_CONNECTING;
+        if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
+                return -errno;
+        return -error;
 }
 
 int socket_watch(int epoll, int fd, uint32_t before, uint32_t events)
@@ -76,8 +82,7 @@ static ssize_t send_with_descriptor(int socket, const void *data, size_t size)
         union {
                 struct cmsghdr header;
                 char capacity[CMSG_SPACE(sizeof(int))];
-        } control = { .header = {
-                              .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
+        } control = { .capacity = { 0 } };
         struct iovec part = { .iov_base = (void *)data, .iov_len = size };
         const struct msghdr message = {
                 .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control)
@@ -86,17 +91,23 @@ static ssize_t send_with_descriptor(int socket, const void *data, size_t size)
 
         if (fd < 0)
                 return -1;
+
+        control.header.cmsg_len = CMSG_LEN(sizeof(int));
+        control.header.cmsg_level = SOL_SOCKET;
+        control.header.cmsg_type = SCM_RIGHTS;
         (void)memcpy(CMSG_DATA(&control.header), &fd, sizeof(fd));
         return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 ssize_t socket_send(int fd, const void *data, size_t size, bool introduces)
 {
-        ssize_t n = introduces ? send_with_descriptor(fd, data, size) : -1;
+        if (introduces) {
+                const ssize_t sent = send_with_descriptor(fd, data, size);
+                if (sent >= 0)
+                        return sent;
+        }
 
-        /* Send only the bytes if no descriptor is wanted, or if sending it has failed. */
-        if (n < 0)
-                n = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+        const ssize_t n = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
         return n < 0 ? -errno : n;
 }
 

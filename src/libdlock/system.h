@@ -11,11 +11,12 @@
 
 #include "base/holder.h"
 
-/* Creates a socket, and begins to connect it. Returns 0 if the socket is connected at once. Returns 1 if the attempt
- * goes on, and socket_connected gives the result later. After a failure it returns -errno, and there is no
- * descriptor. */
+#define SOCKET_CONNECTING 1
+
+/* Creates a socket, and begins to connect it. Returns 0 if it is connected at once, or SOCKET_CONNECTING if
+ * socket_connected() gives the result later. After a failure it returns -errno, and there is no descriptor. */
 int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd);
-/* Returns 0 if the socket is connected, 1 if the attempt still goes on, or -errno. */
+/* Returns 0 if the socket is connected, SOCKET_CONNECTING if the attempt still goes on, or -errno. */
 int socket_connected(int fd);
 /* Changes the events for which epoll watches the socket from "before" to "events". If "before" is 0, the socket is
  * added to epoll. If "events" is 0, it is removed. Returns 0 or -errno. */
