@@ -1,3 +1,4 @@
+/* settings.c - each key has a read_ function, which stores its value, or returns false if that is invalid. */
 #include "web/settings.h"
 
 #include <errno.h>
@@ -6,50 +7,55 @@
 
 #include "config/table.h"
 
-#define ITEM_BYTES 256
-
 static bool is_host_name(const char *text)
 {
         struct address address = { .kind = ADDRESS_TCP };
+        const bool is_path = text[0] == '/';
+        const bool has_port = strchr(text, ':') != NULL;
 
         (void)snprintf(address.host, sizeof(address.host), "%s", text);
-        return *text != '/' && !strchr(text, ':') && address_is_plain(&address);
+        return !is_path && !has_port && address_is_plain(&address);
 }
 
+/* Any text will do. But one that fills its buffer may have been cut off. */
 static bool is_prefix(const char *text)
 {
-        return strlen(text) < ITEM_BYTES - 1;
+        return strlen(text) < WEB_ITEM_BYTES - 1;
 }
 
-/* "none", or up to max items. */
-static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, size_t *ret_count,
-                      bool (*is_good)(const char *text))
+/* Reads "none", or items with commas between them. */
+static bool read_list(const char *text, bool (*is_valid)(const char *item), struct web_list *list)
 {
-        char item[ITEM_BYTES];
+        char item[WEB_ITEM_BYTES];
 
-        *ret_count = 0;
-        if (strcasecmp(value, "none") == 0)
+        list->count = 0;
+        if (strcasecmp(text, "none") == 0)
                 return true;
-        while (ini_list_next(&value, item, sizeof(item))) {
-                if (!*item)
+
+        while (ini_list_next(&text, item, sizeof(item))) {
+                if (item[0] == '\0')
                         continue;
-                if (*ret_count == max || !is_good(item))
+                if (list->count == WEB_LIST_MAX || !is_valid(item))
                         return false;
-                (void)strcpy(items[(*ret_count)++], item);
+
+                (void)strcpy(list->items[list->count], item);
+                list->count++;
         }
-        return *ret_count > 0;
+        return list->count > 0;
 }
 
 static bool read_remote(const char *text, void *target)
 {
         struct web_settings *settings = target;
-        bool all;
+        bool is_yes;
 
-        if (!parse_bool(text, &all)) {
+        if (parse_bool(text, &is_yes))
+                settings->allow_remote = is_yes ? WEB_REMOTE_YES : WEB_REMOTE_NO;
+        else if (strcasecmp(text, "health") == 0)
                 settings->allow_remote = WEB_REMOTE_HEALTH;
-                return strcasecmp(text, "health") == 0;
-        }
-        settings->allow_remote = all ? WEB_REMOTE_YES : WEB_REMOTE_NO;
+        else
+                return false;
+
         return true;
 }
 
@@ -57,22 +63,25 @@ static bool read_hosts(const char *text, void *target)
 {
         struct web_settings *settings = target;
 
-        return read_list(text, settings->hosts, WEB_HOSTS_MAX, &settings->host_count, is_host_name);
+        return read_list(text, is_host_name, &settings->hosts);
 }
 
 static bool read_prefixes(const char *text, void *target)
 {
         struct web_settings *settings = target;
 
-        return read_list(text, settings->prefixes, WEB_PREFIXES_MAX, &settings->prefix_count, is_prefix);
+        return read_list(text, is_prefix, &settings->prefixes);
 }
 
-#define UP_TO(count, items) .expected = "none, or up to " TEXT_OF(count) " " items ", separated by commas"
+#define LIST_OF(items) "none, or up to " TEXT_OF(WEB_LIST_MAX) " " items ", separated by commas"
 
 static const struct value keys[] = {
-        { "allow_remote", .expected = "yes, no or health", .parse = read_remote, .section = "web" },
-        { "hosts", UP_TO(WEB_HOSTS_MAX, "host names without ports"), .parse = read_hosts, .section = "web" },
-        { "locks", UP_TO(WEB_PREFIXES_MAX, "prefixes of lock names"), .parse = read_prefixes, .section = "metrics" },
+        { .section = "web", .name = "allow_remote", .parse = read_remote, .expected = "yes, no or health" },
+        { .section = "web", .name = "hosts", .parse = read_hosts, .expected = LIST_OF("host names without ports") },
+        { .section = "metrics",
+          .name = "locks",
+          .parse = read_prefixes,
+          .expected = LIST_OF("prefixes of lock names") },
         { 0 },
 };
 
@@ -81,36 +90,45 @@ static bool take_value(void *user, _unused_ unsigned line, const struct value *k
 {
         char expected[VALUE_EXPECTED_BYTES];
 
-        return value_parse(key, text, user) ||
-               ini_refuse(problem, "%s = %.60s: expected %s", key->name, text, value_describe(key, expected));
+        if (value_parse(key, text, user))
+                return true;
+
+        return ini_refuse(problem, "%s = %.60s: expected %s", key->name, text, value_describe(key, expected));
 }
 
 int web_settings_load(struct web_settings *ret_settings, const char *path, bool is_required,
                       char error[READER_ERROR_BYTES])
 {
+        const struct ini_table table = {
+                .keys = keys, .before_last = " or ", .take = take_value, .user = ret_settings
+        };
         int r;
         _cleanup_fclose_ FILE *file = ini_open(path, &r, error);
 
         *ret_settings = (struct web_settings){ 0 };
         if (!file)
                 return r == -ENOENT && !is_required ? 0 : r;
-        return ini_read_table(file, path, (struct ini_table){ keys, " or ", take_value, ret_settings }, error);
+        return ini_read_table(file, path, table, error);
 }
 
-static void print_list(FILE *file, const char *key, const char items[][ITEM_BYTES], size_t count)
+static void print_list(FILE *file, const char *key, const struct web_list *list)
 {
-        (void)fprintf(file, "%s = %s", key, count == 0 ? "none" : "");
-        for (size_t i = 0; i < count; i++)
-                (void)fprintf(file, "%s%s", i > 0 ? ", " : "", items[i]);
+        (void)fprintf(file, "%s = %s", key, list->count == 0 ? "none" : "");
+        for (size_t i = 0; i < list->count; i++)
+                (void)fprintf(file, "%s%s", i > 0 ? ", " : "", list->items[i]);
         (void)fprintf(file, "\n");
 }
 
 void web_settings_print(const struct web_settings *settings, FILE *file)
 {
-        static const char *const remote[] = { "no", "health", "yes" };
+        static const char *const remote[] = {
+                [WEB_REMOTE_NO] = "no",
+                [WEB_REMOTE_HEALTH] = "health",
+                [WEB_REMOTE_YES] = "yes",
+        };
 
         (void)fprintf(file, "[web]\nallow_remote = %s\n", remote[settings->allow_remote]);
-        print_list(file, "hosts", settings->hosts, settings->host_count);
+        print_list(file, "hosts", &settings->hosts);
         (void)fprintf(file, "\n[metrics]\n");
-        print_list(file, "locks", settings->prefixes, settings->prefix_count);
+        print_list(file, "locks", &settings->prefixes);
 }

@@ -1,4 +1,10 @@
-/* settings.h - what /etc/dlock/web.ini says. */
+/* settings.h - reads and prints /etc/dlock/web.ini, which has three keys:
+ *
+ *     [web]
+ *     allow_remote = health
+ *     hosts = locks.example.org, alpha
+ *     [metrics]
+ *     locks = none */
 #pragma once
 
 #include <stdbool.h>
@@ -7,18 +13,22 @@
 
 #include "config/reader.h"
 
-#define WEB_HOSTS_MAX 16
-#define WEB_PREFIXES_MAX 16
+#define WEB_LIST_MAX 16
+#define WEB_ITEM_BYTES 256
 
 /* Other hosts may read nothing, only the answers for load balancers, or everything. */
 enum web_remote { WEB_REMOTE_NO, WEB_REMOTE_HEALTH, WEB_REMOTE_YES };
 
+struct web_list {
+        char items[WEB_LIST_MAX][WEB_ITEM_BYTES];
+        size_t count;
+};
+
+/* The defaults are all zero. */
 struct web_settings {
         enum web_remote allow_remote;
-        char hosts[WEB_HOSTS_MAX][256]; /* names of this host in the addresses that browsers use */
-        size_t host_count;
-        char prefixes[WEB_PREFIXES_MAX][256]; /* of locks that have metrics of their own */
-        size_t prefix_count;
+        struct web_list hosts;    /* names of this host in the addresses that browsers use */
+        struct web_list prefixes; /* of locks that have metrics of their own */
 };
 
 /* Reads the file over the defaults. Only a file that is_required has to exist. 0; or -errno with "PATH:LINE: what is

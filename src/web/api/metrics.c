@@ -113,7 +113,7 @@ static void answer_when_complete(void)
                 return;
         put_reachability(&out);
         put_nodes(&out);
-        if (reading.settings->prefix_count > 0)
+        if (reading.settings->prefixes.count > 0)
                 merge_put_locks(&out, &reading.locks);
         bytes_put(&out, reading.tail.data, reading.tail.size);
         while ((asker = LIST_FIRST(&reading.askers))) {
@@ -186,10 +186,10 @@ static void read_services(void)
  * one counts. No lock may appear twice in the metrics. */
 static bool is_redundant_prefix(size_t number)
 {
-        const char *prefix = reading.settings->prefixes[number];
+        const char *prefix = reading.settings->prefixes.items[number];
 
-        for (size_t i = 0; i < reading.settings->prefix_count; i++) {
-                const char *other = reading.settings->prefixes[i];
+        for (size_t i = 0; i < reading.settings->prefixes.count; i++) {
+                const char *other = reading.settings->prefixes.items[i];
                 const bool covers = text_after(prefix, other) != NULL;
                 const bool is_preferred = strlen(other) < strlen(prefix) || i < number;
 
@@ -206,7 +206,7 @@ static void read_page(const char *after)
 {
         const struct dlock_request request = {
                 .operation = DLOCK_OP_LIST,
-                .lock = reading.settings->prefixes[reading.prefix_index],
+                .lock = reading.settings->prefixes.items[reading.prefix_index],
                 .after = after,
                 .timeout_ms = PATIENCE_MS,
         };
@@ -219,7 +219,7 @@ static void read_page(const char *after)
 
 static void read_locks(size_t first_prefix)
 {
-        for (size_t i = first_prefix; i < reading.settings->prefix_count; i++) {
+        for (size_t i = first_prefix; i < reading.settings->prefixes.count; i++) {
                 if (!is_redundant_prefix(i)) {
                         reading.prefix_index = i;
                         read_page(/* after= */ NULL);

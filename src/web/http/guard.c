@@ -22,8 +22,8 @@ static bool is_this_host(const char *header, const struct web_settings *settings
                 return true;
         if (gethostname(own, sizeof(own) - 1) == 0 && *own && strcasecmp(address.host, own) == 0)
                 return true;
-        for (size_t i = 0; i < settings->host_count; i++)
-                if (strcasecmp(address.host, settings->hosts[i]) == 0)
+        for (size_t i = 0; i < settings->hosts.count; i++)
+                if (strcasecmp(address.host, settings->hosts.items[i]) == 0)
                         return true;
         return false;
 }
