@@ -1,8 +1,13 @@
 /* here.c - /here/NAME tells a load balancer whether this host runs the service NAME, or holds the lock NAME. The status
  * is 200 if it does, and otherwise 503 with a reason.
  *
- * The answer takes two callbacks. on_node_status finds the name of this host, and asks for the holders of the lock.
- * on_holders then searches them for this host. Each why_not function returns the reason for a 503, or NULL. */
+ * A "service" runs on the host that holds its lock. For /here/my-app, the node is asked up to three times:
+ *
+ *     on_node_status    finds the name under which this host holds locks
+ *     on_service_lock   gets the holders of my/app, which is the lock of the service my-app
+ *     on_plain_lock     gets those of the lock my-app, if my/app is free
+ *
+ * Other hosts may read the answer. So it never names the holder, or shows the output of the service's check. */
 #include <string.h>
 
 #include "base/alloc.h"
@@ -16,74 +21,109 @@
 #include "web/limits.h"
 
 #define TIMEOUT_MS 3000
-#define UNKNOWN "the state is unknown, because the node has not heard from the leader of a majority"
+#define REASON_UNKNOWN "the state is unknown, because the node has not heard from the leader of a majority"
 
+/* One HTTP request. It is freed with its answer, or when its client leaves. */
 struct question {
         struct server_request *request;
-        struct cluster_call *call;
-        char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
+        struct cluster_call *call;       /* the open request to the node */
+        char host[LIMIT_HOST_BYTES + 1]; /* the name of this host, or "" if that is unknown */
 };
 
-/* No reason means "here". Other hosts may read this answer, so it does not name the holder. */
-static void send_answer(struct question *question, const char *reason)
+/* --- The verdict. An answer has one row for each holder. Each why_not_ function returns a reason, or NULL. --- */
+
+/* A hold is "broken" if an operator is taking it away. */
+static bool is_held_by_host(const struct dlock_row *row, const char *host)
 {
-        server_json(question->request, reason ? 503 : 200,
-                    JSON_OBJECT(JSON_BOOL("here", !reason), { "reason", tool_json_text(reason) }));
-        free(question);
+        return host[0] != '\0' && strcmp(row->host, host) == 0 && !row->broken;
 }
 
-/* If the holder is the hold unit of a service, the service must also run. The text leaves out state.reason, which may
- * have the output of the service's check, because other hosts can read the answer. */
-static const char *why_not_running(const struct dlock_answer *answer, size_t row)
+/* A node that is cut off from the leader would show a hold for ever. So after a silence of 30 s, it is not believed
+ * about a hold whose time to live is 30 s. */
+static bool may_have_expired(const struct dlock_answer *answer, const struct dlock_row *row)
+{
+        const bool knows_no_leader = answer->leader_age_ms < 0;
+        const uint32_t ttl_ms = row->ttl_ms != 0 ? row->ttl_ms : WEB_TTL_MS;
+
+        return knows_no_leader || answer->leader_age_ms >= ttl_ms;
+}
+
+/* This host has the hold in this row. If it is that of a service, the service must also run. */
+static const char *why_not_serving(const struct dlock_answer *answer, size_t row)
 {
         struct service_state state;
 
+        if (may_have_expired(answer, &answer->rows[row]))
+                return REASON_UNKNOWN;
         if (!services_looks_like_hold(&answer->rows[row]))
                 return NULL;
+
         services_state_of(answer, row, &state);
         if (service_phase_serves(state.phase))
                 return NULL;
-        return state.phase == SERVICE_UNKNOWN ? UNKNOWN : phrase("the service is %s", service_phase_name(state.phase));
+        if (state.phase == SERVICE_UNKNOWN)
+                return REASON_UNKNOWN;
+        return phrase("the service is %s", service_phase_name(state.phase));
 }
 
 static const char *why_not_here(const struct dlock_answer *answer, const char *host)
 {
-        if (answer->outcome == DLOCK_NO)
-                return services_is_stale(answer) ? UNKNOWN : "nobody holds the lock";
-        if (answer->outcome != DLOCK_YES)
-                return answer->reason;
-        for (size_t i = 0; i < answer->count; i++) {
-                const struct dlock_row *row = &answer->rows[i];
+        const bool is_held = answer->outcome == DLOCK_YES;
+        const bool is_free = answer->outcome == DLOCK_NO;
 
-                if (!*host || strcmp(row->host, host) != 0 || row->broken)
-                        continue;
-                /* A node that is cut off from the leader would show this hold for ever. So it is not believed after a
-                 * silence as long as the lease. */
-                if (answer->leader_age_ms < 0 || answer->leader_age_ms >= (row->ttl_ms ? row->ttl_ms : WEB_TTL_MS))
-                        return UNKNOWN;
-                return why_not_running(answer, i);
-        }
-        return services_is_stale(answer) ? UNKNOWN : "another host holds the lock, or gets it next";
+        if (!is_held && !is_free)
+                return answer->reason;
+
+        if (is_held)
+                for (size_t i = 0; i < answer->count; i++)
+                        if (is_held_by_host(&answer->rows[i], host))
+                                return why_not_serving(answer, i);
+
+        if (services_is_stale(answer))
+                return REASON_UNKNOWN;
+        return is_free ? "nobody holds the lock" : "another host holds the lock, or gets it next";
 }
 
-static void query_lock(struct question *question, const char *lock, cluster_handler handler)
+/* --- the steps, from the last to the first --- */
+
+static void answer_and_free(struct question *question, const char *why_not)
+{
+        const bool is_here = why_not == NULL;
+        struct json_object *body = JSON_OBJECT(JSON_BOOL("here", is_here), { "reason", tool_json_text(why_not) });
+
+        server_json(question->request, is_here ? 200 : 503, body);
+        free(question);
+}
+
+static void judge_and_free(struct question *question, const struct dlock_answer *holders)
+{
+        PHRASE_SCOPE; /* frees the texts of phrase() at the return */
+
+        answer_and_free(question, why_not_here(holders, question->host));
+}
+
+static void ask_for_holders(struct question *question, const char *lock, cluster_handler handler)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = TIMEOUT_MS };
 
         if (!outcome_submit(question->request, &request, handler, question, &question->call))
-                free(question);
+                free(question); /* the client has got an error */
 }
 
-/* NAME is first taken for a service, so "my-app" asks for the lock my/app. If that is free, NAME itself is tried. */
-static void on_holders(const struct dlock_answer *answer, void *context)
+static void on_plain_lock(const struct dlock_answer *answer, void *context)
+{
+        judge_and_free(context, answer);
+}
+
+static void on_service_lock(const struct dlock_answer *answer, void *context)
 {
         struct question *question = context;
-        PHRASE_SCOPE;
+        const char *name = question->request->name;
 
-        if (answer->outcome == DLOCK_NO && strcmp(answer->lock, question->request->name) != 0)
-                query_lock(question, question->request->name, on_holders);
+        if (answer->outcome == DLOCK_NO && strcmp(answer->lock, name) != 0)
+                ask_for_holders(question, name, on_plain_lock);
         else
-                send_answer(question, why_not_here(answer, question->host));
+                judge_and_free(question, answer);
 }
 
 static void on_client_left(_unused_ struct server_request *request, void *context)
@@ -94,30 +134,43 @@ static void on_client_left(_unused_ struct server_request *request, void *contex
         free(question);
 }
 
-/* A hold normally has the host name of its holder. But if the node of this host is a "guest", which is not trusted, the
- * cluster accepts its requests only under the name of that node (SAFETY.md K4). */
+/* A "guest" is a node that the cluster does not trust. The holds of its clients carry the name of that node instead of
+ * their host name (SAFETY.md K4). */
+static bool is_guest_on_this_host(const struct cluster_view *view, const char *node_name)
+{
+        const struct member *node = members_find(view->members, node_name);
+        struct address server;
+
+        if (!node || !node->link.guest)
+                return false;
+        return address_parse(view->status->server, 0, &server) && address_is_local(&server);
+}
+
 static void on_node_status(const struct cluster_view *view, void *context)
 {
-        struct question *question = alloc_zeroed(1, sizeof(*question));
-        struct server_request *request = context;
-        const struct dlock_status *status = view->status->status;
-        const struct member *node = status ? members_find(view->members, status->node) : NULL;
         PHRASE_SCOPE;
-        const char *lock = services_lock_of(request->name);
-        struct address server;
+        struct server_request *request = context;
+        const struct dlock_status *status = view->status->status; /* NULL if the node has not answered */
+        struct question *question = alloc_zeroed(1, sizeof(*question));
 
         question->request = request;
         request->gone = on_client_left;
         request->context = question;
         if (!status) {
-                send_answer(question, view->status->reason);
+                answer_and_free(question, view->status->reason);
                 return;
         }
-        if (node && node->link.guest && address_parse(view->status->server, 0, &server) && address_is_local(&server))
+
+        if (is_guest_on_this_host(view, status->node))
                 (void)snprintf(question->host, sizeof(question->host), "%s", status->node);
         else
                 (void)gethostname(question->host, sizeof(question->host) - 1);
-        query_lock(question, lock ? lock : request->name, on_holders);
+
+        const char *service_lock = services_lock_of(request->name); /* NULL if no service can have this name */
+        if (service_lock)
+                ask_for_holders(question, service_lock, on_service_lock);
+        else
+                ask_for_holders(question, request->name, on_plain_lock);
 }
 
 void here_answer(struct server_request *request)
