@@ -1,3 +1,5 @@
+/* jobs.c - outcome_look() and outcome_ask() ask the node, and the event loop passes its answer to an on_ function.
+ * outcome_answer() turns an error of the cluster into one of HTTP. Hidden jobs, such as removed ones, never appear. */
 #include "web/api/jobs.h"
 
 #include <inttypes.h>
@@ -20,17 +22,18 @@
 struct query {
         const char *after;
         uint64_t limit;
-        bool only_late, wants_internal;
+        bool only_late;
+        bool wants_internal; /* also dlock's own jobs */
 };
 
-/* False: the query is wrong, and the request is answered. */
+/* If the query is invalid, this answers the request and returns false. */
 static bool read_query(struct server_request *request, struct query *ret_query)
 {
         static const struct value fields[] = {
                 { "after", VALUE_POINTER, VALUE_IN(struct query, after) },
                 { "internal", VALUE_FLAG, VALUE_IN(struct query, wants_internal), .expected = "1 or 0" },
                 { "late", VALUE_FLAG, VALUE_IN(struct query, only_late), .expected = "1 or 0" },
-                { "limit", VALUE_NUMBER, VALUE_IN(struct query, limit), 1, JOBS_MAX },
+                { "limit", VALUE_NUMBER, VALUE_IN(struct query, limit), .min = 1, .max = JOBS_MAX },
                 { 0 },
         };
 
@@ -39,34 +42,67 @@ static bool read_query(struct server_request *request, struct query *ret_query)
 }
 
 /* Appends the object as text, and frees it. All jobs together would take several times the memory as objects. */
-static void put_json(struct bytes *out, const char *before, struct json_object *object)
+static void put_json(struct bytes *out, struct json_object *object)
 {
-        line_put(out, before);
         line_put(out, json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
         (void)json_object_put(object);
 }
 
+static bool is_counted(const struct query *query, const struct job *job)
+{
+        if (job->is_hidden)
+                return false;
+        return query->wants_internal || !rule_is_reserved(job->name);
+}
+
+static bool is_listed(const struct query *query, const struct job *job)
+{
+        if (query->only_late && !job->late)
+                return false;
+        return strcmp(job->name, query->after) > 0;
+}
+
+struct page {
+        uint64_t size;
+        char last_name[LIMIT_LOCK_NAME_BYTES + 1];
+        bool has_more;
+};
+
+static void add_to_page(struct bytes *out, struct page *page, const struct job *job, uint64_t limit)
+{
+        if (page->size == limit) {
+                page->has_more = true;
+                return;
+        }
+
+        if (page->size > 0)
+                line_put(out, ",");
+        put_json(out, jobs_json(job));
+        memcpy(page->last_name, job->name, sizeof(page->last_name));
+        page->size++;
+}
+
 static void put_page(struct bytes *out, const char *text, const struct query *query)
 {
-        char last[LIMIT_LOCK_NAME_BYTES + 1] = "";
-        uint64_t all = 0, late = 0, found = 0;
+        struct page page = { 0 };
+        uint64_t count = 0, late_count = 0;
         struct job job;
 
         line_put(out, "{\"jobs\":[");
         while (jobs_next(&text, &job)) {
-                if (job.is_hidden || (!query->wants_internal && rule_is_reserved(job.name)))
+                if (!is_counted(query, &job))
                         continue;
-                all++;
-                late += job.late;
-                if ((query->only_late && !job.late) || strcmp(job.name, query->after) <= 0)
-                        continue;
-                if (++found > query->limit)
-                        continue;
-                put_json(out, found > 1 ? "," : "", jobs_json(&job));
-                memcpy(last, job.name, sizeof(last));
+
+                count++;
+                if (job.late)
+                        late_count++;
+                if (is_listed(query, &job))
+                        add_to_page(out, &page, &job, query->limit);
         }
-        put_json(out, "],\"next\":", tool_json_text(found > query->limit ? last : NULL));
-        line_printf(out, ",\"count\":%" PRIu64 ",\"late_count\":%" PRIu64 "}\n", all, late);
+
+        line_put(out, "],\"next\":");
+        put_json(out, tool_json_text(page.has_more ? page.last_name : NULL));
+        line_printf(out, ",\"count\":%" PRIu64 ",\"late_count\":%" PRIu64 "}\n", count, late_count);
 }
 
 static void on_list(const struct cluster_view *view, void *context)
@@ -79,6 +115,8 @@ static void on_list(const struct cluster_view *view, void *context)
                 outcome_answer(request, view->last);
                 return;
         }
+
+        /* jobs_list() has checked the query. Reading it again saves keeping it. */
         (void)read_query(request, &query);
         put_page(&out, view->jobs, &query);
         server_answer(request, 200, "application/json", out.data, out.size);
@@ -109,24 +147,30 @@ static void on_job(const struct dlock_answer *answer, void *context)
 
 void jobs_show(struct server_request *request)
 {
-        const struct dlock_request question = jobs_request(request->name, NULL);
+        const struct dlock_request question = jobs_request(request->name, /* after= */ NULL);
 
         outcome_ask(request, &question, on_job);
 }
 
 /* --- metrics --- */
 
+/* Prometheus wants the samples of one metric together, so each metric has a buffer. */
 struct samples {
         struct bytes late, success, duration;
-        size_t count; /* of jobs, also of those that are left out */
+        size_t job_count;
+        bool has_overflowed;
 };
 
 static void add_samples(struct samples *samples, const struct job *job)
 {
         const struct job_run *ended = job_last_ended(job);
 
-        if (++samples->count > JOBS_MAX)
+        if (samples->job_count == JOBS_MAX) {
+                samples->has_overflowed = true;
                 return;
+        }
+
+        samples->job_count++;
         merge_put_count(&samples->late, "dlock_job_late", job->name, job->late);
         if (job->succeeded_wall_ms > 0)
                 merge_put_seconds(&samples->success, "dlock_job_last_success_timestamp_seconds", job->name,
@@ -146,15 +190,24 @@ static enum rank rank_of(const struct job *job)
         return job->late_age_ms != 0 ? CAN_BECOME_LATE : IS_NEVER_LATE;
 }
 
+static void add_jobs_of_rank(struct samples *samples, const char *text, enum rank rank)
+{
+        struct job job;
+
+        while (!samples->has_overflowed && jobs_next(&text, &job))
+                if (rank_of(&job) == rank && !job.is_hidden)
+                        add_samples(samples, &job);
+}
+
 void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
 {
         struct samples samples = { 0 };
-        struct job job;
 
-        for (enum rank rank = IS_LATE; rank <= IS_NEVER_LATE; rank++)
-                for (const char *rest = text; samples.count <= JOBS_MAX && jobs_next(&rest, &job);)
-                        if (rank_of(&job) == rank && !job.is_hidden)
-                                add_samples(&samples, &job);
+        add_jobs_of_rank(&samples, text, IS_LATE);
+        add_jobs_of_rank(&samples, text, CAN_BECOME_LATE);
+        add_jobs_of_rank(&samples, text, IS_NEVER_LATE);
+
+        /* Each of these frees its buffer. */
         merge_put_metric(out, "dlock_job_late",
                          "1 if a job with a schedule failed, hangs or missed a run, or --every had no success for 9/8.",
                          &samples.late);
@@ -163,5 +216,5 @@ void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
         merge_put_metric(out, "dlock_job_last_duration_seconds", "How long the last run that has ended took.",
                          &samples.duration);
         merge_put_metric(out, "dlock_jobs_left_out", "1 if some jobs are missing here.", &(struct bytes){ 0 });
-        line_put(out, is_whole && samples.count <= JOBS_MAX ? "dlock_jobs_left_out 0\n" : "dlock_jobs_left_out 1\n");
+        line_printf(out, "dlock_jobs_left_out %d\n", !is_whole || samples.has_overflowed);
 }
