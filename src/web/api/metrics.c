@@ -18,7 +18,7 @@
 #include <sys/queue.h>
 
 #include "base/alloc.h"
-#include "base/text.h"
+#include "web/api/lock_metrics.h"
 #include "format/line.h"
 #include "web/api/jobs.h"
 #include "web/api/merge.h"
@@ -46,17 +46,16 @@ static struct reading {
         const struct web_settings *settings;
 
         /* What it waits for. Each is NULL unless it is open. */
-        struct cluster_call *call; /* steps 1 and 2 */
+        struct cluster_call *call; /* step 1 */
         struct cluster_look *look; /* steps 3 and 4 */
         struct cluster_look *problems_look;
 
-        size_t prefix_index; /* of the prefix that step 2 is reading */
         bool chain_has_ended;
 
         /* What it has collected, and owns. */
         struct node_metrics *nodes;
         char *remote_text; /* the metrics of a node on another host, or NULL */
-        struct merge_locks locks;
+        struct lock_metrics locks;
         struct bytes tail; /* the metrics of services, jobs and problems */
 } reading;
 
@@ -68,7 +67,7 @@ static void end_reading(void)
         cluster_forget_look(reading.look);
         cluster_forget_look(reading.problems_look);
         bytes_done(&reading.tail);
-        merge_free_locks(&reading.locks);
+        lock_metrics_done(&reading.locks);
         free(reading.remote_text);
         reading = (struct reading){ 0 };
 }
@@ -99,8 +98,10 @@ static void put_nodes(struct bytes *out)
 
         for (; node_metrics_get(reading.nodes, count); count++)
                 texts[count] = node_metrics_get(reading.nodes, count)->text;
-        if (reading.remote_text)
-                texts[count++] = reading.remote_text;
+        if (reading.remote_text) {
+                texts[count] = reading.remote_text;
+                count++;
+        }
         merge_texts(out, texts, count);
 }
 
@@ -114,7 +115,7 @@ static void answer_when_complete(void)
         put_reachability(&out);
         put_nodes(&out);
         if (reading.settings->prefixes.count > 0)
-                merge_put_locks(&out, &reading.locks);
+                merge_put_locks(&out, &reading.locks.samples);
         bytes_put(&out, reading.tail.data, reading.tail.size);
         while ((asker = LIST_FIRST(&reading.askers))) {
                 LIST_REMOVE(asker, link);
@@ -182,69 +183,9 @@ static void read_services(void)
 
 /* --- step 2: locks --- */
 
-/* Returns true if another prefix covers all locks of this one, as "db" covers "db/". Of two equal prefixes, the first
- * one counts. No lock may appear twice in the metrics. */
-static bool is_redundant_prefix(size_t number)
+static void read_locks(void)
 {
-        const char *prefix = reading.settings->prefixes.items[number];
-
-        for (size_t i = 0; i < reading.settings->prefixes.count; i++) {
-                const char *other = reading.settings->prefixes.items[i];
-                const bool covers = text_after(prefix, other) != NULL;
-                const bool is_preferred = strlen(other) < strlen(prefix) || i < number;
-
-                if (covers && is_preferred)
-                        return true;
-        }
-        return false;
-}
-
-static void on_locks(const struct dlock_answer *answer, void *context);
-
-/* Asks for the locks of the current prefix that follow this name, or with NULL for the first ones. */
-static void read_page(const char *after)
-{
-        const struct dlock_request request = {
-                .operation = DLOCK_OP_LIST,
-                .lock = reading.settings->prefixes.items[reading.prefix_index],
-                .after = after,
-                .timeout_ms = PATIENCE_MS,
-        };
-
-        if (cluster_ask(reading.cluster, /* client= */ NULL, &request, on_locks, NULL, &reading.call) < 0) {
-                reading.locks.lacks_some = true;
-                read_services();
-        }
-}
-
-static void read_locks(size_t first_prefix)
-{
-        for (size_t i = first_prefix; i < reading.settings->prefixes.count; i++) {
-                if (!is_redundant_prefix(i)) {
-                        reading.prefix_index = i;
-                        read_page(/* after= */ NULL);
-                        return;
-                }
-        }
-
-        read_services();
-}
-
-static void on_locks(const struct dlock_answer *answer, _unused_ void *context)
-{
-        reading.call = NULL;
-        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
-                reading.locks.lacks_some = true;
-        for (size_t i = 0; i < answer->count; i++)
-                merge_add_lock(&reading.locks, &answer->rows[i]);
-
-        /* merge_add_lock() also sets lacks_some, when there are too many locks. */
-        if (reading.locks.lacks_some)
-                read_services();
-        else if (answer->more)
-                read_page(answer->rows[answer->count - 1].lock);
-        else
-                read_locks(reading.prefix_index + 1);
+        lock_metrics_read(&reading.locks, reading.cluster, &reading.settings->prefixes, read_services);
 }
 
 /* --- step 1: nodes --- */
@@ -254,7 +195,7 @@ static void on_remote_metrics(const struct dlock_answer *answer, _unused_ void *
         reading.call = NULL;
         if (answer->outcome == DLOCK_YES && answer->data)
                 reading.remote_text = alloc_text(answer->data, answer->size);
-        read_locks(0);
+        read_locks();
 }
 
 static void read_remote_metrics(void)
@@ -262,7 +203,7 @@ static void read_remote_metrics(void)
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
 
         if (cluster_ask(reading.cluster, /* client= */ NULL, &request, on_remote_metrics, NULL, &reading.call) < 0)
-                read_locks(0);
+                read_locks();
 }
 
 static void on_local_metrics(void)
@@ -270,7 +211,7 @@ static void on_local_metrics(void)
         const bool has_own_node = node_metrics_get(reading.nodes, 0) != NULL;
 
         if (has_own_node)
-                read_locks(0);
+                read_locks();
         else
                 read_remote_metrics();
 }
