@@ -1,11 +1,13 @@
 /* changes.c - keeps the watch open while somebody subscribes.
  *
- * Opening it takes two steps, because it needs the node's present index. Without an index, a watch would first list all
- * held locks, of which there may be millions. */
+ *     CLOSED  -> OPENING   somebody subscribes, or a gap has lasted to the end of its second
+ *     OPENING -> OPEN      the node has told its present index; after a failure, the watch is CLOSED again
+ *     OPEN    -> CLOSED    a gap begins, the node has lost the next changes, or the last subscription ends
+ *
+ * The watch needs that index. Without one, it would first list all held locks, of which there may be millions. */
 #include "web/cluster/changes.h"
 
 #include <stdlib.h>
-#include <sys/queue.h>
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
@@ -13,9 +15,9 @@
 #include "format/rule.h"
 #include "report/report.h"
 #include "web/cluster/change_ring.h"
+#include "web/cluster/subscriptions.h"
 
 #define SECOND_MS 1000
-#define NO_INDEX 0
 
 enum watch_state {
         WATCH_CLOSED,
@@ -25,7 +27,7 @@ enum watch_state {
 
 struct changes {
         struct cluster *cluster;
-        LIST_HEAD(, cluster_subscription) subscriptions; /* the newest first */
+        struct subscriptions subscriptions;
 
         enum watch_state state;
         struct dlock_watch *watch; /* exists while it is open */
@@ -34,16 +36,6 @@ struct changes {
         uint64_t second_ends_ms;
         uint64_t taken_in_second;
         uint64_t gap_after; /* during a gap, the last index before it; otherwise NO_INDEX */
-};
-
-struct cluster_subscription {
-        LIST_ENTRY(cluster_subscription) link;
-        struct changes *changes;
-        cluster_change_handler handler;
-        void (*on_gap)(uint64_t changes, void *context);
-        void *context;
-        bool is_new;           /* it gets no changes until begin_subscription() has run */
-        uint64_t resume_after; /* the last index that its client has seen, or NO_INDEX */
 };
 
 /* A watch that is opening stays so, because the node's answer still comes. */
@@ -66,14 +58,7 @@ static bool is_in_gap(const struct changes *changes)
 
 static bool should_begin_gap(const struct changes *changes)
 {
-        const struct cluster_subscription *subscription;
-
-        if (changes->taken_in_second < WEB_CHANGES_PER_SECOND)
-                return false;
-        LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->on_gap)
-                        return false;
-        return true;
+        return changes->taken_in_second >= WEB_CHANGES_PER_SECOND && subscriptions_accept_gaps(&changes->subscriptions);
 }
 
 static void begin_gap(struct changes *changes)
@@ -82,15 +67,11 @@ static void begin_gap(struct changes *changes)
         close_watch(changes);
 }
 
-/* Tells the subscriptions how much they have missed. New ones have missed nothing. All others have an on_gap, as
- * should_begin_gap() has checked. */
+/* No subscription begins during a gap, so all that are told here have accepted it. */
 static void end_gap(struct changes *changes, uint64_t present_index)
 {
-        const struct cluster_subscription *subscription;
-
-        LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->is_new && present_index > changes->gap_after)
-                        subscription->on_gap(present_index - changes->gap_after, subscription->context);
+        if (present_index > changes->gap_after)
+                subscriptions_send_gap(&changes->subscriptions, present_index - changes->gap_after);
 
         changes->gap_after = NO_INDEX;
 }
@@ -109,14 +90,14 @@ int changes_get_timeout(const struct changes *changes)
 /* Returns the index after which the watch begins. */
 static uint64_t choose_start(const struct changes *changes, uint64_t present_index)
 {
-        const struct cluster_subscription *newest = LIST_FIRST(&changes->subscriptions);
+        const uint64_t wanted = subscriptions_get_newest_after(&changes->subscriptions);
 
         /* Skip the gap, but repeat nothing from before it if the node lags behind. */
         if (is_in_gap(changes))
                 return MAX(present_index, changes->gap_after);
 
-        if (newest->resume_after != NO_INDEX)
-                return MIN(newest->resume_after, present_index);
+        if (wanted != NO_INDEX)
+                return MIN(wanted, present_index);
 
         return present_index;
 }
@@ -128,7 +109,7 @@ static void on_status(const struct dlock_answer *answer, void *context)
         const uint64_t present_index = answer->outcome == DLOCK_YES ? answer->status->applied : NO_INDEX;
 
         changes->state = WATCH_CLOSED;
-        if (present_index == NO_INDEX || LIST_EMPTY(&changes->subscriptions))
+        if (present_index == NO_INDEX || !subscriptions_exist(&changes->subscriptions))
                 return;
 
         const uint64_t start = choose_start(changes, present_index);
@@ -147,7 +128,7 @@ static void open_watch_if_due(struct changes *changes, uint64_t now_ms)
 {
         const struct dlock_request status = { .operation = DLOCK_OP_STATUS };
 
-        if (LIST_EMPTY(&changes->subscriptions))
+        if (!subscriptions_exist(&changes->subscriptions))
                 return;
         if (is_in_gap(changes) && now_ms < changes->second_ends_ms)
                 return;
@@ -162,28 +143,20 @@ static void open_watch_if_due(struct changes *changes, uint64_t now_ms)
  * each subscription then gets DLOCK_CHANGE_ANEW. */
 static void restart_watch(struct changes *changes)
 {
-        struct cluster_subscription *subscription;
-
         close_watch(changes);
-        LIST_FOREACH(subscription, &changes->subscriptions, link) {
-                subscription->is_new = true;
-                subscription->resume_after = NO_INDEX;
-        }
+        subscriptions_reset(&changes->subscriptions);
 }
 
 static void keep_and_publish(struct changes *changes, const struct dlock_change *change)
 {
         const struct dlock_change *kept = change_ring_add(&changes->ring, change);
-        struct cluster_subscription *subscription;
 
         /* Each key of dlock-redis is a lock, and they can change very often. They do not count for the limit,
          * because the changes of other locks would be lost in the gaps. */
         if (!rule_is_redis_key(change->lock))
                 changes->taken_in_second++;
 
-        LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (!subscription->is_new)
-                        subscription->handler(kept, subscription->context);
+        subscriptions_send_change(&changes->subscriptions, kept);
 }
 
 /* Publishes the changes that have arrived, up to the limit of this second. This may close the watch. */
@@ -211,45 +184,6 @@ static void read_watch(struct changes *changes, uint64_t now_ms)
         }
 }
 
-/* Replays the changes that the client has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW instead. */
-static void begin_subscription(struct changes *changes, struct cluster_subscription *subscription)
-{
-        const uint64_t watch_index = dlock_watch_get_index(changes->watch);
-        const uint64_t after = subscription->resume_after;
-
-        /* A client can resume anywhere between these two. MAX keeps that range from being empty. */
-        const uint64_t oldest_index = changes->ring.complete_after;
-        const uint64_t newest_index = MAX(watch_index, oldest_index);
-
-        subscription->is_new = false;
-        if (after != NO_INDEX && after >= oldest_index && after <= newest_index) {
-                change_ring_replay(&changes->ring, after, subscription->handler, subscription->context);
-                return;
-        }
-
-        /* The field "after" is the index that the client will name if it reconnects. */
-        const struct dlock_change anew = {
-                .kind = DLOCK_CHANGE_ANEW,
-                .lock = "",
-                .owner = "",
-                .host = "",
-                .unit = "",
-                .note = "",
-                .index = watch_index,
-                .after = newest_index,
-        };
-        subscription->handler(&anew, subscription->context);
-}
-
-static void begin_new_subscriptions(struct changes *changes)
-{
-        struct cluster_subscription *subscription;
-
-        LIST_FOREACH(subscription, &changes->subscriptions, link)
-                if (subscription->is_new)
-                        begin_subscription(changes, subscription);
-}
-
 void changes_take(struct changes *changes)
 {
         const uint64_t now_ms = clock_monotonic_ms();
@@ -267,7 +201,8 @@ void changes_take(struct changes *changes)
                 if (should_begin_gap(changes))
                         begin_gap(changes);
                 else
-                        begin_new_subscriptions(changes);
+                        subscriptions_begin(&changes->subscriptions, &changes->ring,
+                                            dlock_watch_get_index(changes->watch));
                 break;
         }
 }
@@ -277,35 +212,16 @@ void changes_take(struct changes *changes)
 struct cluster_subscription *changes_subscribe(struct changes *changes, uint64_t after, cluster_change_handler handler,
                                                void (*on_gap)(uint64_t changes, void *context), void *context)
 {
-        struct cluster_subscription *subscription = alloc_zeroed(1, sizeof(*subscription));
-
-        *subscription = (struct cluster_subscription){
-                .changes = changes,
-                .handler = handler,
-                .on_gap = on_gap,
-                .context = context,
-                .is_new = true,
-                .resume_after = after,
-        };
-        LIST_INSERT_HEAD(&changes->subscriptions, subscription, link);
-        cluster_wake(changes->cluster); /* leads to changes_take() */
-        return subscription;
+        cluster_wake(changes->cluster); /* the event loop will call changes_take() */
+        return subscriptions_add(&changes->subscriptions, after, handler, on_gap, context);
 }
 
-void cluster_unsubscribe(struct cluster_subscription *subscription)
+static void on_last_unsubscribed(void *context)
 {
-        if (!subscription)
-                return;
+        struct changes *changes = context;
 
-        struct changes *changes = subscription->changes;
-
-        LIST_REMOVE(subscription, link);
-        free(subscription);
-
-        if (LIST_EMPTY(&changes->subscriptions)) {
-                close_watch(changes);
-                changes->gap_after = NO_INDEX;
-        }
+        close_watch(changes);
+        changes->gap_after = NO_INDEX;
 }
 
 struct changes *changes_new(struct cluster *cluster)
@@ -313,14 +229,13 @@ struct changes *changes_new(struct cluster *cluster)
         struct changes *changes = alloc_zeroed(1, sizeof(*changes));
 
         changes->cluster = cluster;
+        changes->subscriptions = (struct subscriptions){ .on_empty = on_last_unsubscribed, .context = changes };
         changes->state = WATCH_CLOSED;
         return changes;
 }
 
 void changes_free(struct changes *changes)
 {
-        while (!LIST_EMPTY(&changes->subscriptions))
-                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it loses track of queue(3) */
-                cluster_unsubscribe(LIST_FIRST(&changes->subscriptions));
+        subscriptions_end_all(&changes->subscriptions);
         free(changes);
 }

@@ -1,0 +1,147 @@
+#include "web/cluster/subscriptions.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+
+struct cluster_subscription {
+        LIST_ENTRY(cluster_subscription) link;
+        struct subscriptions *all;
+        cluster_change_handler handler;
+        void (*on_gap)(uint64_t changes, void *context);
+        void *context;
+        bool is_new;           /* it gets no changes until begin_subscription() has run */
+        uint64_t resume_after; /* the last index that its client has seen, or NO_INDEX */
+};
+
+/* --- the list --- */
+
+struct cluster_subscription *subscriptions_add(struct subscriptions *all, uint64_t after,
+                                               cluster_change_handler handler,
+                                               void (*on_gap)(uint64_t changes, void *context), void *context)
+{
+        struct cluster_subscription *subscription = alloc_zeroed(1, sizeof(*subscription));
+
+        *subscription = (struct cluster_subscription){
+                .all = all,
+                .handler = handler,
+                .on_gap = on_gap,
+                .context = context,
+                .is_new = true,
+                .resume_after = after,
+        };
+        LIST_INSERT_HEAD(&all->list, subscription, link);
+        return subscription;
+}
+
+void cluster_unsubscribe(struct cluster_subscription *subscription)
+{
+        if (!subscription)
+                return;
+
+        struct subscriptions *all = subscription->all;
+
+        LIST_REMOVE(subscription, link);
+        free(subscription);
+        if (LIST_EMPTY(&all->list))
+                all->on_empty(all->context);
+}
+
+void subscriptions_end_all(struct subscriptions *all)
+{
+        while (!LIST_EMPTY(&all->list))
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                cluster_unsubscribe(LIST_FIRST(&all->list));
+}
+
+bool subscriptions_exist(const struct subscriptions *all)
+{
+        return !LIST_EMPTY(&all->list);
+}
+
+uint64_t subscriptions_get_newest_after(const struct subscriptions *all)
+{
+        return LIST_FIRST(&all->list)->resume_after;
+}
+
+bool subscriptions_accept_gaps(const struct subscriptions *all)
+{
+        const struct cluster_subscription *subscription;
+
+        LIST_FOREACH(subscription, &all->list, link)
+                if (!subscription->on_gap)
+                        return false;
+        return true;
+}
+
+/* --- beginning --- */
+
+/* Replays the changes that the client has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW instead. */
+static void begin_subscription(struct cluster_subscription *subscription, const struct change_ring *ring,
+                               uint64_t watch_index)
+{
+        const uint64_t after = subscription->resume_after;
+
+        /* A client can resume anywhere between these two. MAX keeps that range from being empty. */
+        const uint64_t oldest_index = ring->complete_after;
+        const uint64_t newest_index = MAX(watch_index, oldest_index);
+
+        subscription->is_new = false;
+        if (after != NO_INDEX && after >= oldest_index && after <= newest_index) {
+                change_ring_replay(ring, after, subscription->handler, subscription->context);
+                return;
+        }
+
+        /* The field "after" is the index that the client will name if it reconnects. */
+        const struct dlock_change anew = {
+                .kind = DLOCK_CHANGE_ANEW,
+                .lock = "",
+                .owner = "",
+                .host = "",
+                .unit = "",
+                .note = "",
+                .index = watch_index,
+                .after = newest_index,
+        };
+        subscription->handler(&anew, subscription->context);
+}
+
+void subscriptions_begin(struct subscriptions *all, const struct change_ring *ring, uint64_t watch_index)
+{
+        struct cluster_subscription *subscription;
+
+        LIST_FOREACH(subscription, &all->list, link)
+                if (subscription->is_new)
+                        begin_subscription(subscription, ring, watch_index);
+}
+
+void subscriptions_reset(struct subscriptions *all)
+{
+        struct cluster_subscription *subscription;
+
+        LIST_FOREACH(subscription, &all->list, link) {
+                subscription->is_new = true;
+                subscription->resume_after = NO_INDEX;
+        }
+}
+
+/* --- sending --- */
+
+void subscriptions_send_change(const struct subscriptions *all, const struct dlock_change *change)
+{
+        const struct cluster_subscription *subscription;
+
+        LIST_FOREACH(subscription, &all->list, link)
+                if (!subscription->is_new)
+                        subscription->handler(change, subscription->context);
+}
+
+void subscriptions_send_gap(const struct subscriptions *all, uint64_t size)
+{
+        const struct cluster_subscription *subscription;
+
+        LIST_FOREACH(subscription, &all->list, link)
+                if (!subscription->is_new)
+                        subscription->on_gap(size, subscription->context);
+}
