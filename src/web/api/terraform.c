@@ -82,7 +82,10 @@ static void find_holder(struct holding *holding, cluster_handler handler)
         holding_ask(holding, holding->client, &question, handler);
 }
 
-/* --- unlock --- */
+/* --- unlock ---
+ *
+ * terraform_unlock() reads the hold, and unlock() releases it if it is of this run and this user. A lock that is free
+ * already counts as a success. */
 
 static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 {
@@ -152,7 +155,13 @@ void terraform_unlock(struct server_request *request)
                 find_holder(holding, on_hold_to_unlock);
 }
 
-/* --- lock --- */
+/* --- lock ---
+ *
+ *     the preempt   the holder is    result
+ *     yes                            make_permanent(), and then 200
+ *     no            this same run    the same
+ *     no            another run      423, with its lock info
+ *     no            gone again       503 */
 
 static void on_made_permanent(const struct dlock_answer *kept, void *context)
 {
@@ -197,9 +206,16 @@ static void on_blocking_hold(const struct dlock_answer *holder, void *context)
 
         if (hold && is_of_same_user(holding, hold) && is_of_same_run(holding, hold)) {
                 adopt_hold(holding, hold);
-        } else if (holding_detach_if_left(holding)) {
+                return;
+        }
+
+        /* Nothing was granted, so there is nothing to undo. */
+        if (holding_detach_if_left(holding)) {
                 holding_free(holding);
-        } else if (hold) {
+                return;
+        }
+
+        if (hold) {
                 finish_locked_by(holding, 423, hold);
         } else if (holder->outcome == DLOCK_NO) {
                 holding_refuse(holding, 503, "busy", DLOCK_CAUSE_NONE,
