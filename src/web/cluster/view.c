@@ -1,4 +1,10 @@
-/* view.c - sends the requests of a fetch one after the other, and hands its result to all who wait. */
+/* view.c - sends the requests of a fetch one after the other, and hands its result to all who wait.
+ *
+ * fetch_begin() and fetch_take() say which request comes next. Say that clients ask for the nodes:
+ *
+ *     A looks   The fetch starts.
+ *     B looks   It joins A. When the last answer comes, both get the list.
+ *     C looks   Within WEB_VIEW_MS, it gets the cached list in this round of the event loop. Later it is like A. */
 #include "web/cluster/view.h"
 
 #include <stdlib.h>
@@ -10,6 +16,18 @@
 /* The timeout of each request. Prometheus waits for 10 s, and the fetch of the problems gives up only after two
  * requests have failed. */
 #define TIMEOUT_MS 3000
+#define TIMEOUT_OF_LIBRARY 0
+
+static const struct {
+        uint32_t timeout_ms;
+        bool has_cache;
+} policies[VIEW_KINDS] = {
+        [VIEW_NODES] = { .timeout_ms = TIMEOUT_MS, .has_cache = true },
+        [VIEW_JOBS] = { .timeout_ms = TIMEOUT_MS },
+        [VIEW_PROBLEMS] = { .timeout_ms = TIMEOUT_MS },
+        [VIEW_SERVICES_QUICKLY] = { .timeout_ms = TIMEOUT_MS },
+        [VIEW_SERVICES] = { .timeout_ms = TIMEOUT_OF_LIBRARY }, /* Prometheus never waits for this list */
+};
 
 struct cluster_look {
         LIST_ENTRY(cluster_look) link;
@@ -27,7 +45,7 @@ static bool is_fetching(const struct view *view)
 
 static bool has_cache(const struct view *view)
 {
-        return view->kind == VIEW_NODES;
+        return policies[view->kind].has_cache;
 }
 
 void view_init(struct view *view, struct cluster *cluster, enum view_kind kind)
@@ -66,8 +84,7 @@ void view_deliver_cached(struct view *view)
 
 static int send_request(struct view *view, struct dlock_request *request)
 {
-        /* The metrics do not use the full list of services, so it gets 0, the default of the library. */
-        request->timeout_ms = view->kind == VIEW_SERVICES ? 0 : TIMEOUT_MS;
+        request->timeout_ms = policies[view->kind].timeout_ms;
 
         return cluster_ask(view->cluster, /* client= */ NULL, request, on_answer, view, &view->call);
 }
