@@ -81,26 +81,6 @@ static void send_skipped_count(void *context, _unused_ uint32_t events)
         listener->skipped = 0;
 }
 
-/* Counts a change as sent, and returns true. If enough were sent in this second, it counts the change as skipped. */
-static bool admit_change(struct listener *listener)
-{
-        uint64_t now = clock_monotonic_ms();
-
-        if (now - listener->second_began_ms >= SECOND_MS) {
-                listener->second_began_ms = now;
-                listener->sent = 0;
-        }
-        if (listener->sent < listener->filter.per_second) {
-                listener->sent++;
-                return true;
-        }
-
-        if (listener->skipped == 0)
-                loop_timer_set(listener->timer, listener->second_began_ms + SECOND_MS);
-        listener->skipped++;
-        return false;
-}
-
 static bool wants_lock(const struct listener *listener, const char *lock)
 {
         if (!listener->filter.wants_keys && rule_is_redis_key(lock))
@@ -119,6 +99,26 @@ static void send_change(struct listener *listener, const char *event, const stru
         send_object(listener, event, change->after, object);
 }
 
+static void send_or_skip_change(struct listener *listener, const struct dlock_change *change)
+{
+        const uint64_t now_ms = clock_monotonic_ms();
+
+        if (now_ms - listener->second_began_ms >= SECOND_MS) {
+                listener->second_began_ms = now_ms;
+                listener->sent = 0;
+        }
+
+        if (listener->sent < listener->filter.per_second) {
+                listener->sent++;
+                send_change(listener, "change", change);
+                return;
+        }
+
+        if (listener->skipped == 0)
+                loop_timer_set(listener->timer, listener->second_began_ms + SECOND_MS);
+        listener->skipped++;
+}
+
 static void on_change(const struct dlock_change *change, void *context)
 {
         struct listener *listener = context;
@@ -129,8 +129,8 @@ static void on_change(const struct dlock_change *change, void *context)
                 return;
         }
 
-        if (wants_lock(listener, change->lock) && admit_change(listener))
-                send_change(listener, "change", change);
+        if (wants_lock(listener, change->lock))
+                send_or_skip_change(listener, change);
 }
 
 /* All listeners share one watch of the cluster. Under high load, that watch leaves changes out, but only if each
