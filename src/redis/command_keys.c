@@ -186,20 +186,8 @@ static bool choose_time(struct set_options *options, struct word time, int64_t u
         return true;
 }
 
-/* Parses the option at *position, and moves behind it. Returns false for a syntax error. */
-static bool parse_set_option(const struct words *words, size_t *position, struct set_options *options)
+static bool choose_option_with_operand(struct set_options *options, struct word name, struct word operand)
 {
-        const struct word name = words->at[(*position)++];
-
-        if (word_is(name, "nx"))
-                return choose_condition(options, SET_IF_FREE);
-        if (word_is(name, "xx"))
-                return choose_condition(options, SET_IF_HELD);
-
-        if (*position == words->count)
-                return false;
-        const struct word operand = words->at[(*position)++];
-
         if (word_is(name, "ex"))
                 return choose_time(options, operand, SECOND_MS);
         if (word_is(name, "px"))
@@ -210,6 +198,29 @@ static bool parse_set_option(const struct words *words, size_t *position, struct
         }
 
         return false;
+}
+
+/* Parses what follows SET KEY VALUE. Returns false for a syntax error. */
+static bool parse_set_options(const struct words *words, struct set_options *options)
+{
+        for (size_t i = 3; i < words->count; i++) {
+                const struct word name = words->at[i];
+                bool is_valid = false;
+
+                if (word_is(name, "nx")) {
+                        is_valid = choose_condition(options, SET_IF_FREE);
+                } else if (word_is(name, "xx")) {
+                        is_valid = choose_condition(options, SET_IF_HELD);
+                } else if (i + 1 < words->count) {
+                        is_valid = choose_option_with_operand(options, name, words->at[i + 1]);
+                        i++;
+                }
+
+                if (!is_valid)
+                        return false;
+        }
+
+        return true;
 }
 
 static bool meets_condition(const struct key *key, const struct set_options *options)
@@ -235,11 +246,9 @@ void command_set(struct call *call)
         struct set_options options = { .condition = SET_ALWAYS };
         int64_t left_ms = KEY_NEVER;
 
-        for (size_t position = 3; position < call->words->count;) {
-                if (!parse_set_option(call->words, &position, &options)) {
-                        reply_fail(call->reply, ERROR_SYNTAX);
-                        return;
-                }
+        if (!parse_set_options(call->words, &options)) {
+                reply_fail(call->reply, ERROR_SYNTAX);
+                return;
         }
 
         if (options.has_time && !read_positive_time(call, options.time, options.unit_ms, &left_ms))
