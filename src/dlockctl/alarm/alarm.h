@@ -7,16 +7,18 @@
  *   told.c      remembers the problems that a program has announced ("told")
  *   changes.c   compares these with the list of problems
  *   message.c   puts the difference into words
- *   deliver.c   finds the programs, and runs one
+ *   deliver.c   runs one program
+ *   files.c     finds the programs and the state files
  *   trial.c     passes a test message through the unit
  *
  * Only report/problems.h decides what a problem is. Functions that return an int return 0, or the exit status after a
  * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
 #pragma once
 
-#include "dlockctl/host/host.h"
-#include "format/rule.h"
 #include "deliver.h"
+#include "dlockctl/host/host.h"
+#include "files.h"
+#include "format/rule.h"
 #include "look.h"
 #include "message.h"
 #include "outage.h"
