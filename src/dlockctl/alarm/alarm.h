@@ -1,15 +1,15 @@
 /* alarm.h - tells people when a problem begins and when it ends. README.md has the design.
  *
- *   command.c   dlockctl alarm: sets up a shipped program, tests it, removes it
- *   look.c      dlockctl jobs --alarm, which the timer starts: serves each program in turn
- *   announce.c  lets only one host send each message
- *   outage.c    announces a lost majority or a failed node, which the cluster cannot record
- *   told.c      remembers the problems that a program has announced ("told")
- *   changes.c   compares these with the list of problems
- *   message.c   puts the difference into words
- *   deliver.c   runs one program
- *   files.c     finds the programs and the state files
- *   trial.c     passes a test message through the unit
+ *   command.c       dlockctl alarm: sets up a shipped program, tests it, removes it
+ *   look.c          dlockctl jobs --alarm, which the timer starts: serves each program in turn
+ *   announce.c      lets only one host send each message
+ *   outage.c        announces a lost majority or a failed node, which the cluster cannot record
+ *   told.c          remembers the problems that a program has announced ("told")
+ *   changes.c       compares these with the list of problems
+ *   message.c       puts the difference into words
+ *   deliver.c       runs one program
+ *   files.c         finds the programs and the state files
+ *   test_message.c  passes a test message through the unit
  *
  * Only report/problems.h decides what a problem is. Functions that return an int return 0, or the exit status after a
  * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
@@ -22,6 +22,7 @@
 #include "look.h"
 #include "message.h"
 #include "outage.h"
+#include "test_message.h"
 #include "told.h"
 
 #define ALARM_SERVICE "dlock-alarm.service"
@@ -32,13 +33,3 @@
 #define ALARM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
-
-/* --- trial.c --- */
-
-/* Lets the unit send a test message, and prints the result. program NULL: all. changed is only for the JSON of add. */
-int trial_ask(const struct tool *tool, const char *program, const bool *changed);
-/* "alarm add" owes a test message until one was sent. So a repetition does not hide that the first test has failed. */
-int trial_set_owed(const char *program, bool is_owed);
-bool trial_is_owed(const char *program);
-/* In the unit: sends the test message, if somebody has asked for one. */
-void trial_serve(void);
