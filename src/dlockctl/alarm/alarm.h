@@ -1,6 +1,7 @@
 /* alarm.h - tells people when a problem begins and when it ends. README.md has the design.
  *
  *   command.c       dlockctl alarm: sets up a shipped program, tests it, removes it
+ *   destination.c   checks the addresses or the URL for that command
  *   look.c          dlockctl jobs --alarm, which the timer starts: serves each program in turn
  *   announce.c      lets only one host send each message
  *   outage.c        announces a lost majority or a failed node, which the cluster cannot record
@@ -12,7 +13,7 @@
  *   test_message.c  passes a test message through the unit
  *
  * Only report/problems.h decides what a problem is. Functions that return an int return 0, or the exit status after a
- * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
+ * message. Only the first two files exit, because a look must release its lock and go on to the next program. */
 #pragma once
 
 #include "deliver.h"
