@@ -4,6 +4,7 @@
  *   destination.c   checks the addresses or the URL for that command
  *   look.c          dlockctl jobs --alarm, which the timer starts: serves each program in turn
  *   announce.c      lets only one host send each message
+ *   news.c          decides whether a message is due
  *   outage.c        announces a lost majority or a failed node, which the cluster cannot record
  *   told.c          remembers the problems that a program has announced ("told")
  *   changes.c       compares these with the list of problems
