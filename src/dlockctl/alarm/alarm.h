@@ -7,6 +7,7 @@
  *   news.c          decides whether a message is due
  *   outage.c        announces a lost majority or a failed node, which the cluster cannot record
  *   told.c          remembers the problems that a program has announced ("told")
+ *   told_name.c     names the locks in which it does so
  *   changes.c       compares these with the list of problems
  *   message.c       puts the difference into words
  *   deliver.c       runs one program
@@ -14,7 +15,7 @@
  *   test_message.c  passes a test message through the unit
  *
  * Only report/problems.h decides what a problem is. Functions that return an int return 0, or the exit status after a
- * message. Only the first two files exit, because a look must release its lock and go on to the next program. */
+ * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
 #pragma once
 
 #include "deliver.h"
