@@ -1,4 +1,12 @@
-/* outage.c - each of its files has one wall time. A file is "set" if it exists and that time is not 0. */
+/* outage.c - keeps its memory in small files, each with one wall time. A file is "set" unless it is missing or has 0.
+ *
+ * For example, the node of this host crashes at 12:02, and is repaired at 12:17:
+ *
+ *     look    first-failure   node-mail   message
+ *     12:05   12:05           0           none, because one look is not enough
+ *     12:10   12:05           12:10       the node has failed, since 12:05
+ *     12:15   12:05           12:10       none, because no reminder is due yet
+ *     12:20   0               0           the node works again */
 #include "outage.h"
 
 #include <inttypes.h>
@@ -30,38 +38,74 @@ static int write_time(const char *name, uint64_t wall_ms)
         return alarm_write_private(alarm_state_path(NULL), name, phrase("%" PRIu64, wall_ms));
 }
 
-/* Sets the file to the present time, or clears it. A file that is set already keeps its time. */
-static void update_file(const char *file, bool must_be_set)
+/* A file that is set already keeps its time. */
+static void set_file(const char *file)
 {
-        const bool is_set = read_time(file) != 0;
+        if (read_time(file) == 0)
+                (void)write_time(file, clock_wall_ms());
+}
 
-        if (is_set != must_be_set)
-                (void)write_time(file, must_be_set ? clock_wall_ms() : 0);
+static void clear_file(const char *file)
+{
+        if (read_time(file) != 0)
+                (void)write_time(file, 0);
+}
+
+/* --- whether the node has failed --- */
+
+enum node_state {
+        NODE_ANSWERS,
+        NODE_EXCUSED, /* it is silent, but was stopped on purpose, or has no vote */
+        NODE_FAILED,
+        NODE_UNKNOWN, /* it is silent, and so is systemd. Such a look does not count */
+};
+
+static enum node_state find_node_state(enum host_role role)
+{
+        const char *list_started[] = { "list-units",
+                                       "--no-legend",
+                                       "--state=active,activating,failed",
+                                       "dlock-leader.service",
+                                       "dlock-follower@*.service",
+                                       NULL };
+        const char *started_units = "";
+
+        if (role != HOST_NO_NODE)
+                return NODE_ANSWERS;
+        if (systemctl_try(list_started, &started_units) != 0)
+                return NODE_UNKNOWN;
+        if (started_units[0] == '\0' || read_time(FILE_NO_VOTE) != 0)
+                return NODE_EXCUSED;
+        return NODE_FAILED;
 }
 
 /* Only a failure that two looks in a row have seen is announced (SAFETY.md N6). */
 uint64_t outage_track_node(enum host_role role)
 {
         const uint64_t earlier_failure_wall_ms = read_time(FILE_FIRST_FAILURE); /* 0: the last look saw none */
-        const char *started_units = "";
 
-        if (role != HOST_NO_NODE) {
-                /* The node answers. Remember whether it votes, because it cannot say that once it has failed. */
-                update_file(FILE_NO_VOTE, role != HOST_VOTER);
-                update_file(FILE_FIRST_FAILURE, /* must_be_set= */ false);
-                return 0;
+        switch (find_node_state(role)) {
+        case NODE_ANSWERS:
+                /* Remember whether it votes, because it cannot say that once it has failed. */
+                if (role == HOST_VOTER)
+                        clear_file(FILE_NO_VOTE);
+                else
+                        set_file(FILE_NO_VOTE);
+                clear_file(FILE_FIRST_FAILURE);
+                break;
+        case NODE_EXCUSED:
+                clear_file(FILE_FIRST_FAILURE);
+                break;
+        case NODE_FAILED:
+                set_file(FILE_FIRST_FAILURE);
+                return earlier_failure_wall_ms;
+        case NODE_UNKNOWN:
+                break;
         }
-        /* The node is silent. If it was stopped on purpose, its unit is inactive, and is not in this list. */
-        if (systemctl_try((const char *[]){ "list-units", "--no-legend", "--state=active,activating,failed",
-                                            "dlock-leader.service", "dlock-follower@*.service", NULL },
-                          &started_units) != 0)
-                return 0; /* Without an answer from systemd, this look does not count. */
-        /* The node counts as a voter unless it is known to have no vote. */
-        const bool has_voter_failed = *started_units && read_time(FILE_NO_VOTE) == 0;
-
-        update_file(FILE_FIRST_FAILURE, has_voter_failed);
-        return has_voter_failed ? earlier_failure_wall_ms : 0;
+        return 0;
 }
+
+/* --- the messages --- */
 
 static bool is_reminder_due(const struct problem *outage, uint64_t sent_at_ms, uint64_t now_ms)
 {
@@ -95,6 +139,7 @@ static int announce_if_due(const struct last_message *last, const struct problem
 
         if (present && is_told && !is_reminder_due(present, last->sent_at_ms, now_ms))
                 return EXIT_YES;
+        /* This finds nothing while a new outage may still heal, or while the end of an announced one is not certain. */
         changes_find_outage(&changes, &key, present, is_told);
         if (changes.count == 0)
                 return EXIT_YES;
