@@ -3,27 +3,18 @@
  * Each reboot_find_ function of health.h and nodes.h returns a reason for people, or NULL if it finds nothing. */
 #include "obstacle.h"
 
-#include <string.h>
 #include <time.h>
 
-#include "base/diag.h"
-#include "base/os/clock.h"
 #include "base/phrase.h"
-#include "base/sanitize.h"
 #include "health.h"
 #include "holders.h"
 #include "need.h"
 #include "nodes.h"
-#include "report/jobs.h"
 #include "status.h"
 
 /* A unit or check may fail only for a moment, during a restart. So it is shown only after this time, which is longer
  * than the pause between two attempts to reboot. */
 #define FAULT_MS 15000
-/* If a running job is seen twice within this time, both belong to one wait. The health checks in between can take
- * minutes. */
-#define JOBS_GAP_MS UINT64_C(600000)
-
 enum obstacle_kind {
         OBSTACLE_NONE,      /* the report stays as it is, because the reboot itself may still fail */
         OBSTACLE_RACE,      /* something has changed during the checks: the report stays until the next ones */
@@ -135,58 +126,6 @@ static struct obstacle check_other_hosts(const struct this_host *self, uint64_t 
         return no_obstacle;
 }
 
-/* The search for a job that runs on this host. */
-struct running {
-        const char *host;
-        const char *node; /* the jobs of a guest have the name of its node */
-        char *job;        /* one that runs here; NULL: none */
-};
-
-static void note_job_if_here(const struct job *job, void *data)
-{
-        struct running *running = data;
-        const char *host = job->runs[0].host;
-
-        if (job->runs[0].result == JOB_RUNS && (strcmp(host, running->host) == 0 || strcmp(host, running->node) == 0))
-                running->job = phrase("%s", job->name);
-}
-
-/* Returns the name of a job that runs on this host, or NULL. */
-static const char *find_running_job(const struct this_host *self)
-{
-        struct running running = { .host = self->name, .node = "" };
-        struct dlock_answer answer;
-
-        /* Only a host with the key of a node can have a node of its own. */
-        if (self->key_count > 0 && dlock_status(self->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
-                running.node = phrase("%s", answer.status->node);
-        (void)jobs_ask(self->dlock, /* name= */ NULL, /* consistent= */ false, note_job_if_here, &running, &answer);
-        if (running.job)
-                sanitize_text(running.job);
-        return running.job;
-}
-
-/* A reboot waits for the jobs that run on this host, but at most for patience_ms. That time starts again only after an
- * equally long time without jobs, or else frequent jobs could prevent all reboots. */
-static struct obstacle check_running_jobs(const struct this_host *self, struct job_wait *wait)
-{
-        const uint64_t now_ms = clock_boottime_ms();
-        const uint64_t patience_ms = self->settings->patience_ms;
-        const char *job = find_running_job(self);
-
-        if (!job)
-                return no_obstacle;
-        if (!wait->has_begun || now_ms - wait->last_seen_ms > MAX(patience_ms, JOBS_GAP_MS))
-                *wait = (struct job_wait){ .has_begun = true, .began_ms = now_ms };
-        wait->last_seen_ms = now_ms;
-
-        if (now_ms - wait->began_ms >= patience_ms) {
-                diag_notice("waits no longer for the job %s: its patience is over", job);
-                return no_obstacle;
-        }
-        return (struct obstacle){ OBSTACLE_HARMLESS, phrase("waits for the job %s, which runs on this host", job) };
-}
-
 /* Runs the checks while the window is open, and returns the first obstacle. */
 static struct obstacle check_inside_window(const struct this_host *self, uint64_t token, struct obstacle_memory *memory)
 {
@@ -203,7 +142,11 @@ static struct obstacle check_inside_window(const struct this_host *self, uint64_
         const char *reason = reboot_find_activity();
         if (reason)
                 return (struct obstacle){ OBSTACLE_RACE, reason };
-        return check_running_jobs(self, &memory->job_wait);
+
+        const char *running_job = job_wait_check(&memory->job_wait, self);
+        if (running_job)
+                return (struct obstacle){ OBSTACLE_HARMLESS, running_job };
+        return no_obstacle;
 }
 
 /* No reboot may begin while the window is closed. But if an obstacle is reported, the checks go on, so that the report

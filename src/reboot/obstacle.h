@@ -11,16 +11,14 @@
  * host waits for something that should end by itself. */
 #pragma once
 
+#include "job_wait.h"
 #include "stall.h"
 #include "this_host.h"
 
 /* What one check remembers for the next. It begins as all zero, and only obstacle.c uses its fields. */
 struct obstacle_memory {
         bool had_unfinished_package;
-        struct job_wait {
-                bool has_begun;                  /* a running job has kept this host from rebooting */
-                uint64_t began_ms, last_seen_ms; /* when one did so first and last */
-        } job_wait;
+        struct job_wait job_wait;
 };
 
 /* Returns why this host must not reboot now, or NULL if it may, and updates the report. That can take minutes. "token"
