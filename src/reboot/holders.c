@@ -112,27 +112,46 @@ static const char *describe_lost_host(const struct this_host *self, const struct
                 other->host, other->token, self->settings->lock);
 }
 
-/* Breaks the turn of a removed host, which then no longer counts as ahead of this one. For any other turn, it sets a
- * message in *holders if a person should know of it. */
-static void review_other_turn(const struct this_host *self, const struct other_turn *other, struct holders *holders)
-{
-        const enum node_state state = find_node_state(self->dlock, other->client);
-        const bool was_ahead = holders->own_token == 0 || other->token < holders->own_token;
-        const bool is_clone = self->key_count == 0 && strcmp(other->client, self->machine_client) == 0;
-        /* If this host was installed anew during its turn, that turn has its name, but no node that is linked. */
-        const bool is_predecessor = state != NODE_LINKED && strcmp(other->host, self->name) == 0;
+enum finding {
+        TURN_ORDINARY,
+        TURN_LATE,           /* its host has been away for longer than the setting "patience" */
+        TURN_OF_CLONE,       /* its host has the same machine id as this one, and thus the same client id */
+        TURN_OF_PREDECESSOR, /* this host was installed anew during its turn, and has lost that node */
+};
 
-        if (state == NODE_REMOVED && break_turn_of(self, other)) {
-                if (was_ahead)
-                        holders->hosts_ahead--;
-                return;
-        }
+static enum finding judge_turn(const struct this_host *self, const struct other_turn *other, enum node_state node)
+{
         if (other->is_late)
+                return TURN_LATE;
+        if (self->key_count == 0 && strcmp(other->client, self->machine_client) == 0)
+                return TURN_OF_CLONE;
+        if (node != NODE_LINKED && strcmp(other->host, self->name) == 0)
+                return TURN_OF_PREDECESSOR;
+        return TURN_ORDINARY;
+}
+
+static void set_message(const struct this_host *self, const struct other_turn *other, enum finding finding,
+                        struct holders *holders)
+{
+        switch (finding) {
+        case TURN_ORDINARY:
+                break;
+        case TURN_LATE:
                 holders->late_message = describe_lost_host(self, other);
-        else if (is_clone)
+                break;
+        case TURN_OF_CLONE:
                 holders->twin_message = phrase("waits for %s, which has the same machine id as this host", other->host);
-        else if (is_predecessor)
+                break;
+        case TURN_OF_PREDECESSOR:
                 holders->twin_message = phrase("an earlier %s", describe_lost_host(self, other));
+                break;
+        }
+}
+
+/* A later grant has a higher token. */
+static bool is_ahead(const struct other_turn *other, const struct holders *holders)
+{
+        return holders->own_token == 0 || other->token < holders->own_token;
 }
 
 /* Notes one holder. The rows must come in the order of their grants. */
@@ -150,26 +169,45 @@ static void note_holder(const struct this_host *self, const struct dlock_row *ro
                 others->all[others->count++] = describe_other(self, row);
 }
 
-const char *holders_review(const struct this_host *self, struct holders *ret_holders)
+static const char *read_holders(const struct this_host *self, struct holders *holders, struct other_turns *others)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = self->settings->lock, .consistent = 1 };
-        struct other_turns others = { .count = 0 };
         struct dlock_answer page;
 
-        *ret_holders = (struct holders){ .own_token = 0 };
         do {
                 const char *failure = ask(self, &request, &page);
 
                 if (failure)
                         return failure;
                 for (size_t i = 0; i < page.count; i++) {
-                        note_holder(self, &page.rows[i], ret_holders, &others);
+                        note_holder(self, &page.rows[i], holders, others);
                         request.after_token = page.rows[i].token;
                 }
         } while (page.more);
+        return NULL;
+}
 
-        for (size_t i = 0; i < others.count; i++)
-                review_other_turn(self, &others.all[i], ret_holders);
+const char *holders_read_and_prune(const struct this_host *self, struct holders *ret_holders)
+{
+        struct other_turns others = { .count = 0 };
+
+        *ret_holders = (struct holders){ .own_token = 0 };
+        const char *failure = read_holders(self, ret_holders, &others);
+        if (failure)
+                return failure;
+
+        for (size_t i = 0; i < others.count; i++) {
+                const struct other_turn *other = &others.all[i];
+                const enum node_state node = find_node_state(self->dlock, other->client);
+                bool is_broken = false;
+
+                if (node == NODE_REMOVED)
+                        is_broken = break_turn_of(self, other);
+                if (!is_broken)
+                        set_message(self, other, judge_turn(self, other, node), ret_holders);
+                else if (is_ahead(other, ret_holders))
+                        ret_holders->hosts_ahead--; /* note_holder has counted it */
+        }
         return NULL;
 }
 

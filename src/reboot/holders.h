@@ -2,7 +2,8 @@
  *
  * Hosts take turns at rebooting. A host's "turn" is its hold of the reboot lock, which it keeps until it is back and
  * healthy. The client id of a turn usually contains the key of the host's node. So other hosts can see which node a
- * turn belongs to, and break the turn if that node is removed from the cluster.
+ * turn belongs to, and break the turn if that node is removed from the cluster. A host without a node uses its
+ * machine id instead.
  *
  * "self" gives the name and the client ids of this host, its settings, and its connection to the cluster. The caller
  * frees none of the returned texts: they are valid until its PHRASE_SCOPE ends. */
@@ -25,7 +26,7 @@ const char *holders_choose_client(const struct this_host *self, const struct hol
 /* The next three functions ask the cluster. They return NULL if it has answered, and otherwise say what failed. */
 
 /* Reads the holders, and breaks the turns of hosts that were removed from the cluster. */
-const char *holders_review(const struct this_host *self, struct holders *ret_holders);
+const char *holders_read_and_prune(const struct this_host *self, struct holders *ret_holders);
 /* Finds out whether the lock's queue still has an earlier request of this host. */
 const char *holders_find_old_wait(const struct this_host *self, bool *ret_waits);
 /* Finds a host that is unhealthy after its reboot. *ret_complaint gets a message, or NULL if there is none. */

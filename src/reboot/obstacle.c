@@ -101,7 +101,7 @@ static struct obstacle check_other_hosts(const struct this_host *self, uint64_t 
 {
         struct holders holders;
         const char *complaint = NULL; /* says that another host is unhealthy after its reboot */
-        const char *failure = holders_review(self, &holders);
+        const char *failure = holders_read_and_prune(self, &holders);
 
         if (!failure)
                 failure = holders_find_complaint(self, &complaint);

@@ -40,14 +40,14 @@ static void wait_for_rule(const struct this_host *self, struct stall *stall, con
         } while (need_exists() && dlock_ask(self->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
 }
 
-/* Shows whether a holder is late. The review also breaks the turns of hosts that were removed from the cluster. */
+/* Shows whether a holder is late. This also breaks the turns of hosts that were removed from the cluster. */
 static void check_holders(const struct this_host *self, struct stall *stall)
 {
         PHRASE_SCOPE;
         struct holders holders;
 
         stall_withdraw(stall); /* A wait for other hosts is no trouble of this one. */
-        const char *failure = holders_review(self, &holders);
+        const char *failure = holders_read_and_prune(self, &holders);
         if (failure)
                 status_show(failure);
         else if (holders.late_message)

@@ -149,7 +149,7 @@ static const char *read_situation(const struct this_host *self, struct situation
         const char *failure = holders_find_old_wait(self, &has_old_wait);
 
         if (!failure)
-                failure = holders_review(self, &holders);
+                failure = holders_read_and_prune(self, &holders);
         if (failure)
                 return failure;
         *ret_situation = (struct situation){
