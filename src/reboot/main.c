@@ -1,4 +1,7 @@
-/* dlock-reboot - lets the hosts of a cluster reboot one at a time. */
+/* dlock-reboot - lets the hosts of a cluster reboot one at a time.
+ *
+ * systemd starts "dlock-reboot --service", which does the work (turns.h). It reboots the host if a package or a person
+ * has asked for that by creating a file. "dlock-reboot now" only creates such a file, and starts the service. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,8 +74,13 @@ static void serve_reboots(void)
         /* The directory is missing if this is the only dlock package on the host. */
         (void)mkdir(trouble_directory(), 0755);
         trouble_open("root");
-        /* reboot_take_turns does all the work, and returns 0 when none is left. The body runs only after an error. */
-        while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
+        for (;;) {
+                int r = reboot_settings_load(SETTINGS_FILE, &settings, error);
+                if (r >= 0)
+                        r = reboot_take_turns(&settings, error);
+                if (r >= 0)
+                        return; /* This host needs no reboot, and has no turn. */
+
                 PHRASE_SCOPE;
 
                 stall_report_stop(phrase("reboots are stopped: %s", error));
@@ -98,12 +106,12 @@ int main(int argc, char **argv)
                 (void)puts("dlock-reboot " DLOCK_VERSION);
                 return EXIT_SUCCESS;
         }
-        if (strcmp(command, "now") != 0 && strcmp(command, "--check-config") != 0 && strcmp(command, "--service") != 0)
-                return print_failure("expected now or --check-config; --help explains them");
         if (strcmp(command, "--service") == 0) {
                 serve_reboots();
                 return EXIT_SUCCESS;
         }
+        if (strcmp(command, "now") != 0 && strcmp(command, "--check-config") != 0)
+                return print_failure("expected now or --check-config; --help explains them");
         if (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0)
                 return print_failure(error);
         return strcmp(command, "now") == 0 ? ask_for_reboot(&settings) : EXIT_SUCCESS;

@@ -17,7 +17,7 @@ static bool await_answer(struct dlock *dlock, struct dlock_answer *ret_answer)
         struct pollfd ready = { .fd = dlock_get_fd(dlock), .events = POLLIN };
         uint64_t end = clock_monotonic_ms() + UINT64_C(1000) * PAUSE_S;
 
-        for (uint64_t now; (now = clock_monotonic_ms()) < end;) {
+        for (uint64_t now = clock_monotonic_ms(); now < end; now = clock_monotonic_ms()) {
                 (void)dlock_process(dlock);
                 if (dlock_next(dlock, ret_answer) == 1)
                         return true;

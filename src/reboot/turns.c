@@ -2,7 +2,7 @@
  *
  * 1. The host checks for an "obstacle", which is a reason why it must not reboot now.
  * 2. It waits for its turn, checks again, creates the file REBOOT_PENDING in /run, and reboots. The hold has no lease,
- * so it outlives the reboot. The file does not.
+ *    so it outlives the reboot. The file does not.
  * 3. After the boot, a new process finds the hold without the file. It releases the lock once the host is healthy.
  *
  * The process may be restarted at any point. So each pass of the loop reads the situation anew, chooses one step, and
