@@ -10,8 +10,8 @@
  *   12:03:45   web2 starting   down           still 40 s, and still the same outage
  *   12:04:05   web2 running    up             the outage has ended with 60 s down, and a run begins
  *
- * Time down is added to each ten-minute window that it overlaps. If it is 12:13:30 now, window 0 begins at 12:03:30,
- * and gets 30 of these 60 s. Window 1 begins 10 s earlier, and gets 40 s. */
+ * So each entry closes the interval since the entry before it. Intervals in which the service was down go to
+ * downtime_add, which keeps the sums. */
 #include "report/outage.h"
 
 #include <string.h>
@@ -21,44 +21,6 @@
 
 /* When a service moves, the next holder reports its state within this time. */
 #define MOVE_MS 60000
-
-/* The service was down between these two wall times. Adds that time to all windows, and returns the part that lies in
- * window 0.
- *
- * A window counts as the worst only if the service was down at its end. No window has ended more than five minutes ago,
- * so worst_window_ms returns to 0 when the service has been up for five minutes. */
-static uint64_t add_to_windows(struct service_outage *outage, uint64_t from_ms, uint64_t until_ms)
-{
-        const uint64_t now_ms = clock_wall_ms();
-        const uint64_t old_down_ms = outage->window_down_ms[0];
-
-        for (size_t i = 0; i < OUTAGE_WINDOWS; i++) {
-                const uint64_t end_ms = now_ms - i * OUTAGE_STEP_MS;
-                const uint64_t begin_ms = end_ms - OUTAGE_WINDOW_MS;
-                /* This allows one step more, because hardly any window ends exactly at until_ms. */
-                const bool ends_while_down = from_ms < end_ms && end_ms < until_ms + OUTAGE_STEP_MS;
-
-                /* Add the overlap. time_between gives 0 if its second time is the earlier one. */
-                outage->window_down_ms[i] += time_between(MAX(from_ms, begin_ms), MIN(until_ms, end_ms));
-                if (ends_while_down)
-                        outage->worst_window_ms = MAX(outage->worst_window_ms, outage->window_down_ms[i]);
-        }
-        return outage->window_down_ms[0] - old_down_ms;
-}
-
-/* The service was down from the last entry to until_wall_ms. That time belongs to the present outage. */
-static void add_time_down(struct service_outage *outage, uint64_t until_wall_ms)
-{
-        const uint64_t added_ms = add_to_windows(outage, outage->last.wall_ms, until_wall_ms);
-        const bool is_new_in_window = outage->present_outage_ms == 0 && added_ms > 0;
-
-        if (is_new_in_window && outage->count == 0)
-                outage->first_wall_ms = outage->since_wall_ms;
-        if (is_new_in_window)
-                outage->count++;
-        outage->present_outage_ms += added_ms;
-        outage->longest_outage_ms = MAX(outage->longest_outage_ms, outage->present_outage_ms);
-}
 
 /* Returns the availability of the service in the time between two entries. */
 static enum availability judge_interval(struct outage_entry last, struct outage_entry next)
@@ -72,7 +34,7 @@ static enum availability judge_interval(struct outage_entry last, struct outage_
 static void begin_run_or_outage(struct service_outage *outage, uint64_t wall_ms)
 {
         outage->since_wall_ms = wall_ms;
-        outage->present_outage_ms = 0;
+        downtime_end_outage(&outage->downtime);
 }
 
 /* Accounts for the time between the last entry and the next one. Each entry passes through here. */
@@ -90,7 +52,7 @@ static void advance_to_entry(struct service_outage *outage, struct outage_entry 
                         begin_run_or_outage(outage, next.wall_ms);
                 break;
         case AVAILABILITY_DOWN:
-                add_time_down(outage, next.wall_ms);
+                downtime_add(&outage->downtime, outage->since_wall_ms, outage->last.wall_ms, next.wall_ms);
                 outage->phase_ms = next.phase == outage->last.phase ? outage->phase_ms + passed_ms : 0;
                 if (is_up)
                         begin_run_or_outage(outage, next.wall_ms);
@@ -122,19 +84,9 @@ static struct outage_entry make_state_entry(uint64_t wall_ms, uint64_t token, en
         };
 }
 
-void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
+static void follow_state(struct service_outage *outage, const struct dlock_event *event)
 {
         struct service_state state;
-
-        /* These entries concern only the queue. */
-        if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
-                return;
-        /* After an entry such as a grant or a release, the availability is unknown, and a start should follow. */
-        if (strcmp(event->kind, "state") != 0) {
-                advance_to_entry(outage, (struct outage_entry){ .wall_ms = event->wall_ms, .token = event->token });
-                outage->expects_start = true;
-                return;
-        }
 
         service_state_parse(event->detail, &state);
         advance_to_entry(outage, make_state_entry(event->wall_ms, event->token, state.phase));
@@ -148,6 +100,30 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
                 outage->crashed = state;
                 outage->crashed_wall_ms = event->wall_ms;
         }
+}
+
+/* After an entry such as a grant or a release, nobody has reported a phase yet, and a start should follow. */
+static void follow_change_of_holder(struct service_outage *outage, const struct dlock_event *event)
+{
+        const struct outage_entry entry = {
+                .wall_ms = event->wall_ms,
+                .token = event->token,
+                .availability = AVAILABILITY_UNKNOWN,
+        };
+
+        advance_to_entry(outage, entry);
+        outage->expects_start = true;
+}
+
+void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
+{
+        /* These entries concern only the queue. */
+        if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
+                return;
+        if (strcmp(event->kind, "state") == 0)
+                follow_state(outage, event);
+        else
+                follow_change_of_holder(outage, event);
 }
 
 void outage_follow_holder(struct service_outage *outage, const struct service_host *holder)
@@ -176,10 +152,5 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
 /* A problem is not over while it is likely to return, so the service must run steadily first (SAFETY.md O16). */
 bool outage_is_over(const struct service_outage *outage)
 {
-        /* If one more outage like the longest would reach the limit, the service must run for five minutes. */
-        if (outage->window_down_ms[0] + outage->longest_outage_ms >= OUTAGE_LIMIT_MS)
-                return outage->good_run_ms >= OUTAGE_LIMIT_MS;
-        /* A single outage is over at once. After several, the service must run for as long as the longest of them has
-         * lasted, but one minute is always enough. */
-        return outage->count <= 1 || outage->good_run_ms >= MIN(outage->longest_outage_ms, OUTAGE_RESTART_MS);
+        return outage->good_run_ms >= downtime_probation_ms(&outage->downtime);
 }

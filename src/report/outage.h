@@ -7,16 +7,8 @@
 #pragma once
 
 #include "report/services.h"
+#include "report/services/downtime.h"
 
-/* A service needs a person if it was down for OUTAGE_LIMIT_MS (five minutes) within a "window" of ten minutes. */
-#define OUTAGE_LIMIT_MS LIMIT_AWAY_MS
-#define OUTAGE_WINDOW_MS UINT64_C(600000)
-/* The alarm looks only every five minutes, and must not miss a bad window between two looks. So there are 30 windows:
- * window 0 ends now, window 1 has ended 10 s ago, and so on. */
-#define OUTAGE_STEP_MS UINT64_C(10000)
-#define OUTAGE_WINDOWS (LIMIT_AWAY_MS / OUTAGE_STEP_MS)
-/* An ordinary restart of a service takes less than this time. */
-#define OUTAGE_RESTART_MS UINT64_C(60000)
 /* This number of crashes is a "crash loop". */
 #define OUTAGE_LOOP_CRASHES 3
 
@@ -44,12 +36,7 @@ struct service_outage {
         uint64_t good_run_ms; /* the length of the latest run; 0: there is no good run */
         uint64_t phase_ms;    /* for how long the service has been down in last.phase */
 
-        uint64_t window_down_ms[OUTAGE_WINDOWS]; /* the time down in each window */
-        uint64_t worst_window_ms;                /* the time down that is compared with OUTAGE_LIMIT_MS */
-
-        /* These describe the outages in window 0. They tell one long outage from many short ones. */
-        uint64_t count, longest_outage_ms, present_outage_ms;
-        uint64_t first_wall_ms; /* when the first of them began */
+        struct downtime downtime; /* the sums of the last ten minutes */
 
         /* The last state that has reported a crash loop. It is needed while the service moves to another host. */
         struct service_state crashed;

@@ -145,22 +145,21 @@ static bool present_outweighs_past(const struct service *service, const struct s
 static bool is_unreliable(const struct evidence *evidence)
 {
         const struct service_outage *outage = evidence->outage;
+        const bool is_back = outage->last.availability == AVAILABILITY_UP;
 
         /* With several holders, the history mixes their states, so its sums mean nothing. */
         if (evidence->service->holders.count != 1)
                 return false;
-        if (outage->worst_window_ms < OUTAGE_LIMIT_MS)
-                return false;
-        /* The present outage alone is too long, so people are told about that instead. */
-        if (outage->present_outage_ms >= OUTAGE_LIMIT_MS)
-                return false;
-
-        /* It was one outage if all others of the last ten minutes (window 0) took less than an ordinary restart. */
-        const uint64_t other_outages_ms = outage->window_down_ms[0] - outage->longest_outage_ms;
-        const bool is_back = outage->last.availability == AVAILABILITY_UP;
-        if (other_outages_ms < OUTAGE_RESTART_MS && is_back)
-                return evidence->wants_ended_outage;
-        return true;
+        switch (downtime_judge(&outage->downtime)) {
+        case DOWNTIME_TOLERABLE:
+        case DOWNTIME_PRESENT_OUTAGE: /* It alone is too long, so people are told about it instead. */
+                break;
+        case DOWNTIME_MOSTLY_ONE:
+                return !is_back || evidence->wants_ended_outage;
+        case DOWNTIME_SEVERAL:
+                return true;
+        }
+        return false;
 }
 
 /* Returns true if the whole outage so far is one quick stop. */
@@ -217,7 +216,8 @@ static void add_crash_loop(struct problems *problems, const struct service *serv
         problem.since_wall_ms = crashes.since_wall_ms;
         /* At OUTAGE_LOOP_CRASHES the service moves, which may cure it. So may_heal lets the alarm wait for one more
          * crash, unless the service was already down for too long. */
-        problem.may_heal = crashes.count == OUTAGE_LOOP_CRASHES && outage->worst_window_ms < OUTAGE_LIMIT_MS;
+        problem.may_heal =
+                crashes.count == OUTAGE_LOOP_CRASHES && downtime_judge(&outage->downtime) == DOWNTIME_TOLERABLE;
         problems_add(problems, problem, "The service %s keeps crashing: %" PRIu64 " crashes (%s)%s%s", service->name,
                      crashes.count, crashes.where, *crashes.last ? ", the last with " : "", crashes.last);
 }
@@ -227,10 +227,11 @@ static void add_unreliable(struct problems *problems, const struct service *serv
 {
         struct problem problem = PROBLEM(PROBLEM_SERVICE_UNRELIABLE, service->name, journal_command(service));
 
-        problem.since_wall_ms = outage->first_wall_ms;
+        problem.since_wall_ms = outage->downtime.first_wall_ms;
         problems_add(problems, problem,
                      "The service %s was down or failing for %" PRIu64 " minutes out of 10. %s has it now",
-                     service->name, outage->worst_window_ms / 60000, problems_name_host(service->holders.all->name));
+                     service->name, outage->downtime.worst_window_ms / 60000,
+                     problems_name_host(service->holders.all->name));
 }
 
 void problems_find_service(struct problems *problems, const struct service *service, struct service_outage outage)

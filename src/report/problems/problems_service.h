@@ -4,8 +4,8 @@
  * moves to the next one. Two inputs describe it:
  *
  * - A struct service is the present. It has the holders and the waiters, each with the state that it reports.
- * - A struct service_outage is the past. It sums up when the service was down lately. Its worst_window_ms is the most
- * time down in any recent "window" of ten minutes, and five minutes (OUTAGE_LIMIT_MS) are too much.
+ * - A struct service_outage is the past. Its "downtime" sums up when the service was down lately. Less than five
+ *   minutes out of ten are tolerable.
  *
  * A holder is "bad" if clients cannot use the service there. A service is "well" if it has holders, and none is bad.
  *

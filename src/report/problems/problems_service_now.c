@@ -68,7 +68,8 @@ static bool may_heal(const struct service *service, const struct service_outage 
         if (problems_service_is_well(service))
                 return service->stop.held_ms < OUTAGE_LIMIT_MS;
         /* The service has been down for too long, either in one piece or in sum. */
-        if (clock_wall_ms() >= outage->since_wall_ms + OUTAGE_LIMIT_MS || outage->worst_window_ms >= OUTAGE_LIMIT_MS)
+        if (clock_wall_ms() >= outage->since_wall_ms + OUTAGE_LIMIT_MS ||
+            outage->downtime.worst_window_ms >= OUTAGE_LIMIT_MS)
                 return false;
         if (bad_holder)
                 return may_recover_soon(bad_holder, outage);
