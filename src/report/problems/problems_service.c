@@ -4,24 +4,22 @@
 #include <inttypes.h>
 
 #include "base/level.h"
-#include "base/os/clock.h"
 #include "report/jobs/job_words.h"
 #include "report/problems/problems_internal.h"
+#include "report/services/service_crashes.h"
 #include "report/services/service_words.h"
 
-/* After a move, the old holder joins the queue within this time. */
-#define REQUEUE_MS 10000
 /* The stop of a service that has run is listed after this time, which is the default limit of systemd. */
 #define SLOW_STOP_MS 90000
 
 /* Worst first. */
 enum finding {
-        FINDING_FAILED_STOP,
-        FINDING_WRONG_SETUP,
-        FINDING_CRASH_LOOP,
-        FINDING_UNRELIABLE, /* its outages add up to five minutes out of ten */
-        FINDING_TOO_EARLY,  /* there is no new problem, but an earlier one is not over either */
-        FINDING_NONE,       /* none of these applies, so problems_service_now.c judges the present state */
+        FINDING_FAILED_STOP, /* a host could not stop it cleanly */
+        FINDING_WRONG_SETUP, /* it runs, but a host reports a mistake such as a missing unit */
+        FINDING_CRASH_LOOP,  /* it has crashed three times (OUTAGE_LOOP_CRASHES), on whichever hosts */
+        FINDING_UNRELIABLE,  /* its outages add up to five minutes out of ten */
+        FINDING_TOO_EARLY,   /* there is no new problem, but an earlier one is not over either */
+        FINDING_NONE,        /* none of these applies, so problems_service_now.c judges the present state */
 };
 
 /* What the hosts of the service warn of. */
@@ -29,12 +27,6 @@ struct warnings {
         enum { WARNS_OF_NOTHING, WARNS_OF_SETUP, WARNS_OF_STOP } worst;
         const char *command; /* the advice for the worst one */
         char *facts;         /* of all, each with ". " in front */
-};
-
-struct crashes {
-        uint64_t count, since_wall_ms;
-        char *where;      /* "2 on web1, 1 on web2" */
-        const char *last; /* how the newest one ended, such as "status 3"; or "" */
 };
 
 /* Its texts live until the caller's PHRASE_SCOPE ends. */
@@ -65,43 +57,6 @@ static struct warnings collect_warnings(const struct service *service)
                 phrase_add(&warnings.facts, ". %s", warning.fact);
         }
         return warnings;
-}
-
-/* The crashes on all hosts count together, so that a move does not end the problem (SAFETY.md O18). */
-static struct crashes sum_reported_crashes(const struct service *service)
-{
-        struct crashes crashes = { .since_wall_ms = UINT64_MAX, .where = "", .last = "" };
-        const struct service_host *first = service_host_at(service, 0), *host;
-
-        /* The holder comes first, and then the waiters. A later waiter had the service more recently. */
-        for (size_t i = 0; (host = service_host_at(service, i)); i++) {
-                if (host->state.crashes == 0)
-                        continue;
-                crashes.count += host->state.crashes;
-                crashes.since_wall_ms = MIN(crashes.since_wall_ms, host->state.crashing_since_ms);
-                crashes.last = host->state.last_crash;
-                phrase_join(&crashes.where, ", ",
-                            phrase("%" PRIu64 " on %s", host->state.crashes, problems_name_host(host->name)));
-        }
-        /* A crash on the holder is newer than any on a waiter. Without a holder, the first waiter takes its place. */
-        if (first && first->state.crashes > 0)
-                crashes.last = first->state.last_crash;
-        return crashes;
-}
-
-static struct crashes count_crashes(const struct service *service, const struct service_outage *outage)
-{
-        const struct crashes reported = sum_reported_crashes(service);
-
-        if (reported.count >= OUTAGE_LOOP_CRASHES)
-                return reported;
-        /* A host that has just given up after a crash loop is not in the queue yet. The history has its last state. */
-        if (clock_wall_ms() < outage->crashed_wall_ms + REQUEUE_MS)
-                return (struct crashes){ .count = outage->crashed.crashes,
-                                         .since_wall_ms = outage->crashed.crashing_since_ms,
-                                         .where = "before its last move",
-                                         .last = outage->crashed.last_crash };
-        return reported;
 }
 
 /* If a service is back after one long outage, people need not see a problem. But the alarm may have missed the whole
@@ -137,8 +92,11 @@ static bool present_outweighs_past(const struct service *service, const struct s
         const struct service_host *bad_holder = problems_worst_holder(service);
         const bool is_failing = bad_holder && bad_holder->state.phase == SERVICE_FAILING;
 
-        return service_is_stopped_by_person(service) || service_has_foreign_holder(service) || is_failing ||
-               judge_stop(service, outage) == STOP_SLOW;
+        /* A person has stopped it, or another client has taken its lock. So no fault of its own keeps it down. */
+        if (service_is_stopped_by_person(service) || service_has_foreign_holder(service))
+                return true;
+        /* The holder says which check fails, or what its stop waits for. */
+        return is_failing || judge_stop(service, outage) == STOP_SLOW;
 }
 
 /* Short outages are a problem if they add up, even if the service runs at this moment (SAFETY.md O16). */
@@ -212,14 +170,15 @@ static void add_crash_loop(struct problems *problems, const struct service *serv
                            const struct service_outage *outage, struct crashes crashes)
 {
         struct problem problem = PROBLEM(PROBLEM_SERVICE_CRASHING, service->name, journal_command(service));
+        const char *last = crashes.last[0] != '\0' ? phrase(", the last with %s", crashes.last) : "";
 
         problem.since_wall_ms = crashes.since_wall_ms;
         /* At OUTAGE_LOOP_CRASHES the service moves, which may cure it. So may_heal lets the alarm wait for one more
          * crash, unless the service was already down for too long. */
         problem.may_heal =
                 crashes.count == OUTAGE_LOOP_CRASHES && downtime_judge(&outage->downtime) == DOWNTIME_TOLERABLE;
-        problems_add(problems, problem, "The service %s keeps crashing: %" PRIu64 " crashes (%s)%s%s", service->name,
-                     crashes.count, crashes.where, *crashes.last ? ", the last with " : "", crashes.last);
+        problems_add(problems, problem, "The service %s keeps crashing: %" PRIu64 " crashes (%s)%s", service->name,
+                     crashes.count, crashes.where, last);
 }
 
 static void add_unreliable(struct problems *problems, const struct service *service,
@@ -244,7 +203,7 @@ void problems_find_service(struct problems *problems, const struct service *serv
                 .service = service,
                 .outage = &outage,
                 .warnings = collect_warnings(service),
-                .crashes = count_crashes(service, &outage),
+                .crashes = service_count_crashes(service, &outage),
                 .wants_ended_outage = wants_ended_outage(problems),
         };
 

@@ -1,0 +1,13 @@
+/* service_crashes.h - counts the recent crashes of a service. Each host reports its own, also while it only waits. */
+#pragma once
+
+#include "report/outage.h"
+
+struct crashes {
+        uint64_t count, since_wall_ms;
+        char *where;      /* "2 on web1, 1 on web2" */
+        const char *last; /* how the newest one ended, such as "status 3"; or "" */
+};
+
+/* The texts are phrases, or point into the arguments. */
+struct crashes service_count_crashes(const struct service *service, const struct service_outage *outage);
