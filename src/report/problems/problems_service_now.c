@@ -60,26 +60,14 @@ static bool may_recover_soon(const struct service_host *host, const struct servi
         return false;
 }
 
-static bool may_heal(const struct service *service, const struct service_outage *outage)
+/* Returns false if the service has been down for too long, either in one piece or in sum. */
+static bool has_patience_left(const struct service_outage *outage)
 {
-        const struct service_host *bad_holder = problems_worst_holder(service);
-
-        /* A service that runs is a problem only if it should be stopped. A hold unit needs a moment to see that. */
-        if (problems_service_is_well(service))
-                return service->stop.held_ms < OUTAGE_LIMIT_MS;
-        /* The service has been down for too long, either in one piece or in sum. */
-        if (clock_wall_ms() >= outage->since_wall_ms + OUTAGE_LIMIT_MS ||
-            outage->downtime.worst_window_ms >= OUTAGE_LIMIT_MS)
-                return false;
-        if (bad_holder)
-                return may_recover_soon(bad_holder, outage);
-        /* No hold unit has the lock. A healthy one must be next, and no other client may be in its way. */
-        if (service->blocked || service_has_foreign_holder(service))
-                return false;
-        return service->next.count > 0 && !service->next.all[0].unhealthy;
+        return clock_wall_ms() < outage->since_wall_ms + OUTAGE_LIMIT_MS &&
+               downtime_judge(&outage->downtime) == DOWNTIME_TOLERABLE;
 }
 
-/* --- the problems. Each function gets a PROBLEM_SERVICE_NOWHERE, and changes the fields that differ --- */
+/* --- the problems. "command" is what people should try next --- */
 
 static bool serves_anywhere(const struct service *service)
 {
@@ -101,71 +89,112 @@ static const char *describe_bad_holder(const struct service_host *host, uint64_t
         return text;
 }
 
-static void add_bad_holder(struct problems *problems, const struct service *service, const struct service_host *host,
-                           uint64_t phase_ms, struct problem problem)
+static const char *advise_on_bad_holder(const struct service *service, const struct service_host *host)
 {
-        const enum service_phase phase = host->state.phase;
         const bool waits_for_unit = host->state.awaited[0] != '\0';
-        const char *detail = describe_bad_holder(host, phase_ms);
 
         /* A unit that stops slowly may be saving its data. Only a person can know that, so the advice is to look at it,
          * and never to break the lock (SAFETY.md O17). */
-        if (phase == SERVICE_STOPPING && waits_for_unit)
-                problem.command = phrase("systemctl status %s", jobs_quote(host->state.awaited));
-        else if (phase == SERVICE_STARTING && waits_for_unit && service->movable)
-                problem.command = phrase("dlockctl service move %s", jobs_quote(service->name));
+        if (host->state.phase == SERVICE_STOPPING && waits_for_unit)
+                return phrase("systemctl status %s", jobs_quote(host->state.awaited));
+        if (host->state.phase == SERVICE_STARTING && waits_for_unit && service->movable)
+                return phrase("dlockctl service move %s", jobs_quote(service->name));
+        return "dlockctl service";
+}
 
-        if (phase == SERVICE_FAILING || phase == SERVICE_UNKNOWN || serves_anywhere(service)) {
-                problem.kind = PROBLEM_SERVICE_UNHEALTHY;
+static void add_bad_holder(struct problems *problems, const struct service *service,
+                           const struct service_outage *outage, const struct service_host *host)
+{
+        const enum service_phase phase = host->state.phase;
+        const bool may_run = phase == SERVICE_FAILING || phase == SERVICE_UNKNOWN || serves_anywhere(service);
+        const char *detail = describe_bad_holder(host, outage->phase_ms);
+        const struct problem problem = {
+                .kind = may_run ? PROBLEM_SERVICE_UNHEALTHY : PROBLEM_SERVICE_NOWHERE,
+                .subject = service->name,
+                .command = advise_on_bad_holder(service, host),
+                .since_wall_ms = outage->since_wall_ms,
+                .may_heal = has_patience_left(outage) && may_recover_soon(host, outage),
+        };
+
+        if (may_run)
                 problems_add(problems, problem, "The service %s is unhealthy: it is %s", service->name, detail);
-        } else {
+        else
                 problems_add(problems, problem, "The service %s runs nowhere: it is %s", service->name, detail);
-        }
 }
 
-/* The service runs despite "dlockctl service stop". A hold unit of an older version never sees that stop. */
-static void add_ignored_stop(struct problems *problems, const struct service *service, struct problem problem)
+/* The service runs despite "dlockctl service stop". A hold unit needs a moment to see that stop, and one of an older
+ * version never does. */
+static void add_ignored_stop(struct problems *problems, const struct service *service)
 {
-        problem.kind = PROBLEM_SERVICE_NOT_STOPPED;
-        problem.since_wall_ms = service->stop.since_wall_ms;
-        problem.command = phrase("dlockctl service stop %s", jobs_quote(service->name));
+        const struct problem problem = {
+                .kind = PROBLEM_SERVICE_NOT_STOPPED,
+                .subject = service->name,
+                .command = phrase("dlockctl service stop %s", jobs_quote(service->name)),
+                .since_wall_ms = service->stop.since_wall_ms,
+                .may_heal = service->stop.held_ms < OUTAGE_LIMIT_MS,
+        };
+
         problems_add(problems, problem, "The service %s should be stopped, but runs on %s", service->name,
-                     problems_name_host(service->holders.all->name));
+                     problems_name_host(service->holders.all[0].name));
 }
 
-/* The lock of the service is held by a client that is not a hold unit. */
-static void add_foreign_holder(struct problems *problems, const struct service *service, struct problem problem)
+/* Says why no hold unit has the lock. */
+struct cause {
+        const char *text, *command;
+        bool may_pass; /* without a person */
+};
+
+static struct cause blame_foreign_holder(const struct service *service)
 {
-        problem.is_local = service->next.count == 0;
-        problem.command = phrase("dlockctl break --token %" PRIu64 " --reason service %s", service->foreign.token,
-                                 jobs_quote(service->lock));
+        const struct service_host *holder = &service->foreign;
+        const char *lock = jobs_quote(service->lock);
+        struct cause cause = {
+                .text = phrase("%s on %s holds its lock", holder->user, problems_name_host(holder->name)),
+        };
+
         /* Root may run a backup or a migration under this lock, and a break would kill it (SAFETY.md O17). */
-        if (service->foreign.is_work_of_root)
-                problem.command = phrase("dlockctl show %s", jobs_quote(service->lock));
-        problems_add(problems, problem, "The service %s runs nowhere: %s on %s holds its lock", service->name,
-                     service->foreign.user, problems_name_host(service->foreign.name));
+        if (holder->is_work_of_root)
+                cause.command = phrase("dlockctl show %s", lock);
+        else
+                cause.command = phrase("dlockctl break --token %" PRIu64 " --reason service %s", holder->token, lock);
+        return cause;
 }
 
-static void add_without_holder(struct problems *problems, const struct service *service, struct problem problem)
+static struct cause find_cause(const struct problems *problems, const struct service *service)
 {
-        const char *why = "no host asks for it";
+        const char *show_lock = phrase("dlockctl show %s", jobs_quote(service->lock));
+        const char *hold_unit = jobs_quote(phrase(HOLD_UNIT_PREFIX "%s", service->name));
 
-        /* If no host waits for the lock, only the hosts that have the service set up can see this problem. */
-        problem.is_local = service->next.count == 0;
-        if (service->blocked) {
-                why = "another client waits for its lock";
-                problem.command = phrase("dlockctl show %s", jobs_quote(service->lock));
-        } else if (service->next.count > 0) {
-                why = "the next host waits for its lock";
-                problem.command = phrase("dlockctl show %s", jobs_quote(service->lock));
-        } else if (problems->services->drained.count > 0) {
-                why = "no host asks for it, and hosts are drained";
-                problem.command = "dlockctl undrain";
-        } else {
-                problem.command = phrase("systemctl start --no-block %s",
-                                         jobs_quote(phrase(HOLD_UNIT_PREFIX "%s", service->name)));
-        }
-        problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, why);
+        if (service_has_foreign_holder(service))
+                return blame_foreign_holder(service);
+        if (service->blocked)
+                return (struct cause){ .text = "another client waits for its lock", .command = show_lock };
+        if (service->next.count > 0)
+                return (struct cause){ .text = "the next host waits for its lock",
+                                       .command = show_lock,
+                                       .may_pass = !service->next.all[0].unhealthy };
+        if (problems->services->drained.count > 0)
+                return (struct cause){ .text = "no host asks for it, and hosts are drained",
+                                       .command = "dlockctl undrain" };
+        return (struct cause){ .text = "no host asks for it",
+                               .command = phrase("systemctl start --no-block %s", hold_unit) };
+}
+
+static void add_without_holder(struct problems *problems, const struct service *service,
+                               const struct service_outage *outage)
+{
+        const struct cause cause = find_cause(problems, service);
+        const struct problem problem = {
+                .kind = PROBLEM_SERVICE_NOWHERE,
+                .subject = service->name,
+                .command = cause.command,
+                .since_wall_ms = outage->since_wall_ms,
+                .may_heal = has_patience_left(outage) && cause.may_pass,
+                /* If no host waits for the lock, only the hosts that have the service set up can see this problem. */
+                .is_local = service->next.count == 0,
+        };
+
+        problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, cause.text);
 }
 
 /* The last hold unit of the service has ended while the problems were being read. The next reading will not list it. */
@@ -180,20 +209,15 @@ void problems_find_service_now(struct problems *problems, const struct service *
         const struct service_host *bad_holder = problems_worst_holder(service);
         const bool is_stopped = service_is_stopped_by_person(service);
         const bool is_well = problems_service_is_well(service);
-        struct problem problem = PROBLEM(PROBLEM_SERVICE_NOWHERE, service->name, "dlockctl service");
 
-        problem.since_wall_ms = outage->since_wall_ms;
-        problem.may_heal = may_heal(service, outage);
         if (bad_holder)
-                add_bad_holder(problems, service, bad_holder, outage->phase_ms, problem);
+                add_bad_holder(problems, service, outage, bad_holder);
         else if (is_well && is_stopped)
-                add_ignored_stop(problems, service, problem);
+                add_ignored_stop(problems, service);
         else if (is_well)
                 problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_WELL);
         else if (is_stopped || was_removed(problems, service))
                 problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_GONE);
-        else if (service_has_foreign_holder(service))
-                add_foreign_holder(problems, service, problem);
         else
-                add_without_holder(problems, service, problem);
+                add_without_holder(problems, service, outage);
 }
