@@ -65,6 +65,8 @@ enum problem_kind problem_kind_parse(const char *name)
         return PROBLEM_HOST_TROUBLE;
 }
 
+/* --- helpers for the files that find problems --- */
+
 char *problems_copy_sanitized(const char *text)
 {
         char *copy = alloc_text(text, strlen(text));
@@ -85,6 +87,21 @@ const char *problems_name_host(const char *name)
 {
         return *name ? name : "a host without a name";
 }
+
+bool problems_have_member_below(const struct problems *problems, uint32_t level)
+{
+        for (size_t i = 0; problems->members && i < problems->members->count; i++)
+                if (problems->members->all[i].level != 0 && problems->members->all[i].level < level)
+                        return true;
+        return false;
+}
+
+const char *problems_host_in_loop(const char *lock)
+{
+        return text_after(lock, RULE_REBOOT_LOOP);
+}
+
+/* --- the records. The list owns copies of all texts, until problems_clear --- */
 
 void problems_add(struct problems *problems, struct problem problem, const char *format, ...)
 {
@@ -127,7 +144,8 @@ void problems_clear(struct problems *problems)
         memset(problems->seen, 0, sizeof(problems->seen));
 }
 
-/* The order depends on no clock, so it is the same on all nodes. */
+/* The jobs of ordinary users come last. Within both parts, what may heal follows the rest, and then the worse kind
+ * wins. The order depends on no clock, so it is the same on all nodes. */
 static int compare_problems(const void *a, const void *b)
 {
         const struct problem *one = a, *other = b;
@@ -155,14 +173,34 @@ const struct problem *problems_first_of_topic(const struct problems *problems, e
         return NULL;
 }
 
-/* False: the reading has not met this subject. */
-static bool find_verdict(const struct problems *problems, enum problem_topic topic, const char *subject,
-                         enum problem_verdict *ret_verdict)
+/* --- verdicts --- */
+
+/* Says what it means if a complete reading has left no record of a subject. */
+enum silence {
+        SILENCE_IS_WELL,      /* only problems are recorded. This is the default */
+        SILENCE_IS_GONE,      /* each existing subject is recorded, so this one no longer exists */
+        SILENCE_FOLLOWS_JOB,  /* the topic is checked with each job, so the record of that job decides */
+        SILENCE_FOLLOWS_HOST, /* the record of the host that had reported the problem decides */
+};
+
+static const enum silence silences[TOPICS] = {
+        [TOPIC_SERVICE] = SILENCE_IS_GONE,      [TOPIC_VOTER] = SILENCE_IS_GONE,
+        [TOPIC_JOB] = SILENCE_IS_GONE,          [TOPIC_ALARM] = SILENCE_IS_GONE,
+        [TOPIC_MAP] = SILENCE_IS_GONE,          [TOPIC_DISK] = SILENCE_IS_GONE,
+        [TOPIC_WRITES] = SILENCE_IS_GONE,       [TOPIC_JOB_SCHEDULES] = SILENCE_FOLLOWS_JOB,
+        [TOPIC_JOB_HOST] = SILENCE_FOLLOWS_JOB, [TOPIC_JOB_PROCESSES] = SILENCE_FOLLOWS_JOB,
+        [TOPIC_HOST] = SILENCE_FOLLOWS_HOST,
+};
+
+/* Returns false if the subject has neither a problem nor a verdict. */
+static bool find_record(const struct problems *problems, enum problem_topic topic, const char *subject,
+                        enum problem_verdict *ret_verdict)
 {
-        *ret_verdict = VERDICT_LASTS;
         for (size_t i = 0; i < problems->count; i++)
-                if (problems->all[i].topic == topic && strcmp(problems->all[i].subject, subject) == 0)
+                if (problems->all[i].topic == topic && strcmp(problems->all[i].subject, subject) == 0) {
+                        *ret_verdict = VERDICT_LASTS;
                         return true;
+                }
         for (size_t i = 0; i < problems->other_count; i++)
                 if (problems->others[i].topic == topic && strcmp(problems->others[i].name, subject) == 0) {
                         *ret_verdict = problems->others[i].verdict;
@@ -171,42 +209,44 @@ static bool find_verdict(const struct problems *problems, enum problem_topic top
         return false;
 }
 
-enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject)
+/* A missing record proves something only if the reading has checked the whole topic (SAFETY.md O1). */
+static enum problem_verdict conclude_if_seen(const struct problems *problems, enum problem_topic topic,
+                                             enum problem_verdict verdict)
 {
-        enum problem_verdict verdict;
-
-        if (find_verdict(problems, topic, subject, &verdict))
-                return verdict;
-        if (topic == TOPIC_HOST)
-                return problems_judge_unlisted_trouble(problems, subject);
-        /* These topics are checked with each job, but leave no record if all is well. So look for the job itself. */
-        if (topic == TOPIC_JOB_SCHEDULES || topic == TOPIC_JOB_HOST || topic == TOPIC_JOB_PROCESSES) {
-                if (find_verdict(problems, TOPIC_JOB, subject, &verdict))
-                        return verdict == VERDICT_PAUSED ? verdict : VERDICT_WELL;
-                topic = TOPIC_JOB;
-        }
         if (!problems->seen[topic])
                 return VERDICT_UNKNOWN;
+        return verdict;
+}
+
+static enum problem_verdict judge_by_job(const struct problems *problems, const char *job)
+{
+        enum problem_verdict of_job;
+
+        if (!find_record(problems, TOPIC_JOB, job, &of_job))
+                return conclude_if_seen(problems, TOPIC_JOB, VERDICT_GONE);
+        return of_job == VERDICT_PAUSED ? VERDICT_PAUSED : VERDICT_WELL;
+}
+
+enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject)
+{
+        enum problem_verdict recorded;
+
+        if (find_record(problems, topic, subject, &recorded))
+                return recorded;
         /* In version 1.3.0, a host in a reboot loop holds a lock to say so. That lock also ends if the host dies, so
          * its absence does not prove that all is well. */
         if (topic == TOPIC_REBOOTS && problems_host_in_loop(subject))
-                return VERDICT_GONE;
-        /* In these topics, each existing subject leaves a record. So a subject without one no longer exists. */
-        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_ALARM ||
-            topic == TOPIC_MAP || topic == TOPIC_DISK || topic == TOPIC_WRITES)
-                return VERDICT_GONE;
-        return VERDICT_WELL;
-}
+                return conclude_if_seen(problems, topic, VERDICT_GONE);
 
-bool problems_have_member_below(const struct problems *problems, uint32_t level)
-{
-        for (size_t i = 0; problems->members && i < problems->members->count; i++)
-                if (problems->members->all[i].level != 0 && problems->members->all[i].level < level)
-                        return true;
-        return false;
-}
-
-const char *problems_host_in_loop(const char *lock)
-{
-        return text_after(lock, RULE_REBOOT_LOOP);
+        switch (silences[topic]) {
+        case SILENCE_IS_WELL:
+                return conclude_if_seen(problems, topic, VERDICT_WELL);
+        case SILENCE_IS_GONE:
+                return conclude_if_seen(problems, topic, VERDICT_GONE);
+        case SILENCE_FOLLOWS_JOB:
+                return judge_by_job(problems, subject);
+        case SILENCE_FOLLOWS_HOST:
+                return problems_judge_unlisted_trouble(problems, subject);
+        }
+        return VERDICT_UNKNOWN;
 }
