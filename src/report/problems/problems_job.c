@@ -73,12 +73,13 @@ static void add_unreliable(struct problems *problems, const struct job *job)
  * as one. */
 static bool has_lost_all_hosts(const struct problems *problems, const struct job *job)
 {
-        const struct dlock_row last = { .user = job->runs->user,
-                                        .host = job->runs->host,
-                                        .host_verified = strcmp(job->runs->user, PRINCIPAL_TCP) != 0 };
+        const struct dlock_row last = { .user = job->runs[0].user,
+                                        .host = job->runs[0].host,
+                                        .host_verified = strcmp(job->runs[0].user, PRINCIPAL_TCP) != 0 };
 
-        return job_hosts_are_gone(job) && job->run_count > 0 && problems->members &&
-               lost_host_find(problems->members, &last).presence == PRESENCE_REMOVED;
+        if (!job_hosts_are_gone(job) || job->run_count == 0 || !problems->members)
+                return false;
+        return lost_host_find(problems->members, &last).presence == PRESENCE_REMOVED;
 }
 
 static void add_without_host(struct problems *problems, const struct job *job)
@@ -88,7 +89,7 @@ static void add_without_host(struct problems *problems, const struct job *job)
         problem.command = phrase("dlockctl job remove %s", jobs_quote(job->name));
         problems_add(problems, problem,
                      "%s has no host since %s left the cluster: add the job on another host, or remove it", job->name,
-                     job->runs->host);
+                     job->runs[0].host);
 }
 
 /* The last run has failed, was stopped, or is lost. */
@@ -124,29 +125,68 @@ static void add_late(struct problems *problems, const struct job *job)
         problems_add(problems, problem, "%s %s", job->name, jobs_trouble(job, job->condition));
 }
 
+enum finding {
+        FINDING_NO_HOST,
+        FINDING_UNRELIABLE,
+        FINDING_FAILED,
+        FINDING_MISSED,
+        FINDING_LATE,
+        FINDING_DOUBTFUL, /* it fails too seldom for a new problem, but too often to end one */
+        FINDING_NONE,
+};
+
+static enum finding choose_finding(const struct problems *problems, const struct job *job)
+{
+        const enum job_reliability reliability = job_count_failures(job).reliability;
+        /* The alarm of version 1.3.0 does not know the first two findings, and would report them as over. So they are
+         * made only when all members are newer. */
+        const bool is_upgraded = !problems_have_member_below(problems, LEVEL_1_4);
+        const bool is_unreliable = is_upgraded && reliability == JOB_UNRELIABLE;
+
+        if (is_upgraded && has_lost_all_hosts(problems, job))
+                return FINDING_NO_HOST;
+        switch (job->condition) {
+        case JOB_MISSED:
+                return FINDING_MISSED;
+        case JOB_HANGS:
+        case JOB_NO_SUCCESS:
+                return FINDING_LATE;
+        case JOB_FAILING:
+                return is_unreliable ? FINDING_UNRELIABLE : FINDING_FAILED;
+        case JOB_WELL:
+                break;
+        }
+        if (is_unreliable)
+                return FINDING_UNRELIABLE;
+        return reliability == JOB_DOUBTFUL ? FINDING_DOUBTFUL : FINDING_NONE;
+}
+
 /* Adds one problem or one verdict for TOPIC_JOB. */
 static void find_failed_or_late(struct problems *problems, const struct job *job)
 {
-        const enum job_reliability reliability = job_count_failures(job).reliability;
-        const bool runs_regularly = job->condition == JOB_WELL || job->condition == JOB_FAILING;
-        /* The alarm of version 1.3.0 does not know the next two problems, and would report them as over. So they are
-         * listed only when all members are newer. */
-        const bool is_upgraded = !problems_have_member_below(problems, LEVEL_1_4);
-
-        if (is_upgraded && has_lost_all_hosts(problems, job))
+        switch (choose_finding(problems, job)) {
+        case FINDING_NO_HOST:
                 add_without_host(problems, job);
-        else if (is_upgraded && reliability == JOB_UNRELIABLE && runs_regularly)
+                break;
+        case FINDING_UNRELIABLE:
                 add_unreliable(problems, job);
-        else if (job->condition == JOB_FAILING)
+                break;
+        case FINDING_FAILED:
                 add_failed(problems, job);
-        else if (job->condition == JOB_MISSED)
+                break;
+        case FINDING_MISSED:
                 add_missed(problems, job);
-        else if (job->condition == JOB_HANGS || job->condition == JOB_NO_SUCCESS)
+                break;
+        case FINDING_LATE:
                 add_late(problems, job);
-        else if (reliability == JOB_DOUBTFUL) /* It fails too seldom for a new problem, but too often to end one. */
+                break;
+        case FINDING_DOUBTFUL:
                 problems_add_verdict(problems, TOPIC_JOB, job->name, VERDICT_UNKNOWN);
-        else
+                break;
+        case FINDING_NONE:
                 problems_add_verdict(problems, TOPIC_JOB, job->name, judge_recovery(job));
+                break;
+        }
 }
 
 /* --- the other topics --- */
@@ -198,6 +238,15 @@ static void find_killed_processes(struct problems *problems, const struct job *j
                      which);
 }
 
+/* --- the programs of the alarm --- */
+
+/* The retries go on if the first failure is recent. That compares the wall clocks of two hosts, which may differ. So it
+ * is also enough if the job has been unsuccessful only briefly by the cluster's own clock. */
+static bool is_still_retried(const struct job *job)
+{
+        return job->unsuccessful_ms < ALARM_RETRIES_MS || clock_wall_ms() - job_failing_since(job) < ALARM_RETRIES_MS;
+}
+
 /* Each attempt to send a message is a run of this job. */
 static void find_failing_alarm(struct problems *problems, const struct job *job, const char *program)
 {
@@ -213,11 +262,7 @@ static void find_failing_alarm(struct problems *problems, const struct job *job,
                 problems_add_verdict(problems, TOPIC_ALARM, program, judge_recovery(job));
         } else {
                 problem.since_wall_ms = job_failing_since(job);
-                /* The retries go on if the first failure is recent. That compares the wall clocks of two hosts, which
-                 * may differ. So it is also enough if the job has been unsuccessful only briefly by the cluster's own
-                 * clock. */
-                problem.may_heal = job->unsuccessful_ms < ALARM_RETRIES_MS ||
-                                   clock_wall_ms() - problem.since_wall_ms < ALARM_RETRIES_MS;
+                problem.may_heal = is_still_retried(job);
                 problems_add(problems, problem, "The alarm program %s %s", program, jobs_trouble(job, JOB_FAILING));
         }
 }
