@@ -1,16 +1,18 @@
-/* problems_host.c - turns the troubles that hosts report about themselves into problems. See trouble/README.md.
+/* problems_host.c - turns the "troubles" that hosts report about themselves into problems.
  *
- * The answer to DLOCK_OP_LINKS has a list of troubles for each member. Each trouble has a key, such as the name of a
- * unit, and becomes a problem with the subject "KEY/HOST".
+ * A trouble is something that only its host can see, such as a failed unit. It has a key, and becomes a problem with
+ * the subject "KEY/HOST", such as "reboot/web2". The answer to DLOCK_OP_LINKS has a list of troubles for each member.
  *
- * When a trouble is no longer listed, the alarm asks whether it has ended. The answer is a verdict
- * (SAFETY.md O7):
- * - VERDICT_WELL: it has ended, because its host has sent a complete list without it.
- * - VERDICT_UNKNOWN: nobody can tell, because that list is missing or was cut.
- * - VERDICT_GONE: its host has left the cluster.
+ * The alarm, which mails the problems, later asks for a "verdict" on whether a trouble has ended. That the trouble is
+ * no longer listed proves too little (SAFETY.md O7):
  *
- * That verdict is the same for all unlisted troubles of a host. So problems_add_verdict stores it under the name of the
- * host, in the array problems->others. */
+ *     the list of web2             the verdict on "reboot/web2"
+ *     is complete, and lacks it    VERDICT_WELL
+ *     is missing, or was cut       VERDICT_UNKNOWN
+ *     web2 has left the cluster    VERDICT_GONE
+ *
+ * That verdict is the same for all unlisted troubles of a host. So problems_add_verdict stores it once, under the name
+ * "web2", in the array problems->others. */
 #include <string.h>
 
 #include "base/text.h"
@@ -19,16 +21,24 @@
 #include "report/problems/problems_internal.h"
 
 /* A host may have several nodes, and "dlockctl status" also looks at its own host. So a trouble can come twice. */
-static bool is_listed(const struct problems *problems, enum problem_kind kind, const char *key, const char *subject)
+static bool is_listed(const struct problems *problems, const char *subject)
 {
-        for (const struct problem *problem = problems->all; problem < problems->all + problems->count; problem++) {
-                if (problem->topic == TOPIC_HOST && strcmp(problem->subject, subject) == 0)
+        for (size_t i = 0; i < problems->count; i++)
+                if (problems->all[i].topic == TOPIC_HOST && strcmp(problems->all[i].subject, subject) == 0)
                         return true;
-                /* A host that waits for the lock of a service also reports a failed stop in the lock's queue. So that
-                 * may be listed already, under the name of the service. */
-                if (kind == PROBLEM_SERVICE_NOT_STOPPED && problem->kind == kind && strcmp(problem->subject, key) == 0)
+        return false;
+}
+
+/* A host that waits for the lock of a service also reports a failed stop in the lock's queue. So that may be listed
+ * already under the name of the service, which is the key of the trouble. */
+static bool is_listed_for_service(const struct problems *problems, const struct trouble *trouble)
+{
+        if (problem_kind_parse(trouble->kind) != PROBLEM_SERVICE_NOT_STOPPED)
+                return false;
+        for (size_t i = 0; i < problems->count; i++)
+                if (problems->all[i].kind == PROBLEM_SERVICE_NOT_STOPPED &&
+                    strcmp(problems->all[i].subject, trouble->key) == 0)
                         return true;
-        }
         return false;
 }
 
@@ -36,7 +46,7 @@ static bool is_listed(const struct problems *problems, enum problem_kind kind, c
  * reports about jobs have no kind. They are listed with may_heal, which keeps this alarm from sending them. */
 static bool is_old_job_report(const struct trouble *trouble)
 {
-        return !*trouble->kind && text_after(trouble->key, JOB_UNIT_PREFIX);
+        return trouble->kind[0] == '\0' && text_after(trouble->key, JOB_UNIT_PREFIX);
 }
 
 static void add_troubles(struct problems *problems, const char *host, const char *list)
@@ -44,35 +54,42 @@ static void add_troubles(struct problems *problems, const char *host, const char
         struct trouble trouble;
 
         while (trouble_next(&list, &trouble)) {
-                const char *subject = phrase("%s/%s", trouble.key, host);
-                struct problem problem = PROBLEM(problem_kind_parse(trouble.kind), subject, trouble.command);
+                const struct problem problem = {
+                        .kind = problem_kind_parse(trouble.kind),
+                        .topic = TOPIC_HOST,
+                        .subject = phrase("%s/%s", trouble.key, host),
+                        .command = trouble.command,
+                        .report = trouble.text,
+                        .since_wall_ms = trouble.since_wall_ms,
+                        .may_heal = is_old_job_report(&trouble),
+                };
 
-                problem.topic = TOPIC_HOST;
-                problem.report = trouble.text;
-                problem.since_wall_ms = trouble.since_wall_ms;
-                problem.may_heal = is_old_job_report(&trouble);
                 /* A duplicate is left out, but has not ended. So it gets a verdict of its own, which takes precedence
                  * over the verdict for its host. */
-                if (is_listed(problems, problem.kind, trouble.key, problem.subject))
+                if (is_listed(problems, problem.subject) || is_listed_for_service(problems, &trouble))
                         problems_add_verdict(problems, TOPIC_HOST, problem.subject, VERDICT_UNKNOWN);
                 else
                         problems_add(problems, problem, "On %s, %s", host, trouble.text);
         }
 }
 
-/* The member's list is "" if it is not known, and has TROUBLE_KEY_MORE if it was cut. A guest gets no verdict: other
- * nodes do not take its list, so they could not tell whether its troubles have ended. */
+/* A list is "ok" without troubles, and "" if it is not known. Otherwise it has entries such as "KIND,KEY,...;". If it
+ * was cut, the last one has the key TROUBLE_KEY_MORE. */
+static bool is_complete(const char *list)
+{
+        return list[0] != '\0' && !strstr(list, "," TROUBLE_KEY_MORE ",");
+}
+
 static void add_report_of_member(struct problems *problems, const struct member *member, const char *links)
 {
         const char *host = *member->link.host_name ? member->link.host_name : member->name;
         char list[TROUBLES_BYTES_MAX + 1];
 
         links_find_troubles(links, member->id, list, sizeof(list));
-        const bool is_whole = *list && !strstr(list, "," TROUBLE_KEY_MORE ",");
-
         add_troubles(problems, host, list);
+        /* A guest is not trusted. Other nodes do not take its list, so they could not tell what has ended. */
         if (!member->link.guest)
-                problems_add_verdict(problems, TOPIC_HOST, host, is_whole ? VERDICT_WELL : VERDICT_UNKNOWN);
+                problems_add_verdict(problems, TOPIC_HOST, host, is_complete(list) ? VERDICT_WELL : VERDICT_UNKNOWN);
 }
 
 void problems_find_hosts(struct problems *problems, const char *links)
@@ -89,12 +106,21 @@ void problems_find_hosts(struct problems *problems, const char *links)
  * checked, that host has left the cluster. */
 enum problem_verdict problems_judge_unlisted_trouble(const struct problems *problems, const char *subject)
 {
-        const char *slash = strrchr(subject, '/'), *host = slash ? slash + 1 : "";
-        enum problem_verdict verdict = problems->seen[TOPIC_HOST] ? VERDICT_GONE : VERDICT_UNKNOWN;
+        const char *slash = strrchr(subject, '/');
+        const char *host = slash ? slash + 1 : "";
+        bool is_member = false;
 
-        /* A host has one verdict for each of its nodes. One complete list is enough, so stop at VERDICT_WELL. */
-        for (size_t i = 0; i < problems->other_count && verdict != VERDICT_WELL; i++)
-                if (problems->others[i].topic == TOPIC_HOST && strcmp(problems->others[i].name, host) == 0)
-                        verdict = problems->others[i].verdict;
-        return verdict;
+        /* A host has one verdict for each of its nodes, and one complete list is enough. */
+        for (size_t i = 0; i < problems->other_count; i++) {
+                const struct problem_subject *record = &problems->others[i];
+
+                if (record->topic != TOPIC_HOST || strcmp(record->name, host) != 0)
+                        continue;
+                if (record->verdict == VERDICT_WELL)
+                        return VERDICT_WELL;
+                is_member = true;
+        }
+        if (!is_member && problems->seen[TOPIC_HOST])
+                return VERDICT_GONE;
+        return VERDICT_UNKNOWN;
 }
