@@ -1,0 +1,17 @@
+/* job_record.h - parses one job of the answer to DLOCK_OP_JOBS, which dlockd/clients/jobs.c writes.
+ *
+ * A job has one line "job", followed by one line "run" for each of its runs. Tabs separate the fields. Each version of
+ * dlock has appended its new fields as a group, so an older node ends the line at one of these brackets:
+ *
+ *     job NAMES PERIOD [SCHEDULE [USER [PAUSE HOSTS [COMMAND_HASHES]]]]
+ *     run TOKEN START DURATION END STATUS HOST USER [DUE_TIMES [FLAGS [STATE]]]
+ *
+ * The first missing or malformed field makes a line "bad". All later fields then read as "" or 0, so one check at the
+ * end is enough. An "age" is a time on the cluster's own clock, and job->age_ms is now. */
+#pragma once
+
+#include "report/jobs.h"
+
+/* Reads the first job of *text, and moves *text behind it. Fields that the node does not send are 0. Returns false if
+ * there is no job, or it is malformed. *job may have been overwritten even then. */
+bool job_record_read(const char **text, struct job *job);
