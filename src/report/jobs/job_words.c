@@ -31,22 +31,44 @@ static int64_t find_day(uint64_t wall_ms, struct tm *ret_parts)
         return ((int64_t)seconds + ret_parts->tm_gmtoff) / (int64_t)(DAY_MS / SECOND_MS);
 }
 
+/* Returns NULL if the date cannot be formatted. */
+static const char *name_day(const struct tm *date, int64_t days_ago)
+{
+        char name[64];
+        size_t size;
+
+        if (days_ago == -1)
+                return "tomorrow";
+        if (days_ago == 0)
+                return "today";
+        if (days_ago == 1)
+                return "yesterday";
+        if (days_ago > -7 && days_ago < 7)
+                size = strftime(name, sizeof(name), "%A", date);
+        else
+                size = strftime(name, sizeof(name), "%F", date);
+        return size > 0 ? phrase("%s", name) : NULL;
+}
+
 const char *jobs_when(uint64_t wall_ms)
 {
-        static const char *const near[] = { "tomorrow", "today", "yesterday" };
-        struct tm parts, now;
-        int64_t day = find_day(wall_ms, &parts), ago = find_day(clock_wall_ms(), &now) - day;
-        char date[64];
+        struct tm then, now;
+        const int64_t day = find_day(wall_ms, &then);
+        const int64_t today = find_day(clock_wall_ms(), &now);
 
-        if (day < 0 || strftime(date, sizeof(date), ago > -7 && ago < 7 ? "%A" : "%F", &parts) == 0)
+        if (day < 0)
                 return "-";
-        return phrase("%s %02d:%02d", ago >= -1 && ago <= 1 ? near[ago + 1] : date, parts.tm_hour, parts.tm_min);
+        const char *name = name_day(&then, today - day);
+        if (!name)
+                return "-";
+        return phrase("%s %02d:%02d", name, then.tm_hour, then.tm_min);
 }
 
 const char *jobs_span(uint64_t ms)
 {
         size_t i = 0;
 
+        /* Take the largest unit that fits at least twice. */
         while (i + 1 < ARRAY_SIZE(units) && ms < 2 * units[i].ms)
                 i++;
         return phrase("%" PRIu64 " %s", ms / units[i].ms, units[i].several);
@@ -111,21 +133,36 @@ const char *jobs_missed(const struct job *job)
         return missed > 1 ? phrase("%s and %zu more", first, missed - 1) : first;
 }
 
+static const char *on_host(const struct job_run *run)
+{
+        return run->host[0] != '\0' ? phrase(" on %s", run->host) : "";
+}
+
+static const char *describe_failure(const struct job_run *run)
+{
+        if (run->result != JOB_FAILED) /* It was stopped or lost, and has no status. */
+                return phrase("was %s%s", job_result_name(run->result), on_host(run));
+
+        char *text = phrase("failed%s: %s", on_host(run), describe_status(run));
+        if (run->was_rebooted)
+                phrase_add(&text, ", ended by a reboot");
+        return text;
+}
+
 const char *jobs_trouble(const struct job *job, enum job_trouble trouble)
 {
-        const struct job_run *run = trouble == JOB_FAILING ? job_last_ended(job) : job->runs;
-        const char *where = *run->host ? phrase(" on %s", run->host) : "";
-
-        if (trouble == JOB_MISSED)
+        switch (trouble) {
+        case JOB_MISSED:
                 return phrase("is late: no run for %s", jobs_missed(job));
-        if (trouble == JOB_HANGS)
-                return phrase("still runs%s", where);
-        if (trouble != JOB_FAILING)
-                return phrase("is late: no success for %s", jobs_span(job->unsuccessful_ms));
-        if (run->result == JOB_FAILED)
-                return phrase("failed%s: %s%s", where, describe_status(run),
-                              run->was_rebooted ? ", ended by a reboot" : "");
-        return phrase("was %s%s", job_result_name(run->result), where);
+        case JOB_HANGS:
+                return phrase("still runs%s", on_host(&job->runs[0]));
+        case JOB_FAILING:
+                return describe_failure(job_last_ended(job));
+        case JOB_NO_SUCCESS:
+        case JOB_WELL:
+                break;
+        }
+        return phrase("is late: no success for %s", jobs_span(job->unsuccessful_ms));
 }
 
 const char *jobs_quote(const char *name)
@@ -135,6 +172,7 @@ const char *jobs_quote(const char *name)
 
 const char *jobs_break_command(const char *name)
 {
+        /* Such a name follows "--", so the option must come first. */
         if (*name == '-')
                 return phrase("dlockctl break --reason hung %s", jobs_quote(name));
         return phrase("dlockctl break %s --reason hung", jobs_quote(name));

@@ -1,4 +1,6 @@
-/* job_words.h - the times, results and troubles of jobs, as phrases. */
+/* job_words.h - puts the times, results and troubles of jobs into words.
+ *
+ * The caller frees none of the texts. They live until its PHRASE_SCOPE ends. */
 #pragma once
 
 #include "report/jobs/job_state.h"
