@@ -70,6 +70,7 @@ const char *no_leader_find_stall(const struct dlock_status *status, const struct
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 if (member->leader)
                         leader = member;
+                /* A member without a vote matters only if it is the node that was asked. */
                 if (!member->voter && strcmp(member->name, status->node) != 0)
                         continue;
                 if (member_has_hung_disk(member))
@@ -84,45 +85,74 @@ const char *no_leader_find_stall(const struct dlock_status *status, const struct
         return leader ? phrase("%s leads, but no change is completed", members_label(members, leader->name)) : NULL;
 }
 
-const char *no_leader_explain(const struct dlock_status *status, const struct members *members)
-{
-        const struct member *copy = find_abstainer(members, "copy"), *set_back = find_abstainer(members, "set-back");
-        const char *stall = no_leader_find_stall(status, members);
-        int voters = 0, linked = 0;
+struct voter_count {
+        int all, linked;
+};
 
-        if (*status->leader)
-                return NULL;
-        if (!no_leader_is_member(status))
-                return explain_outsider(status, members);
-        for (const struct member *member = members->all; member < members->all + members->count; member++) {
-                voters += member->voter != 0;
-                linked += member->voter && member->linked;
+static struct voter_count count_voters(const struct members *members)
+{
+        struct voter_count count = { 0 };
+
+        for (size_t i = 0; i < members->count; i++) {
+                if (!members->all[i].voter)
+                        continue;
+                count.all++;
+                if (members->all[i].linked)
+                        count.linked++;
         }
-        if (linked <= voters / 2)
-                return NULL;
-        char *text = phrase("%d of %d voters are connected, but ", linked, voters);
-        if (stall && !copy && !set_back)
-                phrase_add(&text, "%s. The journal of each node tells more.", stall);
-        else if (copy)
-                phrase_add(&text,
-                           "the state directory of %s is a copy, which may be old. "
-                           "That node votes only after it has heard all other voters.",
-                           members_label(members, copy->name));
-        else if (set_back)
-                phrase_add(&text,
-                           "%s was rolled back to an older copy. "
-                           "That node votes only for a node that has the entries it lost.",
-                           members_label(members, set_back->name));
-        else
-                phrase_add(&text,
-                           "they have not elected a leader yet. "
-                           "If this lasts, look for a slow disk or other errors in the journal of each node.");
+        return count;
+}
+
+/* Enough voters are connected. This returns the first cause that applies, as the end of a sentence. */
+static const char *describe_cause(const struct dlock_status *status, const struct members *members)
+{
+        const struct member *copy = find_abstainer(members, "copy");
+        if (copy)
+                return phrase(
+                        "the state directory of %s is a copy, which may be old. "
+                        "That node votes only after it has heard all other voters.",
+                        members_label(members, copy->name));
+
+        const struct member *set_back = find_abstainer(members, "set-back");
+        if (set_back)
+                return phrase(
+                        "%s was rolled back to an older copy. "
+                        "That node votes only for a node that has the entries it lost.",
+                        members_label(members, set_back->name));
+
+        const char *stall = no_leader_find_stall(status, members);
+        if (stall)
+                return phrase("%s. The journal of each node tells more.", stall);
+        return "they have not elected a leader yet. "
+               "If this lasts, look for a slow disk or other errors in the journal of each node.";
+}
+
+/* Returns sentences that each begin with a space, or "". */
+static const char *describe_remedies(const struct members *members)
+{
+        char *text = "";
+
         for (const struct member *member = members->all; member < members->all + members->count; member++)
                 if (member->voter && !member->linked)
                         phrase_add(&text, " Start %s.", members_label(members, member->name));
-        if (copy)
+        if (find_abstainer(members, "copy"))
                 phrase_add(&text,
                            " If you know that the copy is the newest, "
                            "remove the file \"origin\" from that directory, and restart that node.");
         return text;
+}
+
+const char *no_leader_explain(const struct dlock_status *status, const struct members *members)
+{
+        const bool has_majority = status->leader[0] != '\0';
+        const struct voter_count voters = count_voters(members);
+
+        if (has_majority)
+                return NULL;
+        if (!no_leader_is_member(status))
+                return explain_outsider(status, members);
+        if (voters.linked <= voters.all / 2)
+                return NULL;
+        return phrase("%d of %d voters are connected, but %s%s", voters.linked, voters.all,
+                      describe_cause(status, members), describe_remedies(members));
 }
