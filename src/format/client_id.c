@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/os/random.h"
 #include "base/parse.h"
 #include "base/text.h"
@@ -22,6 +23,8 @@
 #define UNHEALTHY "ill-"
 #define WEB "web-"
 #define KEY_DIGITS 32
+#define MACHINE_DIGITS 8
+#define UID_DIGITS_MAX 10
 #define HEX "0123456789abcdef"
 
 /* The number of random letters. A user can occupy only a few percent of such ids, so a random one is nearly always
@@ -37,11 +40,16 @@ static bool has_hex_after(const char *client, const char *prefix, size_t digits)
 
 bool client_id_is_generated(const char *client)
 {
-        struct id128 id;
+        static const char *const prefixes[] = { WEB, REDIS, REBOOT, REBOOT_NODE };
+        struct id128 uuid;
 
-        return id128_parse(client, &id) || has_hex_after(client, WEB, 8) || has_hex_after(client, REDIS, 8) ||
-               has_hex_after(client, REBOOT, 8) || has_hex_after(client, REBOOT_NODE, 8) ||
-               (has_hex_after(client, UNHEALTHY, 4) && strlen(client) == ID128_TEXT_BYTES - 1);
+        if (id128_parse(client, &uuid))
+                return true;
+        for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++)
+                if (has_hex_after(client, prefixes[i], 8))
+                        return true;
+        /* The prefix replaces four of the first eight digits of a UUID, so the length stays the same. */
+        return has_hex_after(client, UNHEALTHY, 4) && strlen(client) == ID128_TEXT_BYTES - 1;
 }
 
 void client_id_of_hold(bool is_unhealthy, char client[ID128_TEXT_BYTES])
@@ -79,6 +87,8 @@ bool client_id_has_key(const char *client, const char *key)
         return client_id_parse_reboot(client) == REBOOT_BY_KEY && text_after(key, client + strlen(REBOOT_NODE));
 }
 
+/* --- the ids of dlock-web --- */
+
 const char *client_id_of_web(uint32_t machine, char client[CLIENT_ID_BYTES])
 {
         (void)snprintf(client, CLIENT_ID_BYTES, WEB "%08" PRIx32, machine);
@@ -98,20 +108,49 @@ const char *client_id_of_holder(uint32_t machine, uint32_t uid, const char *hold
         return text_add(client, CLIENT_ID_BYTES, "-%" PRIu32 "%s%s", uid, *holder ? "-" : "", holder);
 }
 
-const char *client_id_parse_holder(const char *client, uint32_t *ret_uid)
+/* Returns "deploy" for "~Xy3kdeploy". Returns NULL if the text does not begin with "~" and enough letters. */
+static const char *after_random_letters(const char *text)
 {
-        char digits[11];
-        uint64_t uid;
-        int size = 0;
+        const char *letters = text_after(text, "~");
 
-        if (!has_hex_after(client, WEB, 8) || sscanf(client, WEB "%*8c-%10[0-9]%n", digits, &size) != 1 ||
-            !parse_u64(digits, &uid) || uid > UINT32_MAX)
+        if (!letters || strlen(letters) < RANDOM_LETTERS)
+                return NULL;
+        return letters + RANDOM_LETTERS;
+}
+
+/* Reads the uid at the beginning of the text. Returns what follows it, or NULL if there is no valid one. */
+static const char *parse_uid(const char *text, uint32_t *ret_uid)
+{
+        const size_t size = MIN(strspn(text, "0123456789"), (size_t)UID_DIGITS_MAX);
+        char digits[UID_DIGITS_MAX + 1] = "";
+        uint64_t uid;
+
+        (void)memcpy(digits, text, size);
+        if (size == 0 || !parse_u64(digits, &uid) || uid > UINT32_MAX)
                 return NULL;
         *ret_uid = (uint32_t)uid;
-        client += size;
-        if (*client == '~' && strlen(client) > RANDOM_LETTERS)
-                return client + 1 + RANDOM_LETTERS;
-        return *client ? text_after(client, "-") : "";
+        return text + size;
+}
+
+const char *client_id_parse_holder(const char *client, uint32_t *ret_uid)
+{
+        if (!has_hex_after(client, WEB, MACHINE_DIGITS))
+                return NULL;
+        const char *uid = text_after(client + strlen(WEB) + MACHINE_DIGITS, "-");
+        if (!uid)
+                return NULL;
+        const char *rest = parse_uid(uid, ret_uid);
+        if (!rest)
+                return NULL;
+
+        switch (rest[0]) {
+        case '\0':
+                return "";
+        case '-':
+                return rest + 1;
+        default:
+                return after_random_letters(rest);
+        }
 }
 
 /* Returns the size of the part that names the machine and the user, such as "web-1a2b3c4d-1000". */
@@ -153,23 +192,27 @@ bool client_id_randomize(char client[CLIENT_ID_BYTES])
         char holder[CLIENT_ID_BYTES];
         uint64_t random = random_u64();
 
-        if (client[size] == '~' ||
-            size + strlen("~") + RANDOM_LETTERS + strlen(holder_part(client)) > LIMIT_CLIENT_ID_BYTES)
+        const bool is_randomized = client[size] == '~';
+        const size_t new_size = size + strlen("~") + RANDOM_LETTERS + strlen(holder_part(client));
+        if (is_randomized || new_size > LIMIT_CLIENT_ID_BYTES)
                 return false;
         (void)strcpy(holder, holder_part(client));
         client[size++] = '~';
-        for (unsigned i = 0; i < RANDOM_LETTERS; i++, random /= 64)
-                client[size++] = letters[random % 64];
+        for (unsigned i = 0; i < RANDOM_LETTERS; i++) {
+                client[size++] = letters[random % strlen(letters)];
+                random /= strlen(letters);
+        }
         (void)strcpy(client + size, holder);
         return true;
 }
 
 bool client_id_matches(const char *owner, const char *client)
 {
-        const char *randomized = text_after(owner + user_part_size(owner), "~");
-
         if (strcmp(owner, client) == 0)
                 return true;
-        return client_id_same_user(owner, client) && randomized && strlen(randomized) >= RANDOM_LETTERS &&
-               strcmp(randomized + RANDOM_LETTERS, holder_part(client)) == 0;
+        if (!client_id_same_user(owner, client))
+                return false;
+
+        const char *owners_holder = after_random_letters(owner + user_part_size(owner));
+        return owners_holder && strcmp(owners_holder, holder_part(client)) == 0;
 }
