@@ -87,7 +87,8 @@ bool rule_who_singles_out(const char *who, const char *host)
                 size--;
         (void)snprintf(sibling, sizeof(sibling), "%.*s#", (int)size, host);
         while (rule_take_word(&who, &word))
-                if (rule_word_has_host(&word, host, true) && !rule_word_has_host(&word, sibling, true))
+                if (rule_word_has_host(&word, host, /* is_guest= */ true) &&
+                    !rule_word_has_host(&word, sibling, /* is_guest= */ true))
                         return true;
         return false;
 }
@@ -116,10 +117,14 @@ bool rule_who_is_valid(const char *who)
 
         if (size > LIMIT_RULE_BYTES || (size > 0 && who[size - 1] == ' '))
                 return false;
-        while (*who)
-                if (!rule_take_word(&who, &word) || (word.user_size > 0 && !user_is_valid(word.user, word.user_size)) ||
-                    (word.hosts && !hosts_are_valid(word.hosts, word.hosts_size)))
+        while (*who) {
+                if (!rule_take_word(&who, &word))
                         return false;
+                if (word.user_size > 0 && !user_is_valid(word.user, word.user_size))
+                        return false;
+                if (word.hosts && !hosts_are_valid(word.hosts, word.hosts_size))
+                        return false;
+        }
         return true;
 }
 

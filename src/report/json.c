@@ -80,7 +80,8 @@ struct json_object *tool_json_row(struct json_object *object, const struct dlock
 {
         JSON_ADD(object, JSON_STRING("lock", row->lock));
         tool_json_hold(object, row);
-        return JSON_ADD(object, JSON_NUMBER("waiting", row->waiting), { "slots", tool_json_slots(true, row->slots) },
+        return JSON_ADD(object, JSON_NUMBER("waiting", row->waiting),
+                        { "slots", tool_json_slots(/* held= */ true, row->slots) },
                         JSON_NUMBER("holders", row->holders));
 }
 
@@ -90,7 +91,7 @@ struct json_object *tool_json_waiter(const struct dlock_row *row)
                 JSON_OBJECT(JSON_STRING("owner", row->owner), JSON_NUMBER("waiter", row->token),
                             JSON_NUMBER("waiting_ms", row->held_ms), JSON_NUMBER("since_wall_ms", row->since_wall_ms),
                             JSON_TOKEN("session", row->session), JSON_TOKEN("ttl_ms", row->ttl_ms),
-                            { "slots", tool_json_slots(true, row->slots) });
+                            { "slots", tool_json_slots(/* held= */ true, row->slots) });
 
         return add_holder(object, row);
 }
@@ -121,18 +122,38 @@ struct json_object *tool_json_member(const struct member *member)
                            JSON_TEXT("host_name", member->link.host_name));
 }
 
+/* Describes each pair of voters that cannot reach each other. */
+static struct json_object *list_gaps(const struct members *members)
+{
+        struct json_object *list = json_object_new_array();
+        size_t cursor = 0;
+
+        for (;;) {
+                const char *gap = members_next_gap(members, &cursor, /* names_hosts= */ false);
+
+                if (!gap)
+                        return list;
+                (void)json_object_array_add(list, json_object_new_string(gap));
+        }
+}
+
+/* Returns -1 if the list is not from the leader, which alone knows the connected voters. */
+static int count_voters_that_may_fail(const struct members *members)
+{
+        if (members->connected < 0)
+                return -1;
+        return MAX(members_spare(members, /* without= */ NULL), 0);
+}
+
 struct json_object *tool_json_status(const struct dlock_answer *answer, const struct members *members)
 {
         const struct dlock_status *status = answer->status;
         const struct member *node = members_find(members, status->node);
         const struct member *leading = members_find(members, status->leader);
-        struct json_object *warnings = json_object_new_array();
-        int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
-        const char *text;
+        const int spare = count_voters_that_may_fail(members);
         PHRASE_SCOPE;
+        struct json_object *warnings = list_gaps(members);
 
-        for (size_t at = 0; (text = members_next_gap(members, &at, false));)
-                (void)json_object_array_add(warnings, json_object_new_string(text));
         return JSON_OBJECT(
                 JSON_TEXT("node", status->node), JSON_TEXT("role", status->role), JSON_NUMBER("term", status->term),
                 JSON_NUMBER("commit", status->commit), JSON_NUMBER("applied", status->applied),
