@@ -12,7 +12,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/phrase.h"
-#include "service/disk.h"
+#include "service/block_device.h"
 #include "mounts.h"
 #include "unix_sockets.h"
 

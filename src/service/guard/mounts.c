@@ -2,7 +2,7 @@
 
 #include <sys/sysmacros.h>
 
-#include "service/disk.h"
+#include "service/block_device.h"
 
 /* In the line of a btrfs, this comes before the path of the disk. */
 #define BTRFS_TYPE " - btrfs "
