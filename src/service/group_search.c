@@ -1,0 +1,165 @@
+#include "group_search.h"
+
+#include <string.h>
+
+#include "base/phrase.h"
+#include "base/text.h"
+#include "group.h"
+
+/* How a unit is related to a member. */
+enum relation {
+        PART,       /* it is a part of the member */
+        DEPENDANT,  /* it depends on the member, or the member triggers it */
+        DEPENDENCY, /* the member depends on it */
+};
+
+/* The properties of a member that list such units. */
+static const struct {
+        const char *property;
+        enum relation relation;
+} relations[] = {
+        { .property = "ConsistsOf", .relation = PART },    { .property = "RequiredBy", .relation = DEPENDANT },
+        { .property = "BoundBy", .relation = DEPENDANT },  { .property = "Requires", .relation = DEPENDENCY },
+        { .property = "BindsTo", .relation = DEPENDENCY }, { .property = "Wants", .relation = DEPENDENCY },
+        { .property = "Triggers", .relation = DEPENDANT },
+};
+
+/* --- which units belong to the group --- */
+
+/* Socket units and path units cannot have a gate. In a shutdown, systemd stops them only after the unit that holds the
+ * lock. But that unit waits until all members have stopped, which would be a deadlock. */
+static bool has_suitable_kind(const char *unit)
+{
+        return unit_is_kind(unit, ".service") || unit_is_kind(unit, ".mount") || unit_is_kind(unit, ".timer") ||
+               unit_is_kind(unit, ".target");
+}
+
+static bool is_from_package(const char *unit_file)
+{
+        return text_after(unit_file, "/lib/") || text_after(unit_file, "/usr/lib/");
+}
+
+static bool can_have_gate(struct systemd *systemd, const char *unit)
+{
+        if (!has_suitable_kind(unit))
+                return false;
+        /* Every host needs dlock's own units and its root file system. */
+        if (text_after(unit, "dlock-") || strcmp(unit, "-.mount") == 0)
+                return false;
+
+        const char *file = unit_get(systemd, unit, "FragmentPath");
+
+        /* A gate is a drop-in, so the unit must come from a lasting unit file. */
+        if (file[0] == '\0' || !unit_has(systemd, unit, "LoadState", "loaded"))
+                return false;
+        if (unit_get_number(systemd, unit, "Transient"))
+                return false;
+        /* Mounts that come with packages, such as tmp.mount, serve the whole host. */
+        if (unit_is_kind(unit, ".mount"))
+                return !is_from_package(file);
+        return true;
+}
+
+static bool must_dependant_join(struct systemd *systemd, const char *service, const char *unit)
+{
+        if (unit_is_kind(unit, ".target") || !can_have_gate(systemd, unit))
+                return false;
+
+        /* Another service of dlock stays outside. A mere member of another group does not, so that find_problem()
+         * reports the conflict. */
+        const char *owner = group_find_other_owner(systemd, unit, service);
+        const bool has_own_lock = owner && strcmp(owner, unit) == 0;
+
+        return !has_own_lock;
+}
+
+static bool must_dependency_join(struct systemd *systemd, const char *member, const char *unit)
+{
+        const bool is_helper = unit_is_kind(member, ".mount") && unit_is_kind(unit, ".service");
+
+        if (!unit_is_kind(unit, ".mount") && !is_helper)
+                return false;
+        return can_have_gate(systemd, unit) && !unit_is_wanted_by_target(systemd, unit);
+}
+
+static bool must_join(struct systemd *systemd, const char *service, const char *member, enum relation relation,
+                      const char *unit)
+{
+        switch (relation) {
+        case PART:
+                return can_have_gate(systemd, unit);
+        case DEPENDANT:
+                return must_dependant_join(systemd, service, unit);
+        case DEPENDENCY:
+                return must_dependency_join(systemd, member, unit);
+        }
+        abort();
+}
+
+/* Returns why a unit that must join the group cannot do so, or NULL if it can. */
+static const char *find_problem(struct systemd *systemd, const struct group *group, const char *unit)
+{
+        const char *service = group->members[0];
+        const char *other = group_find_other_owner(systemd, unit, service);
+        const bool is_mount = unit_is_kind(unit, ".mount");
+
+        /* Another service of dlock may need this mount too. A gate on the mount would then stop that service whenever
+         * the two services run on different hosts. */
+        if (!other && is_mount)
+                other = group_find_related_owner(systemd, unit, "RequiredBy", service);
+        if (other)
+                return phrase(
+                        "%s would be in the groups of both %s and %s: to run them on the same host, run "
+                        "\"dlockctl service remove %s\" first",
+                        unit, service, other, other);
+        if (is_mount && unit_has(systemd, unit, "Before", "local-fs.target"))
+                return phrase(
+                        "%s would block the shutdown, because it comes before local-fs.target: give it the "
+                        "options noauto,nofail, and run \"systemctl daemon-reload\"",
+                        unit);
+        if (group->count == GROUP_MAX)
+                return phrase("the group of %s is too large: expected up to %d units", service, GROUP_MAX);
+        return NULL;
+}
+
+/* --- the search --- */
+
+static void add_or_refuse(struct systemd *systemd, struct group *group, const char *unit)
+{
+        const char *problem = find_problem(systemd, group, unit);
+
+        if (!problem) {
+                group->members[group->count++] = unit;
+        } else if (!group->problem) {
+                group->refused = unit;
+                group->problem = problem;
+        }
+}
+
+static void add_related_units(struct systemd *systemd, struct group *group, const char *member)
+{
+        const char *service = group->members[0];
+
+        for (size_t i = 0; i < ARRAY_SIZE(relations); i++)
+                FOREACH_LINE(unit, unit_get(systemd, member, relations[i].property))
+                        if (!group_has(group, unit) && must_join(systemd, service, member, relations[i].relation, unit))
+                                add_or_refuse(systemd, group, unit);
+}
+
+void group_find(struct systemd *systemd, const char *service, struct group *ret_group)
+{
+        const char *owner = group_find_owner(systemd, service);
+
+        if (owner) {
+                *ret_group = (struct group){ .members = { service }, .count = 0, .refused = service };
+                ret_group->problem =
+                        phrase("%s is in the group of %s, and moves with it already: to add it by itself, run "
+                               "\"dlockctl service remove %s\" first",
+                               service, owner, owner);
+                return;
+        }
+        *ret_group = (struct group){ .members = { service }, .count = 1, .refused = "" };
+        /* The list grows during the loop, so the relations of each new member are followed too. */
+        for (size_t i = 0; i < ret_group->count; i++)
+                add_related_units(systemd, ret_group, ret_group->members[i]);
+}
