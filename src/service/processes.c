@@ -1,3 +1,7 @@
+/* processes.c - walks through a tree of cgroups, and reads the file cgroup.procs of each.
+ *
+ * Processes begin and end during the walk, and the pid of one that has ended can go to an unrelated process. So a list
+ * of pids is never trusted for a signal: see signal_batch(). */
 #include "processes.h"
 
 #include <dirent.h>
@@ -19,24 +23,23 @@
 /* processes_kill returns after this many passes over the cgroups, even if it still finds new processes. */
 #define PASSES_MAX 32
 
-/* One pass over a cgroup and all cgroups below it. */
-struct pass {
-        int signal; /* 0: none */
-        pid_t except_session;
-        uint64_t pid_sum; /* of the processes that were found. It tells whether two passes have found the same */
-        bool has_failed;  /* a cgroup could not be read, so it may have processes */
-};
+/* --- the processes of one cgroup --- */
 
 struct pids {
-        pid_t *all;
+        pid_t *all; /* in ascending order */
         size_t count, capacity;
+        bool is_incomplete; /* the cgroup could not be read, so it may have more processes */
 };
 
-/* A cgroup that was removed has no processes. Neither has a threaded one, because its parent lists them. */
-static void note_error(struct pass *pass)
+static void free_pids(struct pids *pids)
 {
-        if (errno != ENOENT && errno != ENODEV && errno != EOPNOTSUPP)
-                pass->has_failed = true;
+        free(pids->all);
+}
+
+/* A cgroup that was removed has no processes. Neither has a threaded one, because its parent lists them. */
+static bool means_no_processes(int error)
+{
+        return error == ENOENT || error == ENODEV || error == EOPNOTSUPP;
 }
 
 static int compare_pids(const void *one, const void *two)
@@ -51,116 +54,191 @@ static int open_list(int directory)
         return openat(directory, "cgroup.procs", O_RDONLY | O_CLOEXEC);
 }
 
-/* Returns the pids that the cgroup has now, in order, and closes the descriptor from open_list. */
-static struct pids read_list(struct pass *pass, int fd)
+/* Reads the pids that the cgroup has now. fd is the result of open_list(), even if that has failed. It is closed. */
+static struct pids read_and_close_list(int fd)
 {
         _cleanup_fclose_ FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
         struct pids pids = { 0 };
         char line[32];
 
-        ARRAY_RESERVE(pids.all, pids.capacity, 1);
-        while (file && fgets(line, sizeof(line), file)) {
-                ARRAY_RESERVE(pids.all, pids.capacity, pids.count + 1);
-                pids.all[pids.count] = (pid_t)strtol(line, NULL, 10);
-                /* The kernel lists a process of another pid namespace as 0. Skip that, and process 1. */
-                if (pids.all[pids.count] > 1)
-                        pids.count++;
-        }
-        if (!file || ferror(file))
-                note_error(pass);
-        if (!file)
+        ARRAY_RESERVE(pids.all, pids.capacity, 1); /* qsort(3) and bsearch(3) do not take NULL */
+        if (!file) {
+                pids.is_incomplete = !means_no_processes(errno);
                 cleanup_close(&fd);
+                return pids;
+        }
+        while (fgets(line, sizeof(line), file)) {
+                const pid_t pid = (pid_t)strtol(line, NULL, 10);
+
+                /* The kernel lists a process of another pid namespace as 0. Skip that, and process 1. */
+                if (pid <= 1)
+                        continue;
+                ARRAY_RESERVE(pids.all, pids.capacity, pids.count + 1);
+                pids.all[pids.count++] = pid;
+        }
+        pids.is_incomplete = ferror(file) && !means_no_processes(errno);
         qsort(pids.all, pids.count, sizeof(pid_t), compare_pids);
         return pids;
 }
 
-/* A process may end, and an unrelated one may get its pid. So this opens a pidfd for each pid, lists the cgroup again,
- * and signals only the pids that are still in it. Returns how many pids it has handled, which is at least one. */
-static size_t signal_batch(struct pass *pass, int directory, const pid_t *pids, size_t count)
+static bool has_pid(const struct pids *pids, pid_t pid)
 {
-        int fds[BATCH_MAX], list = open_list(directory);
-        size_t opened;
-
-        for (opened = 0; opened < count && opened < BATCH_MAX; opened++) {
-                fds[opened] = pidfd_open(pids[opened], 0);
-                if (fds[opened] < 0 && (errno == EMFILE || errno == ENFILE) && opened > 0)
-                        break;
-        }
-
-        const struct pids again = read_list(pass, list);
-
-        for (size_t i = 0; i < opened; i++) {
-                if (fds[i] >= 0 && bsearch(&pids[i], again.all, again.count, sizeof(pid_t), compare_pids))
-                        (void)pidfd_send_signal(fds[i], pass->signal, NULL, 0);
-                cleanup_close(&fds[i]);
-        }
-        free(again.all);
-        return opened;
+        return bsearch(&pid, pids->all, pids->count, sizeof(pid_t), compare_pids) != NULL;
 }
 
-/* The process whose pid is "session" may just have been forked, and may not have called setsid(2) yet. */
-static bool is_outside(pid_t pid, pid_t session)
-{
-        pid_t own = getsid(pid);
+/* --- the walk --- */
 
-        return own >= 0 ? own != session && pid != session : errno != ESRCH;
+struct walk {
+        void (*visit)(int directory, void *data); /* gets each cgroup as an open directory */
+        void *data;
+        bool has_missed_cgroup; /* the result: a cgroup that may have processes could not be opened */
+};
+
+static bool is_subdirectory(const struct dirent *entry)
+{
+        return entry->d_type == DT_DIR && !TEXT_IS_ONE_OF(entry->d_name, ".", "..");
 }
 
-static void visit_processes(struct pass *pass, int directory)
-{
-        struct pids pids = read_list(pass, open_list(directory));
-
-        for (size_t i = 0; i < pids.count; i++)
-                if (pass->except_session == 0 || is_outside(pids.all[i], pass->except_session))
-                        pass->pid_sum += (uint64_t)pids.all[i];
-        for (size_t done = 0; pass->signal != 0 && done < pids.count;)
-                done += signal_batch(pass, directory, pids.all + done, pids.count - done);
-        free(pids.all);
-}
-
-/* Returns false if the cgroup cannot be opened. */
-static bool visit_tree(struct pass *pass, int parent, const char *name)
+/* Visits a cgroup, and then those below it. Returns false if the cgroup itself cannot be opened. */
+static bool walk_directory(struct walk *walk, int parent, const char *name)
 {
         int directory = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         DIR *entries = directory >= 0 ? fdopendir(directory) : NULL;
 
         if (!entries) {
-                note_error(pass);
+                if (!means_no_processes(errno))
+                        walk->has_missed_cgroup = true;
                 cleanup_close(&directory);
                 return false;
         }
-        visit_processes(pass, directory);
-        for (const struct dirent *entry; (entry = readdir(entries));)
-                if (entry->d_type == DT_DIR && strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-                        (void)visit_tree(pass, directory, entry->d_name);
+        walk->visit(directory, walk->data);
+        for (const struct dirent *entry = readdir(entries); entry; entry = readdir(entries))
+                if (is_subdirectory(entry))
+                        (void)walk_directory(walk, directory, entry->d_name);
         (void)closedir(entries);
         return true;
 }
 
-/* On a host with cgroups version 1, systemd keeps its cgroups in a subdirectory of /sys/fs/cgroup. */
-static struct pass visit_cgroup(const char *cgroup, struct pass pass)
+static void walk_cgroups(struct walk *walk, const char *cgroup)
 {
+        /* On a host with cgroups version 1, systemd keeps its cgroups in a subdirectory. */
         static const char *const roots[] = { CGROUP_MOUNT, CGROUP_MOUNT "/unified", CGROUP_MOUNT "/systemd" };
         char path[PATH_MAX + 64];
 
-        for (size_t i = 0; cgroup && i < ARRAY_SIZE(roots); i++) {
+        if (!cgroup)
+                return;
+        for (size_t i = 0; i < ARRAY_SIZE(roots); i++) {
                 (void)snprintf(path, sizeof(path), "%s%s", roots[i], cgroup);
-                if (visit_tree(&pass, AT_FDCWD, path))
-                        break;
+                if (walk_directory(walk, AT_FDCWD, path))
+                        return;
         }
-        return pass;
+}
+
+/* --- the search --- */
+
+struct search {
+        pid_t except_session; /* 0: all processes count */
+        bool has_found_process;
+        bool has_unread_list;
+};
+
+static bool is_outside_session(pid_t pid, pid_t session)
+{
+        const pid_t its_session = getsid(pid);
+
+        if (its_session < 0)
+                return errno != ESRCH; /* in doubt it counts, unless it has ended */
+        /* The leader of the session may just have been forked, and may not have called setsid(2) yet. */
+        return its_session != session && pid != session;
+}
+
+static void search_cgroup(int directory, void *data)
+{
+        struct search *search = data;
+        _cleanup_(free_pids) struct pids pids = read_and_close_list(open_list(directory));
+
+        if (pids.is_incomplete)
+                search->has_unread_list = true;
+        for (size_t i = 0; i < pids.count; i++)
+                if (search->except_session == 0 || is_outside_session(pids.all[i], search->except_session))
+                        search->has_found_process = true;
 }
 
 bool processes_exist(const char *cgroup, pid_t except_session)
 {
-        struct pass pass = visit_cgroup(cgroup, (struct pass){ .except_session = except_session });
+        struct search search = { .except_session = except_session };
+        struct walk walk = { .visit = search_cgroup, .data = &search };
 
-        return pass.pid_sum > 0 || pass.has_failed;
+        walk_cgroups(&walk, cgroup);
+        return search.has_found_process || search.has_unread_list || walk.has_missed_cgroup;
+}
+
+/* --- signals --- */
+
+/* Opens a pidfd for each of the first pids, as far as the descriptors last. A process that has ended gets -1. Returns
+ * how many pids it has handled, which is at least one, so that the caller always makes progress. */
+static size_t open_pidfds(const pid_t *pids, size_t count, int ret_fds[BATCH_MAX])
+{
+        const size_t wanted = MIN(count, (size_t)BATCH_MAX);
+
+        for (size_t i = 0; i < wanted; i++) {
+                ret_fds[i] = pidfd_open(pids[i], 0);
+
+                const bool lacks_descriptors = ret_fds[i] < 0 && (errno == EMFILE || errno == ENFILE);
+
+                if (lacks_descriptors && i > 0)
+                        return i;
+        }
+        return wanted;
+}
+
+/* Signals the first pids, and returns how many it has handled. A pidfd always means the same process. So this opens the
+ * pidfds, lists the cgroup again, and signals only the pids that are still in it. */
+static size_t signal_batch(int directory, const pid_t *pids, size_t count, int number)
+{
+        int fds[BATCH_MAX];
+        const int list = open_list(directory); /* before the pidfds use up the descriptors */
+        const size_t opened = open_pidfds(pids, count, fds);
+        _cleanup_(free_pids) struct pids again = read_and_close_list(list);
+
+        for (size_t i = 0; i < opened; i++) {
+                if (fds[i] >= 0 && has_pid(&again, pids[i]))
+                        (void)pidfd_send_signal(fds[i], number, NULL, 0);
+                cleanup_close(&fds[i]);
+        }
+        return opened;
+}
+
+struct signal_pass {
+        int number;
+        uint64_t pid_sum;
+};
+
+static void signal_cgroup(int directory, void *data)
+{
+        struct signal_pass *pass = data;
+        _cleanup_(free_pids) struct pids pids = read_and_close_list(open_list(directory));
+        size_t done = 0;
+
+        for (size_t i = 0; i < pids.count; i++)
+                pass->pid_sum += (uint64_t)pids.all[i];
+        while (done < pids.count)
+                done += signal_batch(directory, pids.all + done, pids.count - done, pass->number);
+}
+
+/* Returns the sum of the pids that it has found. This checksum tells whether two passes have found the same. */
+static uint64_t signal_all(const char *cgroup, int number)
+{
+        struct signal_pass pass = { .number = number };
+        struct walk walk = { .visit = signal_cgroup, .data = &pass };
+
+        walk_cgroups(&walk, cgroup);
+        return pass.pid_sum;
 }
 
 void processes_signal(const char *cgroup, int number)
 {
-        (void)visit_cgroup(cgroup, (struct pass){ .signal = number });
+        (void)signal_all(cgroup, number);
 }
 
 /* Stops when a pass finds the same processes as the one before. Processes that hang on a disk survive SIGKILL, and more
@@ -170,7 +248,7 @@ void processes_kill(const char *cgroup)
         uint64_t before = 0;
 
         for (int count = 0; count < PASSES_MAX; count++) {
-                uint64_t pid_sum = visit_cgroup(cgroup, (struct pass){ .signal = SIGKILL }).pid_sum;
+                const uint64_t pid_sum = signal_all(cgroup, SIGKILL);
 
                 if (pid_sum == before)
                         return;
