@@ -12,19 +12,24 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "check_user.h"
+
 #define CHECK_RESULT_BYTES 512
 
-/* The user of the check, as in User=, Group= and SupplementaryGroups= of a unit. Each is a name or a number. "groups"
- * has one group on each line. */
-struct check_user {
-        const char *user, *group, *groups;
+enum check_state {
+        CHECK_IDLE,
+        CHECK_RUNNING,
+        CHECK_NOT_FORKED, /* the start has failed, which check_finish() reports like any other failure */
 };
 
 struct check {
-        pid_t pid;       /* 0: no check is running; -1: it could not start, which check_finish will report */
-        int result;      /* a pipe, which becomes readable when the check has ended */
+        enum check_state state;
+        pid_t pid;       /* the child, in CHECK_RUNNING */
+        int result_fd;   /* a pipe, which becomes readable when the check has ended; -1: none */
         uint64_t end_ms; /* from this time on, the check counts as timed out; on the monotonic clock */
 };
+
+#define CHECK_INITIAL ((struct check){ .state = CHECK_IDLE, .result_fd = -1 })
 
 /* Starts a shell command that may run for limit_ms. If the caller is root, the command runs as the given user. In any
  * case it has no capabilities. */

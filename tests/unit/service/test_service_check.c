@@ -18,7 +18,7 @@ static const char *run_as(const char *user, const char *command, uint64_t limit_
 
         check_start(&check, command, limit_ms, &(struct check_user){ user, "", "" });
         while (!check_finish(&check, result))
-                (void)poll(&(struct pollfd){ .fd = check.result, .events = POLLIN }, 1, 100);
+                (void)poll(&(struct pollfd){ .fd = check.result_fd, .events = POLLIN }, 1, 100);
         return result;
 }
 
