@@ -1,6 +1,9 @@
 /* dlock-address - keeps floating IP addresses on this host while the hold unit, dlock-hold@, has the lock of the
  * service.
  *
+ *   dlock-address RECORD ADDRESS...     keeps the addresses until SIGTERM or SIGINT, and then deletes them
+ *   dlock-address --delete ADDRESS...   only deletes them
+ *
  * The hold unit writes the deadline of its lease into a file, called its record. This program gives each address a
  * lifetime that ends before that deadline. So the kernel deletes the address in time, even if all processes hang. This
  * example has a lease of 10 seconds:
@@ -23,51 +26,62 @@
 #define LOOK_MS 200    /* how often it reads the record, and checks for deleted addresses */
 #define KERNEL_MS 1000 /* the kernel may notice the end of a lifetime this much too late */
 #define EXIT_USAGE 2
+/* The deadline of a host that has no valid lease. It is in the past, so following it deletes the addresses. */
+#define NO_LEASE 0
 
 struct addresses {
         struct floating all[FLOATING_MAX];
         size_t count;
 };
 
-/* Returns the deadline of the lease, or 0 if the lock is not held. */
+/* Returns the deadline of the lease, or NO_LEASE. */
 static uint64_t read_deadline_ms(const char *record)
 {
-        uint64_t deadline_ms;
-        _cleanup_fclose_ _unused_ FILE *file = record_open(record, &deadline_ms);
+        uint64_t deadline_ms; /* it is 0 without a record */
+        FILE *file = record_open(record, &deadline_ms);
+
+        if (file)
+                (void)fclose(file);
+        /* While the host is suspended, the kernel's lifetimes stand still, but the lease runs on. So an address can
+         * outlive the deadline, and must then be deleted. */
+        if (deadline_ms <= clock_boottime_ms())
+                return NO_LEASE;
         return deadline_ms;
+}
+
+static uint64_t find_time_left_ms(uint64_t deadline_ms)
+{
+        const uint64_t now_ms = clock_boottime_ms();
+
+        return deadline_ms > now_ms ? deadline_ms - now_ms : 0;
 }
 
 /* Returns the longest lifetime, in seconds, that an address can get now. It leaves a reserve, because a kernel timer
  * can be late by an eighth of its duration or by KERNEL_MS, whichever is more. */
 static uint32_t lifetime_until(uint64_t deadline_ms)
 {
-        uint64_t now_ms = clock_boottime_ms(), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
-        uint64_t late_ms = MAX(left_ms / 8, (uint64_t)KERNEL_MS);
+        const uint64_t left_ms = find_time_left_ms(deadline_ms);
+        const uint64_t late_ms = MAX(left_ms / 8, (uint64_t)KERNEL_MS);
 
         return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
 }
 
 /* Returns true if the addresses should get their last lifetime now, which is one second. Lifetimes are whole seconds,
  * so lifetime_until rounds down, and loses up to a second. That is much for a short lease. Setting one more lifetime
- * shortly before the deadline wins most of that time back.
- *
- * A lifetime of 1000 ms is safe only while at least 1000 + KERNEL_MS remain until the deadline. That is 2000 ms. The
- * function returns true in a window just before that point, while between 2450 and 2050 ms remain.
- *
- * The window closes at 2050 ms, which is LOOK_MS / 4 early, to leave follow_deadline time to act. With less than 2000
- * ms left, follow_deadline would compute a lifetime of 0, and delete the address.
- *
- * The window is 2 * LOOK_MS wide. The caller tests it every LOOK_MS, so a test falls into the window even if the caller
- * is somewhat late. */
+ * shortly before the deadline wins most of that time back. */
 static bool is_last_lifetime_due(uint64_t deadline_ms)
 {
-        const uint64_t now_ms = clock_boottime_ms(), least_left_ms = 1000 + KERNEL_MS + LOOK_MS / 4;
+        /* With less than 1000 + KERNEL_MS left, the address would be deleted instead. The rest is time to act. */
+        const uint64_t least_left_ms = 1000 + KERNEL_MS + LOOK_MS / 4;
+        /* The window lasts for two looks, so that one falls into it even if it is somewhat late. */
+        const uint64_t most_left_ms = least_left_ms + 2 * (uint64_t)LOOK_MS;
+        const uint64_t left_ms = find_time_left_ms(deadline_ms);
 
-        return deadline_ms > now_ms + least_left_ms && deadline_ms < now_ms + least_left_ms + 2 * (uint64_t)LOOK_MS;
+        return left_ms > least_left_ms && left_ms < most_left_ms;
 }
 
 /* Gives the address the longest lifetime that ends before the deadline, and announces the address. If that lifetime is
- * 0, it deletes the address instead. So a deadline of 0 always deletes it. Returns 0 or -errno. */
+ * 0, it deletes the address instead. Returns 0 or -errno. */
 static int follow_deadline(const struct floating *floating, uint64_t deadline_ms)
 {
         uint32_t seconds;
@@ -90,6 +104,7 @@ static int follow_deadline(const struct floating *floating, uint64_t deadline_ms
         return 0;
 }
 
+/* Goes on after a failure, but then returns false. */
 static bool follow_all(const struct addresses *addresses, uint64_t deadline_ms)
 {
         bool succeeded = true;
@@ -104,78 +119,122 @@ static bool follow_all(const struct addresses *addresses, uint64_t deadline_ms)
         return succeeded;
 }
 
-/* Keeps the addresses until a signal stops the program, and then returns true. After a failure, it logs the reason and
- * returns false. */
-static bool keep_addresses(const struct addresses *addresses, const char *record)
+static sigset_t block_stop_signals(void)
+{
+        sigset_t signals;
+
+        (void)sigemptyset(&signals);
+        (void)sigaddset(&signals, SIGTERM);
+        (void)sigaddset(&signals, SIGINT);
+        (void)sigprocmask(SIG_BLOCK, &signals, NULL);
+        return signals;
+}
+
+/* Sleeps for LOOK_MS. Returns false if one of the signals has come. */
+static bool wait_for_next_look(const sigset_t *stop_signals)
 {
         const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
+
+        return sigtimedwait(stop_signals, NULL, &pause) < 0;
+}
+
+/* Sets the first lifetimes, and tells systemd that the service can start. Returns false after a message. */
+static bool become_ready(const struct addresses *addresses, uint64_t deadline_ms)
+{
+        /* The service would start without its address. NO_LEASE is no failure of this program, because the host then
+         * must not have the address. */
+        if (deadline_ms != NO_LEASE && lifetime_until(deadline_ms) == 0) {
+                diag_error("the lease ends too soon for an address: expected a --ttl of 4s or more");
+                return false;
+        }
+        if (!follow_all(addresses, deadline_ms))
+                return false;
+        (void)sd_notify(0, "READY=1");
+        return true;
+}
+
+/* Keeps the addresses until a signal comes, and then returns true. Returns false after a message. */
+static bool keep_addresses(const struct addresses *addresses, const char *record)
+{
         _cleanup_close_ int watch = interface_watch();
-        uint64_t followed_ms = 0; /* the deadline from which the current lifetimes were computed */
-        bool is_ready = false;
-        sigset_t stop;
 
         if (watch < 0) {
                 diag_error("cannot watch the addresses of this host: %s", strerror(-watch));
                 return false;
         }
-        (void)sigemptyset(&stop);
-        (void)sigaddset(&stop, SIGTERM);
-        (void)sigaddset(&stop, SIGINT);
-        (void)sigprocmask(SIG_BLOCK, &stop, NULL);
-        do {
-                uint64_t deadline_ms = read_deadline_ms(record);
 
-                /* While the host is suspended, the kernel's lifetimes stand still, but the lease runs on. So delete the
-                 * addresses if the deadline has passed. */
-                if (deadline_ms <= clock_boottime_ms())
-                        deadline_ms = 0;
-                /* There is nothing to do if no address was deleted, all were set for this deadline, and the last
-                 * lifetime is not due. */
-                if (!interface_lost_address(watch) && is_ready && deadline_ms == followed_ms &&
-                    !is_last_lifetime_due(deadline_ms))
-                        continue;
-                /* If the lease is still valid, but the first lifetime would be 0, fail. Otherwise this unit would
-                 * report that it is ready, and the service would start without its address. A deadline of 0 is no
-                 * failure of this unit: it means that the host has no valid lease, and so must not have the address. */
-                if (!is_ready && deadline_ms != 0 && lifetime_until(deadline_ms) == 0) {
-                        diag_error("the lease ends too soon for an address: expected a --ttl of 4s or more");
-                        return false;
+        const sigset_t stop_signals = block_stop_signals();
+        uint64_t followed_ms = read_deadline_ms(record); /* the deadline from which the lifetimes are computed */
+
+        (void)interface_lost_address(watch); /* forget earlier deletions */
+        if (!become_ready(addresses, followed_ms))
+                return false;
+        while (wait_for_next_look(&stop_signals)) {
+                const uint64_t deadline_ms = read_deadline_ms(record);
+                const bool has_lost_address = interface_lost_address(watch);
+
+                if (has_lost_address || deadline_ms != followed_ms || is_last_lifetime_due(deadline_ms)) {
+                        if (!follow_all(addresses, deadline_ms))
+                                return false;
+                        followed_ms = deadline_ms;
                 }
-                if (!follow_all(addresses, deadline_ms))
-                        return false;
-                if (!is_ready)
-                        (void)sd_notify(0, "READY=1");
-                is_ready = true;
-                followed_ms = deadline_ms;
-        } while (sigtimedwait(&stop, NULL, &pause) < 0);
+        }
         return true;
 }
 
-/* The first argument is the path of the record, and the others are the addresses. With --delete in place of the path,
- * the program only deletes the addresses. */
-int main(int argc, char **argv)
+/* --- the command line --- */
+
+/* Parses an address, finds its network interface, and appends it to the list. Returns NULL, or why that has failed. */
+static const char *append_address(struct addresses *addresses, const char *text)
 {
-        bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0;
+        struct floating *floating = &addresses->all[addresses->count];
+        const char *problem = floating_parse(text, floating);
+
+        if (!problem)
+                problem = floating_find(floating);
+        if (!problem)
+                addresses->count++;
+        return problem;
+}
+
+static int run_delete(char **texts, int count)
+{
         struct addresses addresses = { 0 };
 
-        if (argc < 3 || argc > 2 + FLOATING_MAX) {
-                diag_error("expected the record of a hold, or --delete, and 1 to %d addresses", FLOATING_MAX);
-                return EXIT_USAGE;
-        }
-        for (int i = 2; i < argc; i++) {
-                struct floating *floating = addresses.all + addresses.count;
-                const char *problem = floating_parse(argv[i], floating) ?: floating_find(floating);
+        /* One bad address must not keep the others from being deleted. */
+        for (int i = 0; i < count; i++)
+                (void)append_address(&addresses, texts[i]);
+        return follow_all(&addresses, NO_LEASE) ? EXIT_SUCCESS : EXIT_FAILURE;
+}
 
-                if (!problem) {
-                        addresses.count++;
-                } else if (!only_deletes) {
-                        diag_error("cannot add the address %s: %s", argv[i], problem);
+static int run_keep(const char *record, char **texts, int count)
+{
+        struct addresses addresses = { 0 };
+
+        for (int i = 0; i < count; i++) {
+                const char *problem = append_address(&addresses, texts[i]);
+
+                if (problem) {
+                        diag_error("cannot add the address %s: %s", texts[i], problem);
                         return EXIT_FAILURE;
                 }
         }
 
-        const bool succeeded = only_deletes || keep_addresses(&addresses, argv[1]);
+        const bool has_kept = keep_addresses(&addresses, record);
+        const bool has_deleted = follow_all(&addresses, NO_LEASE);
 
-        /* The deadline 0 deletes the addresses. That is done even if keep_addresses has failed. */
-        return follow_all(&addresses, 0) && succeeded ? EXIT_SUCCESS : EXIT_FAILURE;
+        return has_kept && has_deleted ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int main(int argc, char **argv)
+{
+        const int count = argc - 2;
+
+        if (count < 1 || count > FLOATING_MAX) {
+                diag_error("expected the record of a hold, or --delete, and 1 to %d addresses", FLOATING_MAX);
+                return EXIT_USAGE;
+        }
+        if (strcmp(argv[1], "--delete") == 0)
+                return run_delete(argv + 2, count);
+        return run_keep(argv[1], argv + 2, count);
 }
