@@ -1,10 +1,7 @@
-/* hold_move.h - decides when a hold unit gives its service up to another host (SAFETY.md V6).
+/* hold_move.h - asks the cluster whether a better host waits for the service (SAFETY.md V6).
  *
- * Each host runs a hold unit for the service, which this file calls a hold. One has the lock, and the others wait in
- * its queue. The "standing" says whether this host is healthy, unhealthy or drained. The queue shows that of the
- * others: an unhealthy hold says so in its request, and a drained one stays out of the queue.
- *
- * A hold searches the queue for a better host at two times:
+ * Each host runs "dlockctl hold" for the service, which this file calls a hold. One has the lock, and the others wait
+ * in its queue. move_rules.h decides which of them is better. This file fetches the facts for it, at two times:
  *
  * - At the grant. The cluster grants the lock in the order of the queue, whatever the health of the waiters. So before
  *   the service starts, hold_decide_to_pass_on() checks whether a better host waits behind this one.
@@ -23,15 +20,9 @@
 struct hold;
 
 struct hold_move {
-        bool leaves; /* the result: the hold must stop the service and release the lock */
-
-        /* What "dlockctl service move" has asked for. */
-        char target[DLOCK_CLIENT_MAX + 1]; /* the client id of another hold that it has chosen; "": none */
-        bool was_moved_here;               /* it has chosen this hold */
-
-        /* Two reasons for an unhealthy host to keep the lock, so that the service does not move in circles. */
-        uint64_t stay_until_ms;       /* it has just passed the lock on, and keeps it until then if it comes back */
-        bool stays_with_failing_part; /* a part of the service fails here, but all other hosts were unhealthy too */
+        struct move_memory memory; /* what the rules remember */
+        bool was_moved_here;       /* "dlockctl service move" has chosen this hold */
+        bool leaves;               /* the result: the hold must stop the service and release the lock */
 };
 
 /* Updates hold->standing, and drops the reasons to stay that no longer apply. It returns true if the health of

@@ -220,7 +220,7 @@ TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
 TEST(a_host_whose_check_fails_leaves_for_one_that_passes_even_if_it_was_chosen_or_has_just_passed_the_lock_on)
 {
         hold.move.was_moved_here = true;
-        hold.move.stay_until_ms = UINT64_MAX;
+        hold.move.memory.stay_until_ms = UINT64_MAX;
         write_file("app.state", "stopped; address=none; check=fails\n", 0);
         ck_assert(leaves_for("other", 0) && !leaves_for(unhealthy_client(), 20000));
         waiter = "uid:996\0starting; check=passes";
