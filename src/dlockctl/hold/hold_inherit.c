@@ -1,13 +1,5 @@
-/* hold_inherit.c - after an upgrade, replaces the main process of a hold unit while the service runs (SAFETY.md V12).
- *
- * The new process is called the heir. The old process takes no part in this, so it may be of any version.
- *
- *   1. ExecReload= forks the heir. It reads the old process's record in /run, and renews the lease under its client id.
- *   2. ExecReload= tells systemd that the heir is the main process.
- *   3. When systemd confirms that, the heir kills the old process with SIGKILL, so that it cannot release the lock.
- *
- * Until step 3, the old process still kills the units in time if the lock is lost. A failure in step 1 changes
- * nothing. */
+#include "hold_inherit.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -26,44 +18,78 @@
 #define ANSWER_MS 20000
 #define POLL_MS 50
 
-/* The options or their defaults may have changed since the grant, but the lease keeps its times. */
-static void adopt_times(struct hold *hold, const struct dlock_row *row)
-{
-        struct lease_times *times = &hold->times;
+/* --- the heir --- */
 
-        times->ttl_ms = row->ttl_ms;
-        times->lock_delay_ms = row->lock_delay_ms;
-        times->margin_ms = (uint32_t)hold->record.margin_ms;
-        /* The time from SIGTERM to SIGKILL must fit into that lease, and together with the margin into its
-         * lock-delay. */
-        times->grace_ms = MIN(times->grace_ms, row->ttl_ms / 4);
-        if (row->lock_delay_ms >= times->margin_ms)
-                times->grace_ms = MIN(times->grace_ms, row->lock_delay_ms - times->margin_ms);
-        hold->patience_ms = MIN(hold->patience_ms, times->margin_ms);
+/* The options or their defaults may have changed since the grant, but the lease keeps its times. When a lease runs out,
+ * the service has grace_ms from SIGTERM to SIGKILL, and is killed margin_ms before the deadline. */
+static void adopt_times(struct lease_times *times, const struct dlock_row *lease, uint32_t margin_ms)
+{
+        times->ttl_ms = lease->ttl_ms;
+        times->lock_delay_ms = lease->lock_delay_ms;
+        times->margin_ms = margin_ms;
+        /* The grace must fit into a quarter of the lease, and together with the margin into the lock-delay. With a
+         * lease of 12 s, a lock-delay of 3 s and a margin of 1 s, these limits are 3 s and 2 s. */
+        times->grace_ms = MIN(times->grace_ms, lease->ttl_ms / 4);
+        if (lease->lock_delay_ms >= margin_ms)
+                times->grace_ms = MIN(times->grace_ms, lease->lock_delay_ms - margin_ms);
 }
 
-static bool renew_lease(struct hold *hold)
+/* Returns true if the cluster still has the lease of the record. It is then the first row of the answer. */
+static bool find_lease(struct dlock *dlock, const struct hold_record *record, struct dlock_answer *answer)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_SHOW,
-                                         .lock = hold->record.lock,
-                                         .after_token = hold->record.token - 1,
-                                         .consistent = true,
-                                         .timeout_ms = ANSWER_MS };
-        struct dlock_answer answer;
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_SHOW,
+                .lock = record->lock,
+                .after_token = record->token - 1, /* skips older holders of a shared lock */
+                .consistent = true,
+                .timeout_ms = ANSWER_MS,
+        };
+
+        if (dlock_ask(dlock, &request, answer) < 0)
+                return false;
+        return answer->count > 0 && answer->rows[0].token == record->token;
+}
+
+static void adopt_settings(struct hold *hold, const struct dlock_answer *found)
+{
         struct service_state state;
 
-        if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, NULL, 0) < 0 ||
-            dlock_ask(hold->lease.dlock, &request, &answer) < 0 || answer.count == 0 ||
-            answer.rows->token != hold->record.token)
-                return false;
-        adopt_times(hold, answer.rows);
-        service_state_parse(dlock_answer_state(&answer, 0), &state);
+        adopt_times(&hold->times, &found->rows[0], (uint32_t)hold->record.margin_ms);
+        hold->patience_ms = MIN(hold->patience_ms, hold->times.margin_ms);
+        /* Only the state on the lock tells whether "dlockctl service move" has chosen this host. */
+        service_state_parse(dlock_answer_state(found, 0), &state);
         hold->move.was_moved_here = state.was_chosen;
-        request = (struct dlock_request){ .operation = DLOCK_OP_RENEW,
-                                          .session = answer.rows->session,
-                                          .ttl_ms = hold->times.ttl_ms,
-                                          .timeout_ms = hold->times.ttl_ms / 4 };
-        return dlock_ask(hold->lease.dlock, &request, &answer) >= 0 && hold_begin_renewals(hold, &answer) >= 0;
+}
+
+/* Renews the lease now, and from then on in the background. */
+static bool renew_lease(struct hold *hold, uint64_t session)
+{
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_RENEW,
+                .session = session,
+                .ttl_ms = hold->times.ttl_ms,
+                .timeout_ms = hold->times.ttl_ms / 4,
+        };
+        struct dlock_answer answer;
+
+        if (dlock_ask(hold->lease.dlock, &request, &answer) < 0)
+                return false;
+        return hold_begin_renewals(hold, &answer) >= 0;
+}
+
+/* This is step 1. */
+static bool take_lease_over(struct hold *hold)
+{
+        struct dlock_answer found;
+
+        if (!hold_read_record(hold))
+                return false;
+        if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, NULL, 0) < 0)
+                return false;
+        if (!find_lease(hold->lease.dlock, &hold->record, &found))
+                return false;
+        adopt_settings(hold, &found);
+        return renew_lease(hold, found.rows[0].session);
 }
 
 static bool wait_to_be_main(struct hold *hold)
@@ -84,16 +110,16 @@ static bool wait_to_be_main(struct hold *hold)
         return true;
 }
 
-/* Writes its pid to the pipe after step 1, and again after step 3. */
-static bool run_heir(struct hold *hold, int old, int pipe)
+static void kill_and_wait(int pidfd, uint32_t timeout_ms)
 {
-        pid_t self = getpid();
+        struct pollfd end = { .fd = pidfd, .events = POLLIN };
 
-        if (!hold_read_record(hold) || !renew_lease(hold) || write(pipe, &self, sizeof(self)) < 0 ||
-            !wait_to_be_main(hold))
-                return false;
-        (void)pidfd_send_signal(old, SIGKILL, NULL, 0);
-        (void)poll(&(struct pollfd){ .fd = old, .events = POLLIN }, 1, (int)hold->patience_ms);
+        (void)pidfd_send_signal(pidfd, SIGKILL, NULL, 0);
+        (void)poll(&end, 1, (int)timeout_ms);
+}
+
+static void become_holder(struct hold *hold)
+{
         hold->granted_at_ms = clock_boottime_ms();
         /* A person may have stopped the service's supervisor for maintenance. With this flag, the heir keeps the lock
          * although no supervisor runs. */
@@ -102,23 +128,50 @@ static bool run_heir(struct hold *hold, int old, int pipe)
          * stop. */
         if (!hold_gate_is_open(hold))
                 hold->stopped_by = SIGTERM;
-        (void)!write(pipe, &self, sizeof(self));
-        return true;
 }
 
-static int appoint_heir(const struct hold *hold, int pipe)
+/* A report is just the heir's pid. */
+static bool report_step(int to_parent, pid_t heir)
+{
+        return write(to_parent, &heir, sizeof(heir)) >= 0;
+}
+
+static int run_heir(struct hold *hold, int old_pidfd, int to_parent)
+{
+        const pid_t self = getpid();
+
+        if (!take_lease_over(hold))
+                return LEASE_EXIT_UNKNOWN;
+        if (!report_step(to_parent, self))
+                return LEASE_EXIT_UNKNOWN;
+        if (!wait_to_be_main(hold))
+                return LEASE_EXIT_UNKNOWN;
+        kill_and_wait(old_pidfd, hold->patience_ms);
+        become_holder(hold);
+        (void)report_step(to_parent, self);
+        return HOLD_ACQUIRED;
+}
+
+/* --- the parent --- */
+
+/* Returns false if the pipe ends instead, because the heir has failed or could not be forked. */
+static bool wait_for_step(int from_heir, pid_t *ret_heir)
+{
+        return read(from_heir, ret_heir, sizeof(*ret_heir)) > 0;
+}
+
+/* Waits for step 1, takes step 2, and waits for step 3. */
+static bool appoint_heir(int notify_socket, int from_heir)
 {
         pid_t heir;
 
-        if (read(pipe, &heir, sizeof(heir)) > 0 && notify(hold->systemd, "MAINPID=%d", (int)heir) &&
-            read(pipe, &heir, sizeof(heir)) > 0)
-                return 0;
-        /* Not LEASE_EXIT_UNKNOWN: SuccessExitStatus= of the hold unit has that, and also applies to ExecReload=. */
-        return tool_fail(LEASE_EXIT_FAILED, "%s: cannot take the lease over, so the old process keeps it", hold->label);
+        if (!wait_for_step(from_heir, &heir))
+                return false;
+        if (!notify(notify_socket, "MAINPID=%d", (int)heir))
+                return false;
+        return wait_for_step(from_heir, &heir);
 }
 
-/* This returns in two processes. The caller gets the exit status for ExecReload=. The heir gets HOLD_ACQUIRED, or an
- * exit status if it has failed. */
 int hold_inherit(struct hold *hold)
 {
         const char *variable = getenv("MAINPID");
@@ -128,13 +181,14 @@ int hold_inherit(struct hold *hold)
         if (!hold->bound.unit || !variable || !parse_u64(variable, &pid) || pid > INT_MAX)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid --inherit: expected only with --unit, in ExecReload=");
 
-        _cleanup_close_ int old = pidfd_open((pid_t)pid, 0);
+        _cleanup_close_ int old_pidfd = pidfd_open((pid_t)pid, 0);
 
-        if (old < 0 || pipe2(ends, O_CLOEXEC) < 0)
+        if (old_pidfd < 0 || pipe2(ends, O_CLOEXEC) < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "cannot take the lease over: %s", strerror(errno));
 
         _cleanup_close_ int from_heir = ends[0], to_parent = ends[1];
 
+        /* The heir makes a new handle, with the client id of the old process. */
         hold->lease.dlock = dlock_free(hold->lease.dlock);
 
         const pid_t child = fork();
@@ -144,9 +198,12 @@ int hold_inherit(struct hold *hold)
                  * systemd adopts. */
                 if (fork() != 0)
                         _exit(0);
-                return run_heir(hold, old, to_parent) ? HOLD_ACQUIRED : LEASE_EXIT_UNKNOWN;
+                return run_heir(hold, old_pidfd, to_parent);
         }
         (void)close(TAKE_FD(to_parent));
         (void)waitpid(child, NULL, 0);
-        return appoint_heir(hold, from_heir);
+        if (appoint_heir(hold->systemd, from_heir))
+                return 0;
+        /* With LEASE_EXIT_UNKNOWN the reload would count as a success, because of the unit's SuccessExitStatus=. */
+        return tool_fail(LEASE_EXIT_FAILED, "%s: cannot take the lease over, so the old process keeps it", hold->label);
 }
