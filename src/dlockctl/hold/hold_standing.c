@@ -3,56 +3,87 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "hold.h"
+#include "dlock.h"
+#include "dlockctl/host/marks.h"
+#include "hold_record.h"
 
 /* The supervisor counts as missing after this time. A restart of it takes less. */
 #define NO_SUPERVISOR_MS 3000
 /* The host is unhealthy when /run has been full for so long. Even with the shortest lease, the service keeps its
  * floating addresses until then. */
 #define RUN_FULL_MS 1500
-#define FULL_REASON "/run is full"
 
-/* Reads the state file. Returns how long ago the supervisor ended, or 0 if it runs or the service has none. */
-static uint64_t track_supervisor(struct hold_standing *standing, const struct hold_facts *facts)
+/* --- the supervisor --- */
+
+/* What the state file says. Without the file, the service has no supervisor. */
+struct state_file {
+        bool exists;
+        bool supervisor_runs;
+        uint64_t supervisor_absent_ms; /* how long ago it ended; 0: it runs, or there is none */
+        struct service_state service;
+};
+
+static struct state_file read_state_file(const char *unit, const struct service_state *before)
 {
-        const struct service_state before = standing->service;
-        struct mark file = { .reason = "", .age_ms = 0 }; /* stays so if there is no file */
+        struct mark content = { .reason = "", .age_ms = 0 }; /* stays so if there is no file */
+        struct state_file file = { .service = *before };
 
-        standing->is_supervised = mark_read_state(facts->unit, &file);
-        service_state_parse(file.reason, &standing->service); /* "reason" is the first line of any mark */
-
+        file.exists = mark_read_state(unit, &content);
+        service_state_parse(content.reason, &file.service); /* "reason" is the first line of any mark */
         /* A supervisor that runs always names the floating addresses, if only as "none". */
-        const bool supervisor_runs = standing->service.addresses[0] != '\0';
+        file.supervisor_runs = file.service.addresses[0] != '\0';
+        if (file.supervisor_runs)
+                return file;
 
-        if (!supervisor_runs) {
-                /* These two describe how the service is set up, which stays true without a supervisor. */
-                (void)strcpy(standing->service.addresses, before.addresses);
-                (void)strcpy(standing->service.faults[FAULT_OUTSIDE], before.faults[FAULT_OUTSIDE]);
-                return file.age_ms; /* the file was written when the supervisor ended */
-        }
-        if (facts->granted_at_ms != 0)
-                standing->supervisor_has_run = true;
-        return 0;
+        file.supervisor_absent_ms = content.age_ms; /* the file was written when the supervisor ended */
+        /* These two describe how the service is set up, which stays true without a supervisor. */
+        (void)strcpy(file.service.addresses, before->addresses);
+        (void)strcpy(file.service.faults[FAULT_OUTSIDE], before->faults[FAULT_OUTSIDE]);
+        return file;
 }
 
-/* Returns true if /run has been full for a while. The hold then cannot write its new deadline there, and the floating
- * addresses of the service end at the old one. The supervisor cannot report that, because its mark is in /run too. */
-static bool track_full_run_directory(struct hold_standing *standing)
+/* --- faults that no mark reports --- */
+
+enum host_fault {
+        HOST_FAULT_NONE,
+        HOST_FAULT_FULL,
+        HOST_FAULT_NO_SUPERVISOR,
+        HOST_FAULT_UNFIT,
+};
+
+static const char *const fault_reasons[] = {
+        [HOST_FAULT_FULL] = "/run is full",
+        [HOST_FAULT_NO_SUPERVISOR] = "its supervisor does not run",
+        [HOST_FAULT_UNFIT] = "the check fails",
+};
+
+/* Returns the first fault that applies. */
+static enum host_fault find_fault(const struct hold_standing *standing, uint64_t supervisor_absent_ms)
 {
-        if (!hold_lacks_space())
-                standing->had_space_at_ms = clock_boottime_ms();
-        return clock_boottime_ms() - standing->had_space_at_ms >= RUN_FULL_MS;
+        /* With a full /run, the hold cannot write its new deadline, and the floating addresses of the service end at
+         * the old one. The supervisor cannot report that, because its mark is in /run too. */
+        if (standing->is_supervised && clock_boottime_ms() - standing->had_space_at_ms >= RUN_FULL_MS)
+                return HOST_FAULT_FULL;
+        /* Without its supervisor, this host would start nothing. But if the supervisor has run since the grant, its
+         * absence counts as maintenance, and the holder keeps the lock. */
+        if (supervisor_absent_ms >= NO_SUPERVISOR_MS && !standing->supervisor_has_run)
+                return HOST_FAULT_NO_SUPERVISOR;
+        if (standing->service.fitness == FITNESS_FAILS)
+                return HOST_FAULT_UNFIT;
+        return HOST_FAULT_NONE;
 }
+
+/* --- the health --- */
 
 /* This mark is on the root disk, where a read can take seconds when memory is short. If the lease is in danger, the
  * hold may soon have to kill its units, and must not block. It then keeps the last result. */
-static bool read_drained_mark(struct hold_standing *standing, const struct hold_facts *facts)
+static bool read_drained_mark(struct mark *mark, const struct hold_facts *facts, enum hold_health before)
 {
         const bool is_lease_in_danger = facts->renewals && dlock_hold_get_state(facts->renewals) != DLOCK_HELD;
 
         if (is_lease_in_danger)
-                return standing->health == HOLD_DRAINED;
-        return mark_is_drained(&standing->mark);
+                return before == HOLD_DRAINED;
+        return mark_is_drained(mark);
 }
 
 /* Returns true if the supervisor has marked the service as unhealthy, and that mark counts. */
@@ -66,43 +97,39 @@ static bool read_unhealthy_mark(struct mark *mark, const struct hold_facts *fact
         return facts->granted_at_ms != 0 && mark->age_ms < clock_boottime_ms() - facts->granted_at_ms;
 }
 
-/* For a cause that has no mark of its own. */
-static void set_unhealthy(struct hold_standing *standing, const char *reason)
+/* Returns the health, and puts its reason into the mark. The first cause that applies counts. */
+static enum hold_health read_health(struct mark *mark, const struct hold_facts *facts, enum hold_health before,
+                                    enum host_fault fault)
 {
-        standing->health = HOLD_UNHEALTHY;
-        standing->mark = (struct mark){ .kind = MARK_KIND_PLAIN };
-        (void)strcpy(standing->mark.reason, reason);
+        if (read_drained_mark(mark, facts, before))
+                return HOLD_DRAINED;
+        if (fault != HOST_FAULT_NONE) {
+                *mark = (struct mark){ .kind = MARK_KIND_PLAIN };
+                (void)strcpy(mark->reason, fault_reasons[fault]);
+                return HOLD_UNHEALTHY;
+        }
+        return read_unhealthy_mark(mark, facts) ? HOLD_UNHEALTHY : HOLD_HEALTHY;
 }
 
 void hold_standing_update(struct hold_standing *standing, const struct hold_facts *facts)
 {
-        const uint64_t supervisor_absent_ms = track_supervisor(standing, facts);
-        /* Without its supervisor, this host would start nothing. But if the supervisor has run since the grant, its
-         * absence counts as maintenance, and the holder keeps the lock. */
-        const bool lacks_supervisor = supervisor_absent_ms >= NO_SUPERVISOR_MS && !standing->supervisor_has_run;
-        const bool is_full = standing->is_supervised && track_full_run_directory(standing);
+        const struct state_file file = read_state_file(facts->unit, &standing->service);
 
-        if (is_full) {
+        standing->is_supervised = file.exists;
+        standing->service = file.service;
+        if (file.supervisor_runs && facts->granted_at_ms != 0)
+                standing->supervisor_has_run = true;
+        if (standing->is_supervised && !hold_lacks_space())
+                standing->had_space_at_ms = clock_boottime_ms();
+
+        const enum host_fault fault = find_fault(standing, file.supervisor_absent_ms);
+
+        if (fault == HOST_FAULT_FULL) {
                 standing->service.phase = SERVICE_FAILING;
-                (void)strcpy(standing->service.reason, FULL_REASON);
+                (void)strcpy(standing->service.reason, fault_reasons[fault]);
         }
-
-        /* The first cause that applies counts. */
-        standing->is_unfit = false;
-        if (read_drained_mark(standing, facts)) {
-                standing->health = HOLD_DRAINED;
-        } else if (is_full) {
-                set_unhealthy(standing, FULL_REASON);
-        } else if (lacks_supervisor) {
-                set_unhealthy(standing, "its supervisor does not run");
-        } else if (standing->service.fitness == FITNESS_FAILS) {
-                set_unhealthy(standing, "the check fails");
-                standing->is_unfit = true;
-        } else if (read_unhealthy_mark(&standing->mark, facts)) {
-                standing->health = HOLD_UNHEALTHY;
-        } else {
-                standing->health = HOLD_HEALTHY;
-        }
+        standing->health = read_health(&standing->mark, facts, standing->health, fault);
+        standing->is_unfit = standing->health == HOLD_UNHEALTHY && fault == HOST_FAULT_UNFIT;
 }
 
 const char *hold_standing_describe(const struct hold_standing *standing, char text[HOLD_STANDING_BYTES])
