@@ -6,7 +6,9 @@
 #include "base/phrase.h"
 #include "base/text.h"
 #include "service/group.h"
-#include "service/processes.h"
+#include "spare.h"
+
+#define CGROUP_MAX 4095 /* bytes of its path */
 
 /* The kinds of units that have processes, with the names of their properties. */
 static const struct kind {
@@ -35,13 +37,14 @@ bool bound_unit_has_stop_begun(const char *active_state)
         return TEXT_IS_ONE_OF(active_state, "deactivating", "inactive", "failed");
 }
 
+/* Returns true if systemd wants to restart the unit, but can do so only when the other one is active. */
 static bool restarts_after(struct systemd *systemd, const char *unit, const char *other)
 {
         return text_after(unit_get(systemd, unit, "SubState"), "auto-restart") &&
                unit_has(systemd, unit, "BindsTo", other) && unit_has(systemd, unit, "After", other);
 }
 
-void bound_unit_read_state(struct systemd *systemd, struct bound_unit *unit, const char *stopping_main)
+static void read_state(struct systemd *systemd, struct bound_unit *unit, const char *stopping_main)
 {
         const char *state = unit_get(systemd, unit->name, "ActiveState");
 
@@ -54,6 +57,18 @@ void bound_unit_read_state(struct systemd *systemd, struct bound_unit *unit, con
 }
 
 /* --- the cgroup --- */
+
+bool bound_unit_is_safe_cgroup(const char *path)
+{
+        const bool is_below_root = path[0] == '/' && path[1] != '\0';
+
+        if (!is_below_root || strlen(path) > CGROUP_MAX)
+                return false;
+
+        const bool leads_upwards = strstr(path, "/../") || strcmp(strrchr(path, '/'), "/..") == 0;
+
+        return !leads_upwards && !strstr(path, "//") && !strchr(path, '\n');
+}
 
 /* Returns the cgroup that a unit will have. Each dash in its slice is a level, so "x.service" in "a-b.slice" gets
  * "/a.slice/a-b.slice/x.service". "-.slice" is the root. */
@@ -69,7 +84,7 @@ static const char *predict_cgroup(const char *unit, const char *slice)
         return phrase("%s/%s", path, unit);
 }
 
-void bound_unit_read_cgroup(struct systemd *systemd, struct bound_unit *unit)
+static void read_cgroup(struct systemd *systemd, struct bound_unit *unit)
 {
         const struct kind *kind = find_kind(unit->name);
 
@@ -83,49 +98,7 @@ void bound_unit_read_cgroup(struct systemd *systemd, struct bound_unit *unit)
         unit->cgroup = alloc_text(path, strlen(path));
 }
 
-/* --- the stop ---
- *
- * The processes of a command can be mistaken for a daemon. So these functions also get was_spared, which is their
- * result from the last look. */
-
-/* Returns true if the service has no processes except those of the command that systemd is running for it. systemd
- * gives each command its own session (setsid(2)), whose id is ControlPID. If the command changes during the search, the
- * search is repeated. */
-static bool runs_at_most_command(struct systemd *systemd, const struct bound_unit *unit)
-{
-        for (;;) {
-                const uint64_t ignored_session = unit_get_number(systemd, unit->name, "Service.ControlPID");
-                const bool has_other_process = processes_exist(unit->cgroup, (pid_t)ignored_session);
-
-                if (systemd->error || ignored_session == unit_get_number(systemd, unit->name, "Service.ControlPID"))
-                        return !has_other_process;
-        }
-}
-
-static bool must_spare_mount(struct systemd *systemd, const struct bound_unit *unit, bool was_spared)
-{
-        /* It is safe to kill mount(8). */
-        if (unit_has(systemd, unit->name, "ActiveState", "activating"))
-                return false;
-        /* If the mount has had no daemon so far, a process that appears now is umount(8). */
-        return was_spared || !processes_exist(unit->cgroup, 0);
-}
-
-/* A service with by_command usually has no daemon, and is then spared. This checks whether that is so. */
-static bool must_spare_service(struct systemd *systemd, const struct bound_unit *unit, bool was_spared)
-{
-        /* A main process is a daemon. Even a spared unit can get one, if it is restarted. */
-        if (unit_get_number(systemd, unit->name, "Service.MainPID") != 0)
-                return false;
-        /* No new daemon appears during the stop, so a spared unit stays spared. */
-        if (unit->stop_has_begun)
-                return was_spared || runs_at_most_command(systemd, unit);
-        /* The start script has ended. Any process that it has left behind is a daemon. */
-        if (unit_has(systemd, unit->name, "SubState", "exited"))
-                return runs_at_most_command(systemd, unit);
-        /* The unit is reloading or starting. A reload changes nothing, and a start is never spared. */
-        return was_spared && unit_has(systemd, unit->name, "ActiveState", "reloading");
-}
+/* --- the stop --- */
 
 /* At a daemon-reload, systemd forgets how the stop command has ended. So a failure from the last look (had_failed)
  * counts as long as the unit stays failed. */
@@ -135,7 +108,7 @@ static bool has_failed_to_stop(struct systemd *systemd, const struct bound_unit 
                unit_stop_has_failed(systemd, unit->name);
 }
 
-void bound_unit_read_stop(struct systemd *systemd, struct bound_unit *unit, const struct bound_unit *before)
+static void read_stop(struct systemd *systemd, struct bound_unit *unit, const struct bound_unit *before)
 {
         const struct kind *kind = find_kind(unit->name);
         const bool was_spared = before && before->is_spared;
@@ -146,9 +119,20 @@ void bound_unit_read_stop(struct systemd *systemd, struct bound_unit *unit, cons
         unit->by_command = unit_stops_by_command(systemd, unit->name);
 
         if (unit->active && unit_is_kind(unit->name, ".mount"))
-                unit->is_spared = must_spare_mount(systemd, unit, was_spared);
+                unit->is_spared = spare_applies_to_mount(systemd, unit, was_spared);
         else if (unit->active && unit->by_command)
-                unit->is_spared = must_spare_service(systemd, unit, was_spared);
+                unit->is_spared = spare_applies_to_service(systemd, unit, was_spared);
         else if (unit->by_command)
                 unit->stop_failed = has_failed_to_stop(systemd, unit, had_failed);
+}
+
+bool bound_unit_read(struct systemd *systemd, struct bound_unit *unit, const struct bound_unit *before,
+                     const char *stopping_main)
+{
+        read_state(systemd, unit, stopping_main);
+        read_cgroup(systemd, unit);
+        if (unit->cgroup && !bound_unit_is_safe_cgroup(unit->cgroup))
+                return false;
+        read_stop(systemd, unit, before);
+        return true;
 }

@@ -29,15 +29,15 @@ struct bound_unit {
         bool is_spared;   /* it must not be killed, because it runs nothing but its stop command */
 };
 
-/* A look makes a new struct with the unit's name, and calls these three functions in this order. */
+/* Fills a new struct that has only its name, except for "loose" and "told". Returns false if the unit's cgroup is not
+ * safe. The caller frees unit->cgroup in any case. Even a unit that has not started yet gets one.
+ *
+ * "before" is the same unit at the last look, or NULL if it is new. stopping_main is the name of the main unit if that
+ * is stopping, and else NULL. */
+bool bound_unit_read(struct systemd *systemd, struct bound_unit *unit, const struct bound_unit *before,
+                     const char *stopping_main);
 
-/* Sets "active" and stop_has_begun. stopping_main is the name of the main unit if that is stopping, and else NULL. */
-void bound_unit_read_state(struct systemd *systemd, struct bound_unit *unit, const char *stopping_main);
-/* Sets "cgroup", also for a unit that has not started yet. The caller frees it. */
-void bound_unit_read_cgroup(struct systemd *systemd, struct bound_unit *unit);
-/* Finds out how the unit stops, and sets stop_us, by_command, is_spared and stop_failed. "before" is the same unit at
- * the last look, or NULL if it is new. */
-void bound_unit_read_stop(struct systemd *systemd, struct bound_unit *unit, const struct bound_unit *before);
-
+/* The hold kills all processes in a cgroup. Returns false if its path could lead out of the unit, as "/a/.." does. */
+bool bound_unit_is_safe_cgroup(const char *path);
 /* Returns true if a unit with this ActiveState= is stopping, or has stopped. */
 bool bound_unit_has_stop_begun(const char *active_state);
