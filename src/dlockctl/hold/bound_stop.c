@@ -47,8 +47,8 @@ const struct bound_unit *bound_first_alive(const struct bound *bound, bool looke
 {
         const struct bound_unit *ordinary = NULL, *guard = NULL, *address = NULL;
 
-        for (size_t i = 0; i < bound->count; i++) {
-                const struct bound_unit *unit = bound->units + i;
+        for (size_t i = 0; i < bound->list.count; i++) {
+                const struct bound_unit *unit = bound->list.units + i;
 
                 if (!is_alive(unit, looked))
                         continue;
@@ -70,8 +70,8 @@ const struct bound_unit *bound_first_alive(const struct bound *bound, bool looke
 
 bool bound_only_commands_left(const struct bound *bound)
 {
-        for (size_t i = 0; i < bound->count; i++) {
-                const struct bound_unit *unit = bound->units + i;
+        for (size_t i = 0; i < bound->list.count; i++) {
+                const struct bound_unit *unit = bound->list.units + i;
 
                 /* This host must not wait for the lock again while it has the old file system (SAFETY.md V15). */
                 if ((bound_is_disk(unit) || is_mount_or_swap(unit->name)) && unit->active)
@@ -106,14 +106,14 @@ static void end_unit_now(struct bound *bound, const struct bound_unit *unit)
 
 void bound_kill_all(struct bound *bound)
 {
-        for (size_t i = 0; i < bound->count; i++)
-                end_unit_now(bound, &bound->units[i]);
+        for (size_t i = 0; i < bound->list.count; i++)
+                end_unit_now(bound, &bound->list.units[i]);
 }
 
 void bound_kill_leftovers(const struct bound *bound)
 {
-        for (size_t i = 0; i < bound->count; i++) {
-                const struct bound_unit *unit = &bound->units[i];
+        for (size_t i = 0; i < bound->list.count; i++) {
+                const struct bound_unit *unit = &bound->list.units[i];
 
                 if (!unit->active && bound_may_kill(unit) && !is_address(unit))
                         processes_kill(unit->cgroup);

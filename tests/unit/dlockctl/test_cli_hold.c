@@ -178,7 +178,7 @@ TEST(a_unit_with_a_stop_command_has_stopped_only_when_systemd_reports_a_success)
         write_file("dlock-hold@app.hold", "app\nme 4 1000 500 0\nwg.service - +by-command +no-daemon\n", 0);
         ck_assert(hold_read_record(&hold));
         hold_remove_record(&hold);
-        unit = hold.bound.units;
+        unit = hold.bound.list.units;
         ck_assert(bound_first_alive(&hold.bound, false) && !bound_may_kill(unit));
         unit->is_spared = false;
         ck_assert(bound_may_kill(unit));

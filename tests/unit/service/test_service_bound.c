@@ -34,9 +34,9 @@ FIXTURE(set_up, tear_down)
 
 static struct bound_unit *unit(const char *name)
 {
-        for (size_t i = 0; i < bound.count; i++)
-                if (strcmp(bound.units[i].name, name) == 0)
-                        return &bound.units[i];
+        for (size_t i = 0; i < bound.list.count; i++)
+                if (strcmp(bound.list.units[i].name, name) == 0)
+                        return &bound.list.units[i];
         ck_abort_msg("the hold has not found %s", name);
         return NULL;
 }
@@ -49,7 +49,7 @@ TEST(all_units_behind_a_bound_unit_are_found_once)
         fake_set("d.service", "RequisiteOf", "e.socket");
         fake_set("e.socket", "Socket.TimeoutUSec", "18446744073709551615");
         ck_assert(look() && !bound.stopping);
-        ck_assert_uint_eq(bound.count, 5);
+        ck_assert_uint_eq(bound.list.count, 5);
         ck_assert(!unit("b.service")->loose && !unit("d.service")->loose && !unit("c.target")->cgroup);
         ck_assert_uint_eq(unit("e.socket")->stop_us, UINT64_MAX);
 }
@@ -237,13 +237,13 @@ TEST(an_added_service_and_its_parts_are_known_before_they_are_bound_but_not_at_a
         bound.service = APP;
         fake_set(HOLD, "PropagatesStopTo", "");
         fake_set(APP, "ConsistsOf", "part.service");
-        ck_assert(look() && bound.count == 2 && !unit(APP)->loose && unit("part.service"));
+        ck_assert(look() && bound.list.count == 2 && !unit(APP)->loose && unit("part.service"));
         fake_set(HOLD, "ActiveState", "deactivating");
-        ck_assert(look() && bound.count == 0);
+        ck_assert(look() && bound.list.count == 0);
 }
 
 TEST(the_number_of_units_has_no_limit)
 {
         for (int i = 0; i < 1000; i++)
-                ck_assert(bound_add(&bound, APP, APP_CGROUP));
+                ck_assert(bound_list_add(&bound.list, APP, APP_CGROUP));
 }
