@@ -12,10 +12,12 @@
 
 #include <string.h>
 
+#include "bad_stops.h"
 #include "base/diag.h"
 #include "base/phrase.h"
 #include "diagnosis.h"
 #include "format/hold_unit.h"
+#include "own_units.h"
 
 /* If a start takes longer than this, the reported state names the unit that is still starting. For a quick start the
  * name is left out, because each change of the state costs an entry in the cluster's log. */
@@ -69,7 +71,7 @@ static void start_group(struct supervisor *supervisor, const struct look *look)
 
         /* Resetting a failed unit also resets its start limit. */
         for (size_t i = 0; i < members->count; i++)
-                strays_reset_failure(&supervisor->strays, &members->all[i]);
+                bad_stops_reset_if_harmless(systemd, &members->all[i], supervisor->failed_to_stop);
         /* The address unit comes first, so that systemd orders the service after it. */
         if (supervisor->units.has_address)
                 systemd_start(systemd, supervisor->units.address);
@@ -107,7 +109,7 @@ static void wait_until_fit(struct supervisor *supervisor, const struct look *loo
         }
         set_phase(supervisor, SERVICE_STOPPED, supervisor->check_log.reason);
         /* The gate is open, so the boot or a package's script may have started the group. */
-        strays_stop_all(&supervisor->strays, &look->group.members, look->facts->now_ms);
+        strays_stop_all(&supervisor->strays, &look->group, supervisor->failed_to_stop, look->facts->now_ms);
 }
 
 static void become_holder(struct supervisor *supervisor, uint64_t granted_at_ms)
@@ -409,7 +411,9 @@ static void look_as_standby(struct supervisor *supervisor, const struct look *lo
 {
         const struct unit *hold = &look->group.hold;
 
-        strays_tidy_standby(&supervisor->strays, &look->group, look->facts->now_ms);
+        own_units_cancel_start(supervisor->systemd, hold);
+        strays_stop_all(&supervisor->strays, &look->group, supervisor->failed_to_stop, look->facts->now_ms);
+        own_units_reset(supervisor->systemd, &supervisor->units, hold);
         supervisor->is_changing = hold->job != 0 || hold->phase == UNIT_STOPPING || hold->phase == UNIT_RESTARTS;
         supervisor->role = SUPERVISOR_STANDBY;
         /* Set the phase "starting" in advance. When this host gets the lock, the hold unit reports the phase at once,
@@ -420,10 +424,14 @@ static void look_as_standby(struct supervisor *supervisor, const struct look *lo
 /* Reports the units that may be in effect here while another host has the service (SAFETY.md V10). */
 static void report_bad_stops(struct supervisor *supervisor, const struct look *look)
 {
-        const struct bad_stops bad = strays_find_bad_stops(&supervisor->strays, &look->group);
+        struct bad_stops bad = bad_stops_find(supervisor->systemd, &look->group, supervisor->failed_to_stop);
 
         if (supervisor->systemd->error)
                 return;
+        (void)strcpy(supervisor->failed_to_stop, bad.failed);
+        /* A failed stop does no harm on the host with the lock. It is only remembered for the time as a standby. */
+        if (supervisor->holds)
+                bad.failed = "";
         (void)strcpy(supervisor->leftover, bad.failed[0] != '\0' ? bad.failed : bad.stray);
         service_state_set_fault(&supervisor->state, FAULT_STOP_FAILED, bad.failed);
         service_state_set_fault(&supervisor->state, FAULT_STOP_LATE, bad.late);

@@ -62,7 +62,8 @@ struct supervisor {
         uint64_t granted_at_ms; /* when the host got the lock; it is set once that grant needs no more start */
         uint64_t started_at_ms; /* when the supervisor last started the service */
         uint64_t up_at_ms;      /* when a watched unit last became active */
-        char failing_part[UNIT_NAME_BYTES]; /* a unit that keeps failing while the others run; "": none */
+        char failed_to_stop[UNIT_NAME_BYTES]; /* a unit whose stop has failed; "": none */
+        char failing_part[UNIT_NAME_BYTES];   /* a unit that keeps failing while the others run; "": none */
 
         /* What its helpers remember. Each struct belongs to the file that declares it. */
         struct remedy_history history;
