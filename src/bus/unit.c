@@ -1,5 +1,5 @@
-/* unit.c - common questions about one unit, built on systemd_get, and the record of how its runs end. systemd.h
- * declares them. */
+#include "unit.h"
+
 #include <signal.h>
 #include <string.h>
 
@@ -69,7 +69,7 @@ static bool is_set(struct systemd *systemd, const char *unit, const char *proper
 {
         _cleanup_free_ char *text = systemd_get(systemd, unit, property);
 
-        return *text;
+        return text[0] != '\0';
 }
 
 bool unit_stops_by_command(struct systemd *systemd, const char *unit)
@@ -89,13 +89,21 @@ static bool has_failed_command(struct systemd *systemd, const char *unit, const 
         return false;
 }
 
+/* Returns true if the unit has become active since its last start began. */
+static bool has_completed_last_start(struct systemd *systemd, const char *unit)
+{
+        const uint64_t active_at_us = unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic");
+        const uint64_t begun_at_us = unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic");
+
+        return active_at_us >= begun_at_us;
+}
+
+/* systemd does not say whether the start, the daemon or the stop has failed. So this rules out the first two. */
 bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
 {
         if (!unit_has(systemd, unit, "ActiveState", "failed") || !unit_stops_by_command(systemd, unit))
                 return false;
-        /* If the unit has not become active since its last start began, then the start has failed, and not the stop. */
-        if (unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") <
-            unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
+        if (!has_completed_last_start(systemd, unit))
                 return false;
         /* The unit has no daemon, or its daemon has ended well. So only a stop command can have failed. */
         if (unit_has_type(systemd, unit, "oneshot") || unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0)
@@ -108,42 +116,4 @@ bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
          * has ended the daemon, then that status was a command's. */
         return unit_has(systemd, unit, "Service.Result", "exit-code") &&
                unit_get_number(systemd, unit, "Service.ExecMainCode") != CLD_EXITED;
-}
-
-/* Records how a run of the unit has ended. An end that somebody has asked for is no crash (SAFETY.md O18).
- *
- * That takes several D-Bus signals, so the facts are collected in signals->coming:
- * 1. A start clears them.
- * 2. When the unit ceases to be active, this judges whether somebody has asked for the end. It cannot wait, because a
- *    later job or timeout is only an effect of the end.
- * 3. When the unit has failed, or waits for its restart (also after a clean exit), the end is complete.
- *    It is copied to signals->last, which systemd_follow returns.
- *
- * "phase" is the new phase, and signals->phase still has the previous one. */
-void unit_note_phase(struct unit_signals *signals, enum unit_phase phase)
-{
-        struct unit_end *end = &signals->coming;
-
-        /* Only the first signal of a phase counts. systemd 257 resets the result while the unit still waits for its
-         * restart, so a later signal would hide the failure. */
-        if (phase == signals->phase)
-                return;
-        if (phase == UNIT_STARTING || phase == UNIT_ACTIVE) {
-                *end = (struct unit_end){ 0 };
-        } else if (signals->phase == UNIT_ACTIVE) {
-                const bool was_stopped_by_job = signals->job != 0 && strcmp(signals->result, "success") == 0;
-                const bool has_reached_runtime_max = signals->job == 0 && strcmp(signals->result, "timeout") == 0;
-
-                end->is_expected = was_stopped_by_job || has_reached_runtime_max;
-                end->run_ms = (signals->changed_us - signals->active_us) / 1000;
-        }
-        signals->phase = phase;
-        if (phase != UNIT_RESTARTS && phase != UNIT_FAILED)
-                return;
-        end->is_expected = end->is_expected || strcmp(signals->result, "success") == 0;
-        end->ended_ms = signals->changed_us / 1000;
-        (void)strcpy(end->status, signals->result);
-        if (signals->status != 0)
-                (void)sprintf(end->status, "%s %d", signals->code == CLD_EXITED ? "status" : "signal", signals->status);
-        signals->last = *end;
 }
