@@ -11,15 +11,6 @@
 #include "base/phrase.h"
 #include "service/processes.h"
 
-/* After the end of its command, dlockctl gets this time to release its lock. */
-#define RELEASE_MS 1000
-/* If the lease of the service is about to end, dlockctl gets only this time. It is enough for one more search, which
- * confirms that no process of the command was overlooked. */
-#define CONFIRM_MS 50
-/* Any program can call itself dlockctl, and could put off its own end for ever by starting new processes. So new
- * processes put it off only this many times. */
-#define EXTENSIONS_MAX 10
-
 const char *user_find_unit(pid_t pid)
 {
         _cleanup_free_ char *unit = NULL;
@@ -79,13 +70,6 @@ static void send_signal(const struct users_pass *pass, pid_t pid, int pidfd, con
 
 /* --- a dlockctl and its command --- */
 
-/* What is left of the command of a dlockctl. */
-enum command_state {
-        COMMAND_GONE,
-        COMMAND_MAY_RUN,  /* it has a process that has only now got SIGKILL, or the search may have missed one */
-        COMMAND_SURVIVES, /* it has a process that still exists after an earlier SIGKILL */
-};
-
 /* The data of the two callbacks for tree_visit_below(), which visits all descendants of a process. */
 struct tree_search {
         const struct users_pass *pass;
@@ -125,52 +109,38 @@ static enum command_state kill_command(const struct users_pass *pass, pid_t dloc
         return search.found;
 }
 
-/* The respite counts from the last sign of the command. */
-static void update_respite(struct respite *respite, enum command_state command, uint64_t now_ms)
-{
-        if (!respite->has_begun)
-                *respite = (struct respite){ .has_begun = true, .begun_at_ms = now_ms };
-        switch (command) {
-        case COMMAND_GONE:
-                break;
-        case COMMAND_MAY_RUN:
-                if (respite->extensions < EXTENSIONS_MAX) {
-                        respite->begun_at_ms = now_ms;
-                        respite->extensions++;
-                }
-                break;
-        case COMMAND_SURVIVES:
-                /* This has no limit, because a process that outlasts SIGKILL still needs its lock. */
-                respite->begun_at_ms = now_ms;
-                break;
-        }
-}
-
-static bool is_respite_over(const struct respite *respite, enum urgency urgency, uint64_t now_ms)
-{
-        const uint64_t length_ms = urgency == URGENCY_HURRY ? CONFIRM_MS : RELEASE_MS;
-
-        return now_ms - respite->begun_at_ms >= length_ms;
-}
-
 /* Before a dlockctl gets a signal for the first time, all processes below it get that signal. */
+static void signal_tree(const struct users_pass *pass, pid_t dlockctl, int pidfd)
+{
+        struct tree_search search = { .pass = pass };
+
+        (void)tree_visit_below(dlockctl, signal_descendant, &search);
+        send_signal(pass, dlockctl, pidfd, "kept the disk");
+}
+
+/* Kills the command now, and dlockctl only if the command has been gone for a while. Otherwise a later pass does. */
+static void kill_command_first(const struct users_pass *pass, pid_t dlockctl, int pidfd)
+{
+        const uint64_t respite_ms = pass->urgency == URGENCY_HURRY ? RESPITE_CONFIRM_MS : RESPITE_RELEASE_MS;
+        const enum command_state command = kill_command(pass, dlockctl);
+        struct user *user = find_or_add_user(pass->known, dlockctl);
+        const uint64_t gone_ms = respite_update(&user->respite, command, clock_monotonic_ms());
+
+        if (gone_ms >= respite_ms)
+                signal_tree(pass, dlockctl, pidfd);
+}
+
 static void signal_dlockctl(const struct users_pass *pass, pid_t pid, int pidfd)
 {
         const int number = choose_signal(pass);
-        const bool is_first_time = find_or_add_user(pass->known, pid)->last_signal != number;
+        const int last_signal = find_or_add_user(pass->known, pid)->last_signal;
 
-        if (is_first_time && number == SIGKILL) {
-                const enum command_state command = kill_command(pass, pid);
-                struct respite *respite = &find_or_add_user(pass->known, pid)->respite;
-                const uint64_t now_ms = clock_monotonic_ms();
-
-                update_respite(respite, command, now_ms);
-                if (!is_respite_over(respite, pass->urgency, now_ms))
-                        return; /* a later pass kills dlockctl */
-        }
-        if (is_first_time)
-                (void)tree_visit_below(pid, signal_descendant, &(struct tree_search){ .pass = pass });
-        send_signal(pass, pid, pidfd, "kept the disk");
+        if (last_signal == number)
+                send_signal(pass, pid, pidfd, "kept the disk"); /* its command has had this signal already */
+        else if (number == SIGKILL)
+                kill_command_first(pass, pid, pidfd);
+        else
+                signal_tree(pass, pid, pidfd);
 }
 
 /* --- a pass --- */

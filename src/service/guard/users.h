@@ -14,19 +14,13 @@
 #pragma once
 
 #include "file_system.h"
+#include "respite.h"
 #include "service/group.h"
 
 enum urgency {
         URGENCY_TERM,  /* send SIGTERM, once to each process */
         URGENCY_KILL,  /* send SIGKILL */
         URGENCY_HURRY, /* also, give a dlockctl almost no time to release, because the service's lease ends soon */
-};
-
-/* The time between the end of a command and the SIGKILL for its dlockctl. */
-struct respite {
-        bool has_begun;
-        uint64_t begun_at_ms;
-        unsigned extensions; /* how often it has begun anew because the command may have had new processes */
 };
 
 struct user {
