@@ -6,7 +6,7 @@
  * 1. It checks that this host may run the service at all.
  * 2. It sends a request, which waits in the lock's queue. The request shows other hosts how healthy this one is. So it
  *    is withdrawn if that changes, and the next try sends a new one.
- * 3. After the grant, it checks again, and either lets the service start or releases the lock.
+ * 3. After the grant, it checks again, and either lets the service start or releases the lock (hold_grant.h).
  *
  * The tries end with the lock, a signal, the time limit of --wait, or an error that would come again. */
 #pragma once
@@ -17,7 +17,6 @@
 /* The whole state of the command (hold.h). These fields matter here:
  *
  *   lease        sends the request; without a grant, lease.code has an exit status, and lease.text a message
- *   hold         renews the lease after the grant
  *   record       the lock, the client id and the token; also a file, from which others clean up after a crash
  *   standing     whether this host is healthy, unhealthy or drained
  *   bound        the systemd units that must stop before the lock is released
@@ -37,8 +36,6 @@ struct hold_request {
 /* Returns HOLD_ACQUIRED when the lease is being renewed and the service may start. Otherwise it returns the exit
  * status, and has printed any message that is due. */
 int hold_get(struct hold *hold);
-/* Creates hold->hold from a granted request or renewal. The caller frees it. Returns 0 or -errno. */
-int hold_begin_renewals(struct hold *hold, const struct dlock_answer *answer);
 /* Gives the hold a new client id, and replaces lease.dlock by a handle with that id. Returns 0, or the exit status
  * after a message. */
 int hold_new_client(struct hold *hold);
