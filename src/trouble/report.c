@@ -47,40 +47,70 @@ const char *trouble_command(const char *verb, const char *unit, char command[TRO
         return command;
 }
 
-/* Creates a new file, locks it, writes the report, and renames the file into place. mkostemp creates the file with mode
- * 0600, and it becomes readable for all only after it is locked. Otherwise another user could take a read lock first.
- * The write lock would then fail, and there would be no report (SAFETY.md O6).
- *
- * The report's previous file is unlocked even if the write fails, for example because /run is full. So readers then see
- * no report, rather than an outdated one. */
-static void write_file(struct entry *entry)
+/* --- the file of a report --- */
+
+/* The file's name is "+" and the key, with each slash replaced by "+". So the key "disk/web" gives "+disk+web". */
+static void make_path(const char *key, char ret_path[PATH_MAX])
+{
+        (void)snprintf(ret_path, PATH_MAX, "%s/+%s", directory, key);
+        for (char *at = ret_path + strlen(directory) + 1; *at != '\0'; at++)
+                if (*at == '/')
+                        *at = '+';
+}
+
+/* A new file has the mode 0600, and becomes readable for all only after it is locked. Otherwise another user could take
+ * a read lock first. The write lock would then fail, and there would be no report (SAFETY.md O6). */
+static bool lock_and_fill(int fd, const struct bytes *text)
+{
+        struct flock lock = { .l_type = F_WRLCK };
+
+        if (fcntl(fd, F_SETLK, &lock) < 0)
+                return false;
+        if (file_write(fd, text->data, text->size) < 0)
+                return false;
+        return fchmod(fd, 0644) == 0;
+}
+
+/* Replaces the file of this key atomically. Returns the descriptor that keeps it locked, or -1. */
+static int create_file(const char *key, const struct bytes *text)
 {
         char path[PATH_MAX], unfinished[PATH_MAX];
-        struct bytes text = {};
 
         /* The chmod undoes a strict umask, because the node reads the reports as another user. */
         if (mkdir(directory, 0755) == 0)
                 (void)chmod(directory, 0755);
-        /* The file's name is "+" and the key, with each slash replaced by "+". So the key "disk/web" gives
-         * "+disk+web". */
-        (void)snprintf(path, sizeof(path), "%s/+%s", directory, entry->trouble.key);
-        for (char *slash = path + strlen(directory) + 1; (slash = strchr(slash, '/'));)
-                *slash = '+';
-        line_printf(&text, "%" PRIu64 " ", entry->due_ms);
-        trouble_put(&text, &entry->trouble);
+        make_path(key, path);
         (void)snprintf(unfinished, sizeof(unfinished), "%s/.XXXXXX", directory);
-        int fd = mkostemp(unfinished, O_CLOEXEC);
-        if (fd >= 0 &&
-            (fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_WRLCK }) < 0 || file_write(fd, text.data, text.size) < 0 ||
-             fchmod(fd, 0644) < 0 || rename(unfinished, path) < 0)) {
+
+        _cleanup_close_ int fd = mkostemp(unfinished, O_CLOEXEC);
+
+        if (fd < 0)
+                return -1;
+        if (!lock_and_fill(fd, text) || rename(unfinished, path) < 0) {
                 (void)unlink(unfinished);
-                (void)close(TAKE_FD(fd));
+                return -1;
         }
-        cleanup_close(&entry->fd);
-        entry->fd = fd;
-        bytes_done(&text);
+        return TAKE_FD(fd);
 }
 
+static void write_file(struct entry *entry)
+{
+        _cleanup_(bytes_done) struct bytes text = {};
+
+        line_printf(&text, "%" PRIu64 " ", entry->due_ms);
+        trouble_put(&text, &entry->trouble);
+
+        const int fd = create_file(entry->trouble.key, &text);
+
+        /* The old file is unlocked even after a failure, as with a full /run. Otherwise readers would see an outdated
+         * report. */
+        cleanup_close(&entry->fd);
+        entry->fd = fd;
+}
+
+/* --- the list --- */
+
+/* A key that was too long has been stored cut, so only that much is compared. */
 static struct entry *find_entry(const char *key)
 {
         struct entry *entry;
@@ -91,10 +121,13 @@ static struct entry *find_entry(const char *key)
         return NULL;
 }
 
-static struct entry *add_entry(void)
+static struct entry *find_or_add_entry(const char *key)
 {
-        struct entry *entry = alloc_zeroed(1, sizeof(*entry));
+        struct entry *entry = find_entry(key);
 
+        if (entry)
+                return entry;
+        entry = alloc_zeroed(1, sizeof(*entry));
         entry->trouble.since_wall_ms = clock_wall_ms();
         entry->begun_ms = clock_monotonic_ms();
         entry->fd = -1;
@@ -104,7 +137,7 @@ static struct entry *add_entry(void)
 
 void trouble_report(struct trouble_report report, const char *format, ...)
 {
-        struct entry *known = find_entry(report.key), *entry = known ? known : add_entry();
+        struct entry *entry = find_or_add_entry(report.key);
         struct trouble trouble = { .since_wall_ms = entry->trouble.since_wall_ms };
         uint64_t due_ms = entry->begun_ms + report.after_ms;
         va_list values;
@@ -122,7 +155,7 @@ void trouble_report(struct trouble_report report, const char *format, ...)
                 return;
         entry->trouble = trouble;
         entry->due_ms = due_ms;
-        if (*directory)
+        if (directory[0] != '\0')
                 write_file(entry);
 }
 
