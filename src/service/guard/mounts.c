@@ -6,6 +6,7 @@
 
 /* In the line of a btrfs, this comes before the path of the disk. */
 #define BTRFS_TYPE " - btrfs "
+#define ESCAPE_BYTES 4 /* a backslash and three digits */
 
 static FILE *open_mountinfo(pid_t pid)
 {
@@ -18,9 +19,14 @@ static const char *decode_field(const char *text)
 {
         char *field = phrase("%.*s", (int)strcspn(text, " "), text);
 
-        for (char *at = field; (at = strchr(at, '\\')) && strlen(at) >= 4; at++) {
-                *at = (char)strtol(phrase("%.3s", at + 1), NULL, 8);
-                memmove(at + 1, at + 4, strlen(at + 4) + 1);
+        for (char *escape = strchr(field, '\\'); escape; escape = strchr(escape + 1, '\\')) {
+                if (strlen(escape) < ESCAPE_BYTES)
+                        break;
+
+                const char *rest = escape + ESCAPE_BYTES;
+
+                *escape = (char)strtol(phrase("%.3s", escape + 1), NULL, 8);
+                memmove(escape + 1, rest, strlen(rest) + 1);
         }
         return field;
 }

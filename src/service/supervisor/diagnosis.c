@@ -66,10 +66,9 @@ static bool is_off_since(struct systemd *systemd, const struct unit *unit, uint6
 bool diagnose_never_started(struct systemd *systemd, const struct service_units *names, const struct units *watched,
                             uint64_t granted_at_ms)
 {
-        /* watched_read() puts the service into all[0], and its address unit into all[1]. */
-        if (is_off_since(systemd, &watched->all[0], granted_at_ms))
+        if (is_off_since(systemd, &watched->all[WATCHED_SERVICE], granted_at_ms))
                 return true;
-        return names->has_address && is_off_since(systemd, &watched->all[1], granted_at_ms);
+        return names->has_address && is_off_since(systemd, &watched->all[WATCHED_ADDRESS], granted_at_ms);
 }
 
 const struct unit *diagnose_cause(struct systemd *systemd, const struct units *members, const struct unit *dead,

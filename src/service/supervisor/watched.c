@@ -106,10 +106,9 @@ static bool does_work(struct systemd *systemd, const char *unit)
 bool watched_run_in_part(struct systemd *systemd, const struct service_units *names, const struct units *watched,
                          uint64_t now_ms)
 {
-        /* watched_read() puts the service into all[0], and its address unit into all[1]. */
-        if (!is_steady(systemd, &watched->all[0], now_ms))
+        if (!is_steady(systemd, &watched->all[WATCHED_SERVICE], now_ms))
                 return false;
-        if (names->has_address && !is_steady(systemd, &watched->all[1], now_ms))
+        if (names->has_address && !is_steady(systemd, &watched->all[WATCHED_ADDRESS], now_ms))
                 return false;
         for (size_t i = 0; i < watched->count; i++) {
                 const struct unit *unit = &watched->all[i];

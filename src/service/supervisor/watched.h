@@ -22,6 +22,9 @@ struct units {
         size_t count;
 };
 
+/* The places of two units in the list from watched_read(). The second applies only with has_address. */
+enum { WATCHED_SERVICE, WATCHED_ADDRESS };
+
 /* The hold unit and the group, as they were at one moment. */
 struct group_snapshot {
         struct unit hold;
