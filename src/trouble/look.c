@@ -106,7 +106,7 @@ static void report_long_silence(struct trouble_units *units)
                                                 .command = "journalctl -n 20 _PID=1 + _SYSTEMD_UNIT=dbus.service",
                                                 .text = "systemd does not answer" };
 
-        if (units->answered_ms != 0 && clock_monotonic_ms() - units->answered_ms >= SILENT_MS) {
+        if (units->silent_since_ms != 0 && clock_monotonic_ms() - units->silent_since_ms >= SILENT_MS) {
                 bytes_clear(&units->found);
                 trouble_put(&units->found, &silence);
         }
@@ -125,12 +125,12 @@ void trouble_look_at_units(struct trouble_units *units, uint32_t patience_ms)
         systemd->end_us = bus_now_us() + patience_ms * UINT64_C(1000);
 
         const size_t count = systemd_list_units(systemd, "dlock-*", &all);
-        const bool is_first_timeout = units->answered_ms == 0 && systemd->error == -ETIMEDOUT;
+        const bool is_first_timeout = units->silent_since_ms == 0 && systemd->error == -ETIMEDOUT;
 
         /* systemd counts as alive if it has listed its units, even if it is too slow for the rest of the look. If
          * systemd has never answered, SILENT_MS counts from the first timeout. */
         if (!systemd->error || is_first_timeout)
-                units->answered_ms = clock_monotonic_ms();
+                units->silent_since_ms = clock_monotonic_ms();
         examine_units(units, all, count);
         if (systemd->error)
                 report_long_silence(units);

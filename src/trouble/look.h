@@ -14,7 +14,7 @@ struct trouble_units {
         struct bytes found;
         /* The time from which that silence is counted: when systemd last listed its units. If it never has, this is the
          * time of the first timeout. It is 0 before either has happened, as on a host without a system bus. */
-        uint64_t answered_ms;
+        uint64_t silent_since_ms;
         struct restart_count *seen; /* the restart count of each service at the last look */
         size_t seen_count;
 };

@@ -66,8 +66,8 @@ static const char *look_without_bus(struct trouble_units *units)
 {
         bus_error = -ECONNREFUSED;
         (void)look(units, UNIT_ACTIVE, 0);
-        if (units->answered_ms != 0)
-                units->answered_ms -= 60000;
+        if (units->silent_since_ms != 0)
+                units->silent_since_ms -= 60000;
         return look(units, UNIT_ACTIVE, 0);
 }
 
@@ -90,7 +90,7 @@ TEST(a_systemd_that_is_too_slow_for_a_whole_look_is_no_trouble)
 
         ck_assert_str_eq(look(&units, UNIT_ACTIVE, 0), "");
         fake_silence(UNIT, "Service.NRestarts", true);
-        units.answered_ms -= 60000;
+        units.silent_since_ms -= 60000;
         ck_assert_str_eq(look(&units, UNIT_ACTIVE, 0), "");
         ck_assert_int_eq(units.systemd.error, -ETIMEDOUT);
         trouble_units_done(&units);
