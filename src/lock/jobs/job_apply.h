@@ -46,5 +46,7 @@ void lock_job_add_run(const struct lock_table *table, struct lock_job *job, cons
 void lock_period_continue_if_reset(const struct lock_table *table, struct period_record *period,
                                    const struct lock_job_state *state, uint64_t period_ms);
 
+/* Ends the period if it is still that of this token. Unlike a reset, this allows no extra run (job_reset.c). */
+void lock_period_give_back(struct lock_table *table, const struct lock_name *name, uint64_t token);
 /* Applies a DUE that begins a run (job_begin_due.c). */
 void lock_job_begin_due(struct lock_table *table, const struct lock_change *change);

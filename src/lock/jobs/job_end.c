@@ -174,7 +174,7 @@ void lock_job_end(struct lock_table *table, const struct lock_record *hold, cons
         if (!run) {
                 /* A hold may have started a period without a recorded run. If it was unused, that period must end. */
                 if (result == RUN_UNUSED)
-                        lock_period_reset(table, name, hold->token, /* by= */ NULL);
+                        lock_period_give_back(table, name, hold->token);
                 return;
         }
         if (result == RUN_UNUSED)
