@@ -1,59 +1,83 @@
-/* job_decide.c - decides whether a run may begin, and whether a request about a job needs an entry
- * (SAFETY.md L3 to L7, L13).
+/* job_decide.c - decides on the leader whether a job may run now (SAFETY.md L3 to L7, L13).
  *
- * After a run, a job must not run again for some time, called its period. Only a failed run may be followed by a
- * "retry" within the period. A person can also end the period early, with "dlockctl reset-period".
+ * A job is a command, such as a nightly backup, that several hosts try to run. A host first gets the job's lock. That
+ * grant is a "hold", and is named by its token. Then the host asks to begin a run. A run starts a "period", in which
+ * only a retry after a failure may follow. For example, with a period of 20 hours and --until-success:
  *
- * A job is stored in the record of its period. lock_job_read decodes a copy, which is all zero if there is no job.
- * job.runs[0] is the last run.
+ *   01:00  host A asks   yes: there is no period, so one starts. The run fails.
+ *   01:05  host B asks   yes: this is a retry. It succeeds.
+ *   01:10  host C asks   no: the period lasts until 21:00.
  *
- * Nothing here changes the table. A client that holds the lock asks to begin a run with one of two requests:
+ * Nothing here changes the table. A job is stored in the record of its period, which is NULL for an unused lock.
+ * lock_job_read() decodes a copy, which is all zero if there is no job. job.runs[0] is the newest run.
  *
- * - BEGIN, if its command line has no schedule. The leader accepts it when the period is over, or as a retry.
- * - DUE, if it has a schedule. The client sends the due time that it has computed, and the leader accepts one run
- *   for each due time, plus retries, and one more after a reset. */
+ * cluster_ms is the time of the log. Periods are measured in the cluster's "age", which is computed from it. */
 #include <string.h>
 
 #include "lock/jobs/job_users.h"
 
-static bool has_same_note(struct holder_view one, struct holder_view other)
-{
-        struct holder a, b;
+/* --- a job without a schedule: the request BEGIN --- */
 
-        return holder_get(one, &a) && holder_get(other, &b) && strcmp(a.note, b.note) == 0;
+/* The KEY of --once-for KEY travels as the note in the description of the holder. */
+static bool has_same_key(const struct lock_job *job, const struct lock_record *hold)
+{
+        const bool last_run_had_key = job->state.kind & RUN_ONCE_FOR;
+        struct holder last, current;
+
+        if (!last_run_had_key)
+                return false;
+        if (!holder_get(job->state.holder, &last) || !holder_get(lock_record_holder(hold), &current))
+                return false;
+        return strcmp(last.note, current.note) == 0;
 }
 
-/* True if this BEGIN would run the job a second time within one period. With --once-for KEY, only an earlier run with
- * the same KEY counts. The KEY is the note of the holder. */
+/* True if this BEGIN would run the job a second time within one period. begin->run has the options of the run. */
 bool lock_job_is_repeated(const struct lock_table *table, const struct period_record *period,
                           const struct lock_job *job, const struct lock_record *hold, const struct lock_fields *begin,
                           uint64_t cluster_ms)
 {
+        /* With --once-for KEY, only the period of a run with the same KEY counts. */
         if (begin->run & RUN_ONCE_FOR)
-                return (job->state.kind & RUN_ONCE_FOR) && lock_table_age_ms(table, cluster_ms) < period->end_ms &&
-                       has_same_note(job->state.holder, lock_record_holder(hold));
-        /* A request is "in vain" if it comes too soon: both the stored period and the one that it asks for still
-         * last. Both count from the start of the stored one. */
-        return lock_record_is_in_vain(table, period, run_period_ms(begin->run, begin->period_ms), cluster_ms);
+                return has_same_key(job, hold) && lock_table_age_ms(table, cluster_ms) < period->end_ms;
+
+        /* Otherwise the shorter of the stored and the wanted period counts. If the last run asked for 20 hours and this
+         * one asks for 1, it is "in vain" only during the first hour. */
+        const uint64_t wanted_ms = run_period_ms(begin->run, begin->period_ms);
+        return lock_record_is_in_vain(table, period, wanted_ms, cluster_ms);
 }
 
 /* After several failures in a row, the next retry has to wait (SAFETY.md L6). Returns the age at which that wait ends,
  * or 0. */
 uint64_t lock_job_backoff_end_ms(const struct lock_job *job)
 {
-        return job->state.failures >= LIMIT_JOB_FAILURES ? job->state.changed_ms + LIMIT_JOB_PAUSE_MS : 0;
+        const uint64_t last_failure_ms = job->state.changed_ms;
+
+        if (job->state.failures >= LIMIT_JOB_FAILURES)
+                return last_failure_ms + LIMIT_JOB_PAUSE_MS;
+        return 0;
+}
+
+/* period->token names the hold that used the lock last. If that hold recorded no run, it may have succeeded. */
+static bool has_last_use_failed(const struct period_record *period, const struct lock_job *job)
+{
+        const bool is_recorded = job->runs[0].token == period->token;
+
+        return is_recorded && job->state.failures > 0;
+}
+
+/* A run in progress counts as a failure too. It is surely over if another hold has the lock now, and has it alone. */
+static bool is_last_use_over(const struct period_record *period, const struct lock_record *hold)
+{
+        const bool is_shared = hold->crowd != NULL;
+
+        return hold->token != period->token && !is_shared;
 }
 
 /* True if the last run has failed, and this hold may try again now (SAFETY.md L4, L6). */
 static bool may_retry(const struct period_record *period, const struct lock_job *job, const struct lock_record *hold,
                       uint64_t age_ms)
 {
-        /* period->token is the hold that used the period last. If it recorded no run, it may have succeeded. */
-        const bool is_last_use_recorded = job->runs[0].token == period->token;
-        /* The last run is surely over if another hold has the lock now, and has it alone. Shared locks have a crowd. */
-        const bool is_last_run_over = hold->token != period->token && !hold->crowd;
-
-        return is_last_use_recorded && is_last_run_over && job->state.failures > 0 &&
+        return has_last_use_failed(period, job) && is_last_use_over(period, hold) &&
                age_ms >= lock_job_backoff_end_ms(job);
 }
 
@@ -69,43 +93,70 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
                 return false;
         if (!lock_job_is_repeated(table, period, &job, hold, begin, cluster_ms))
                 return true;
+
         /* Within the period only a retry may begin, and the client must ask for one. */
-        return (begin->run & RUN_UNTIL_SUCCESS) && may_retry(period, &job, hold, lock_table_age_ms(table, cluster_ms));
+        const bool wants_retry = begin->run & RUN_UNTIL_SUCCESS;
+        return wants_retry && may_retry(period, &job, hold, lock_table_age_ms(table, cluster_ms));
 }
 
-/* Decides whether this DUE may begin a run, and of which kind that run is (base/due.h). */
+/* --- a job with a schedule: the request DUE ---
+ *
+ * The client sends the time of the schedule for which it wants to run. base/due.h has the rules: one run for each such
+ * time, plus retries, and one more if a person has allowed it. */
+
+static struct due_record describe_schedule(const struct period_record *period, const struct lock_job *job)
+{
+        const struct lock_schedule *schedule = &job->state.schedule;
+
+        return (struct due_record){
+                .done_wall_ms = schedule->done_wall_ms,
+                .next_wall_ms = schedule->next_wall_ms,
+                .next_age_ms = schedule->next_age_ms,
+                .tries = schedule->tries,
+                .period_end_age_ms = period ? period->end_ms : 0,
+                .may_repeat = job->state.may_repeat,
+                .is_paused = lock_job_has_pause(job),
+        };
+}
+
 enum due_verdict lock_job_judge(const struct lock_table *table, const struct lock_fields *due, uint64_t cluster_ms)
 {
         const struct period_record *period = lock_table_get_period(table, &due->name);
         struct lock_job job;
-        const struct lock_schedule *schedule = &job.state.schedule;
+        const bool is_job = lock_job_read(period, &job);
 
         /* Each hold gets only one run. The hold is exclusive, so no run of another hold can be in progress. */
-        if (lock_job_read(period, &job) && job.runs[0].token == due->token)
+        if (is_job && job.runs[0].token == due->token)
                 return DUE_SKIP;
-        return due_judge(&(struct due_record){ .done_wall_ms = schedule->done_wall_ms,
-                                               .next_wall_ms = schedule->next_wall_ms,
-                                               .next_age_ms = schedule->next_age_ms,
-                                               .tries = schedule->tries,
-                                               .period_end_age_ms = period ? period->end_ms : 0,
-                                               .may_repeat = job.state.may_repeat,
-                                               .is_paused = lock_job_has_pause(&job) },
-                         &due->due.start, lock_table_age_ms(table, cluster_ms));
+
+        const struct due_record record = describe_schedule(period, &job);
+        return due_judge(&record, &due->due.start, lock_table_age_ms(table, cluster_ms));
 }
 
-/* Returns false if this request, which begins no run, needs no entry. There are three such requests:
- * - A DUE that "amends" the job pauses or resumes it, or changes its hosts. It is tried on a copy.
- * - Any other DUE declares the job's schedule. It always gets an entry, even if it will change nothing.
- * - A REMOVE_JOB needs an entry if the job is not removed yet, or if the asking host is still in the job's list. */
+/* --- requests that begin no run --- */
+
+static bool would_removal_change(const struct lock_table *table, const struct lock_fields *asked)
+{
+        struct lock_job job;
+
+        if (!lock_job_read(lock_table_get_period(table, &asked->name), &job))
+                return false;
+        if (!job.state.is_removed)
+                return true;
+        /* Each of the job's hosts removes it separately, and is then taken off its list. */
+        return lock_job_hosts_find(&job.hosts, asked->holder) != 0;
+}
+
+/* Returns false if the request can be answered without an entry in the log. */
 bool lock_job_would_change(const struct lock_table *table, const struct lock_fields *asked)
 {
         const bool removes_job = asked->due.kind == 0; /* a REMOVE_JOB leaves asked->due empty */
-        struct lock_job job;
+        struct lock_job copy;
 
+        /* To "amend" a job is to pause it, resume it, or change its hosts. That is tried on a copy. */
         if (lock_due_amends(asked->due.kind))
-                return lock_job_amend_copy(table, asked, &job);
-        if (!removes_job)
-                return true;
-        return lock_job_read(lock_table_get_period(table, &asked->name), &job) &&
-               (!job.state.is_removed || lock_job_hosts_find(&job.hosts, asked->holder) != 0);
+                return lock_job_amend_copy(table, asked, &copy);
+        if (removes_job)
+                return would_removal_change(table, asked);
+        return true; /* a request that sets the schedule always gets an entry */
 }
