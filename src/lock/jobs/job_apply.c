@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+/* --- periods --- */
+
 void lock_period_end_early(struct period_record *period)
 {
         period->age_ms = 0;
@@ -12,9 +14,19 @@ void lock_period_end_early(struct period_record *period)
 
 void lock_period_charge(struct lock_table *table, struct period_record *period, const struct principal *user)
 {
-        lock_account_take(&table->accounts, period->account, LOCK_LIMIT_JOBS, period->job != NULL);
-        lock_table_charge(table, &period->account, user, LOCK_LIMIT_PERIODS);
-        lock_account_add(period->account, LOCK_LIMIT_JOBS, period->job != NULL);
+        const size_t job_count = period->job ? 1 : 0;
+
+        lock_account_take(&table->accounts, period->account, LOCK_LIMIT_JOBS, job_count);
+        lock_table_charge(table, &period->account, user, LOCK_LIMIT_PERIODS); /* this replaces period->account */
+        lock_account_add(period->account, LOCK_LIMIT_JOBS, job_count);
+}
+
+/* The table forgets a record at the end of its period. That of a job may already be due to stay longer. */
+static uint64_t choose_forget_ms(const struct period_record *period)
+{
+        if (period->job)
+                return MAX(period->end_ms, period->forget_ms);
+        return period->end_ms;
 }
 
 /* Records that this hold is the last to have used the period of its lock. Unless period_ms is KEEP_PERIOD, a new period
@@ -25,9 +37,10 @@ struct period_record *lock_period_use(struct lock_table *table, const struct loc
         struct period_record *period = lock_table_get_period(table, name);
 
         if (!period)
-                period = lock_table_add_period(table, name, 0);
+                period = lock_table_add_period(table, name, /* end_ms= */ 0);
+
         lock_period_charge(table, period, &hold->account->principal);
-        /* names_user says that the period's row in the database includes the user. */
+        /* The row in the database includes the user. Old versions can read that only in the row of a job. */
         period->names_user = table->level >= LEVEL_USERS || period->job;
         period->client = hold->owner->id;
         period->token = hold->token;
@@ -35,9 +48,8 @@ struct period_record *lock_period_use(struct lock_table *table, const struct loc
                 period->age_ms = age_now_ms(table);
                 period->end_ms = period->age_ms + period_ms;
         }
-        /* Set the time at which the table forgets this record. Without a job, that is the end of the period. The record
-         * of a job may be due to stay longer, and this call must not shorten its stay. */
-        lock_table_move_period(table, period, MAX(period->end_ms, period->job ? period->forget_ms : 0));
+
+        lock_table_move_period(table, period, choose_forget_ms(period));
         lock_table_mark_dirty(table, &period->record);
         return period;
 }
@@ -51,20 +63,47 @@ void lock_period_continue_if_reset(const struct lock_table *table, struct period
         }
 }
 
+/* --- runs --- */
+
+static void prepend_run(struct lock_job *job, const struct lock_run *run)
+{
+        const size_t kept_count = (size_t)MIN(job->run_count, (uint64_t)LIMIT_JOB_RUNS - 1);
+
+        (void)memmove(&job->runs[1], &job->runs[0], kept_count * sizeof(*run));
+        job->runs[0] = *run;
+        job->run_count = kept_count + 1;
+}
+
 void lock_job_add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *hold)
 {
-        /* If root makes the extra run of another user's job, it must not become the owner (SAFETY.md L14). */
-        const bool is_for_other_user = lock_job_repeats_for_other_user(table, job, &hold->account->principal);
+        const struct principal *user = &hold->account->principal;
+        struct lock_run run = {
+                .token = hold->token,
+                .wall_ms = table->last_wall_ms,
+                /* If root makes the extra run of another user's job, it must not become the owner (SAFETY.md L14). */
+                .is_for_other_user = lock_job_repeats_for_other_user(table, job, user),
+        };
         struct holder holder;
 
-        job->run_count = MIN(job->run_count + 1, (uint64_t)LIMIT_JOB_RUNS);
-        (void)memmove(job->runs + 1, job->runs, (size_t)(job->run_count - 1) * sizeof(job->runs[0]));
-        job->runs[0] = (struct lock_run){ .token = hold->token, .wall_ms = table->last_wall_ms };
-        job->runs[0].is_for_other_user = is_for_other_user;
+        /* The job keeps the description of the process, without its text about its progress. */
         job->state.holder = holder_view_without_state(lock_record_holder(hold));
         (void)holder_get(job->state.holder, &holder);
-        (void)memcpy(job->runs[0].host, holder.host, sizeof(holder.host));
-        (void)strcpy(job->runs[0].user, lock_job_user_of(&hold->account->principal).text);
+
+        (void)memcpy(run.host, holder.host, sizeof(holder.host));
+        (void)strcpy(run.user, lock_job_user_of(user).text);
+        prepend_run(job, &run);
+}
+
+/* --- schedules --- */
+
+static bool becomes_owner(const struct lock_schedule *old, const char *new_text, const struct lock_fields *asked,
+                          const char *user)
+{
+        const bool adds_job = asked->due.kind == LOCK_DUE_ADD;
+        const bool changes_schedule = strcmp(new_text, old->text) != 0;
+        const bool is_root = strcmp(user, PRINCIPAL_ROOT) == 0;
+
+        return adds_job || changes_schedule || is_root;
 }
 
 void lock_job_adopt_schedule(const struct lock_table *table, struct lock_job_state *state,
@@ -76,20 +115,20 @@ void lock_job_adopt_schedule(const struct lock_table *table, struct lock_job_sta
         /* A job that is late by its --every stays late, because a new schedule is no success. */
         if (!lock_job_is_scheduled(state) && lock_job_is_late(state, age_now_ms(table)))
                 schedule->alarm_age_ms = lock_job_late_age_ms(state);
+
         /* A DUE carries the text of its schedule in the note of its holder. */
         (void)holder_get(asked->holder, &holder);
-        bool is_new_schedule = strcmp(holder.note, schedule->text) != 0;
-        if (asked->due.kind == LOCK_DUE_ADD || is_new_schedule || strcmp(user, PRINCIPAL_ROOT) == 0)
+        if (becomes_owner(schedule, holder.note, asked, user))
                 (void)snprintf(schedule->user, sizeof(schedule->user), "%s", user);
         (void)memcpy(schedule->text, holder.note, sizeof(schedule->text));
         lock_schedule_set_grace(schedule, asked->due.grace_ms, age_now_ms(table));
-        state->expect_ms = 0;
+        state->expect_ms = 0; /* the schedule replaces --every */
 }
 
 void lock_job_store_due(struct lock_table *table, struct period_record *period, struct lock_job *job,
                         const struct lock_fields *asked)
 {
-        const bool begins_run = asked->token != 0;
+        const bool begins_run = asked->token != 0; /* only a run needs a grant of the lock */
 
         /* state.kind has the flags of the last run. Until there is one, it has those of the declaration. */
         if (begins_run || job->run_count == 0)
