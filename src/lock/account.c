@@ -53,19 +53,28 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
         return account;
 }
 
+static void subtract_or_free(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit,
+                             size_t count)
+{
+        assert(account->counts[limit] >= count);
+        account->counts[limit] -= count;
+        account->total -= count;
+        if (account->total == 0) {
+                RB_REMOVE(lock_account_tree, accounts, account);
+                free(account);
+        }
+}
+
 void lock_account_take(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit,
                        size_t count)
 {
-        /* The first pass handles the user's own account, and the second pass its shared account. */
-        for (struct lock_account *shared; account && count > 0; account = shared) {
-                shared = account->shared;
-                assert(account->counts[limit] >= count);
-                account->counts[limit] -= count;
-                account->total -= count;
-                if (account->total > 0)
-                        continue;
-                RB_REMOVE(lock_account_tree, accounts, account);
-                free(account);
+        if (count == 0)
+                return;
+        while (account) {
+                struct lock_account *shared = account->shared;
+
+                subtract_or_free(accounts, account, limit, count);
+                account = shared;
         }
 }
 
