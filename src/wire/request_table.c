@@ -15,6 +15,21 @@
 
 enum { REQUIRED = false, MAY_BE_EMPTY = true }; /* for names and client ids */
 
+/* True if the body goes on with an optional field. A writer adds the field only if it is set. */
+static bool has_optional_field(struct codec codec, bool is_set)
+{
+        return codec.out ? is_set : codec.in->left > 0;
+}
+
+/* A flag at the end of a body, which is left out if it is false. */
+static void code_optional_flag(struct codec codec, bool *flag)
+{
+        if (!has_optional_field(codec, *flag))
+                return;
+        codec_bool(codec, flag);
+        codec_check(codec, *flag);
+}
+
 /* --- changes of locks --- */
 
 static void code_request_id(struct codec codec, struct wire_request *request)
@@ -154,14 +169,10 @@ static void code_report(struct codec codec, struct wire_request *request)
 {
         code_read_one_or_all(codec, request);
         codec_lock_name(codec, MAY_BE_EMPTY, &request->after);
-        /* The last field is optional, and is sent only if it is true. */
-        if (codec.out ? !request->exact : codec.in->left == 0)
-                return;
-        codec_bool(codec, &request->exact);
-        codec_check(codec, request->exact);
+        code_optional_flag(codec, &request->exact);
 }
 
-static void code_check(struct codec codec, struct wire_request *request)
+static void code_ownership_check(struct codec codec, struct wire_request *request)
 {
         code_read_one(codec, request);
         codec_client_id(codec, MAY_BE_EMPTY, &request->client);
@@ -183,15 +194,16 @@ static void code_limit(struct codec codec, struct wire_request *request)
 /* LIST and HISTORY got the flag "exact" after their release. It limits a LIST to locks with waiters, and adds entries
  * to a HISTORY (struct wire_page). If it is set, the body ends with two more bytes, which have the version of the
  * protocol that introduced the flag. */
-static void code_exact(struct codec codec, struct wire_request *request)
+static void code_page_option(struct codec codec, struct wire_request *request)
 {
         uint16_t version = WIRE_VERSION_HOSTS;
 
-        if (codec.in)
-                request->exact = codec.in->left > 0;
-        if (request->exact)
-                codec_u16(codec, &version);
+        if (!has_optional_field(codec, request->exact))
+                return;
+        codec_u16(codec, &version);
         codec_check(codec, version == WIRE_VERSION_HOSTS);
+        if (codec.in)
+                request->exact = true;
 }
 
 static void code_list(struct codec codec, struct wire_request *request)
@@ -201,7 +213,7 @@ static void code_list(struct codec codec, struct wire_request *request)
         codec_lock_name(codec, MAY_BE_EMPTY, &request->after);
         codec_u64(codec, &request->after_token);
         code_limit(codec, request);
-        code_exact(codec, request);
+        code_page_option(codec, request);
 }
 
 static void code_history(struct codec codec, struct wire_request *request)
@@ -209,7 +221,7 @@ static void code_history(struct codec codec, struct wire_request *request)
         codec_lock_name(codec, MAY_BE_EMPTY, &request->name);
         codec_u64(codec, &request->after_index);
         code_limit(codec, request);
-        code_exact(codec, request);
+        code_page_option(codec, request);
 }
 
 static void code_watch(struct codec codec, struct wire_request *request)
@@ -266,23 +278,30 @@ static void code_role(struct codec codec, struct wire_request *request)
         }
 }
 
+/* "limit" is the number of nodes that may join with the invite. */
+static bool is_invite_valid(const struct wire_request *request)
+{
+        const size_t name_size = strlen(request->node);
+
+        if (request->invite_ms == 0 || request->invite_ms > LIMIT_INVITE_MS)
+                return false;
+        if (request->limit == 0 || request->limit > LIMIT_MEMBERS)
+                return false;
+        /* With the stem "web", the new nodes are named web-1, web-2 and so on. */
+        if (request->is_stem)
+                return name_size > 0 && name_size <= LIMIT_STEM_BYTES;
+        /* Any other name is that of a member, which only one node can replace. */
+        return name_size == 0 || request->limit == 1;
+}
+
 static void code_invite(struct codec codec, struct wire_request *request)
 {
-        bool replaces;
-
         wire_code_node_name(codec, MAY_BE_EMPTY, request->node);
         codec_u64(codec, &request->invite_ms);
         codec_u16(codec, &request->limit);
         code_role(codec, request);
-        /* The field "node" normally names a member that the new node replaces. With the optional flag is_stem, it is
-         * what the names of the new nodes begin with. */
-        if (codec.out ? request->is_stem : codec.in->left > 0) {
-                codec_bool(codec, &request->is_stem);
-                codec_check(codec, request->is_stem && *request->node && strlen(request->node) <= LIMIT_STEM_BYTES);
-        }
-        replaces = *request->node && !request->is_stem;
-        codec_check(codec, request->invite_ms > 0 && request->invite_ms <= LIMIT_INVITE_MS);
-        codec_check(codec, request->limit > 0 && request->limit <= (replaces ? 1 : LIMIT_MEMBERS));
+        code_optional_flag(codec, &request->is_stem);
+        codec_check(codec, is_invite_valid(request));
 }
 
 static void code_rule(struct codec codec, struct wire_request *request)
@@ -323,7 +342,7 @@ static const struct request_format formats[] = {
         [WIRE_CLOSE]         = { WIRE_RESULT,  code_close },
         [WIRE_RENEW]         = { WIRE_RESULT,  code_renew },
 
-        [WIRE_CHECK]         = { WIRE_RESULT,  code_check },
+        [WIRE_CHECK]         = { WIRE_RESULT,  code_ownership_check },
         [WIRE_SHOW]          = { WIRE_ROWS,    code_show },
         [WIRE_QUEUE]         = { WIRE_ROWS,    code_show },
         [WIRE_LIST]          = { WIRE_ROWS,    code_list },
