@@ -1,4 +1,4 @@
-/* compare.c - computes, sends and compares the sums of the tables. compare.h explains the mechanism. */
+/* compare.c - says when this node computes and sends its sum. table_reports.c keeps the sums, and counts the votes. */
 #include "replica/compare.h"
 
 #include "base/cleanup.h"
@@ -13,55 +13,42 @@
  * no more messages per second. */
 #define QUIET_MS_PER_MEMBER 200
 
+/* Values of next_report_ms. */
+#define AT_ONCE 0
+#define NEVER UINT64_MAX
+
 const struct table_report *compare_report_of(const struct replica *replica, uint64_t node)
 {
-        const struct comparison *comparison = &replica->comparison;
-
-        if (node == raft_id(replica->raft))
-                return &comparison->own;
-        for (size_t i = 0; i < comparison->other_count; i++)
-                if (comparison->others[i].node == node)
-                        return &comparison->others[i];
-        return NULL;
+        return table_reports_find(&replica->comparison.reports, replica->raft, node);
 }
+
+/* --- the time of a repair ---
+ *
+ * The status mentions a repair for LIMIT_REPAIR_SHOWN_MS. Each node has its own clock. So a message says how long ago
+ * the repair was, and a stored report says until when it is shown. In both, 0 means that there was none. */
 
 uint64_t compare_repaired_ago_ms(const struct replica *replica, const struct table_report *report)
 {
         if (replica->now >= report->repaired_until_ms)
                 return 0;
-        return MAX(LIMIT_REPAIR_SHOWN_MS - (report->repaired_until_ms - replica->now), UINT64_C(1));
+
+        const uint64_t left_ms = report->repaired_until_ms - replica->now;
+        return MAX(LIMIT_REPAIR_SHOWN_MS - left_ms, UINT64_C(1));
+}
+
+static uint64_t get_repaired_until_ms(const struct replica *replica, uint64_t ago_ms)
+{
+        if (ago_ms == 0 || ago_ms >= LIMIT_REPAIR_SHOWN_MS)
+                return 0;
+        return replica->now + LIMIT_REPAIR_SHOWN_MS - ago_ms;
+}
+
+void compare_note_repair(struct replica *replica)
+{
+        replica->comparison.reports.own.repaired_until_ms = replica->now + LIMIT_REPAIR_SHOWN_MS;
 }
 
 /* --- judging --- */
-
-/* True if the member has reported this sum, for the same index as this node's own latest sum. */
-static bool has_sum(const struct replica *replica, uint64_t node, uint64_t sum)
-{
-        const struct table_report *report = compare_report_of(replica, node);
-
-        return report && report->index == replica->comparison.own.index && report->sum == sum;
-}
-
-static bool majority_has_sum(const struct replica *replica, uint64_t sum)
-{
-        const struct comparison *comparison = &replica->comparison;
-        size_t count = 0;
-
-        for (size_t i = 0; i < comparison->voter_count; i++)
-                count += has_sum(replica, comparison->voters[i], sum);
-        return count > comparison->voter_count / 2;
-}
-
-static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
-{
-        const struct comparison *comparison = &replica->comparison;
-
-        for (size_t i = 0; i < comparison->voter_count; i++)
-                if (raft_is_linked(replica->raft, comparison->voters[i]) &&
-                    !has_sum(replica, comparison->voters[i], sum))
-                        return false;
-        return true;
-}
 
 /* Returns true if a majority of the voters with another sum proves that this node's table is wrong. That is so if there
  * are several voters.
@@ -71,52 +58,30 @@ static bool linked_voters_have_sum(const struct replica *replica, uint64_t sum)
  * single voter outvotes this node only if this node is a guest. replica_believes is false for a guest. */
 static bool can_be_outvoted(const struct replica *replica)
 {
-        return replica->comparison.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));
+        return replica->comparison.reports.voter_count > 1 || !replica_believes(replica, raft_id(replica->raft));
 }
 
 /* Compares this node's sum with each report for the same index. Marks this node as damaged if it is outvoted. */
 static void compare_sums(struct replica *replica)
 {
-        struct comparison *comparison = &replica->comparison;
-        struct table_report *own = &comparison->own;
+        const enum table_verdict verdict =
+                table_reports_compare(&replica->comparison.reports, replica->raft, can_be_outvoted(replica));
 
-        if (own->index == 0)
-                return;
-        for (size_t i = 0; i < comparison->other_count; i++) {
-                struct table_report *other = &comparison->others[i];
-
-                if (other->index != own->index)
-                        continue;
-                other->differs = other->sum != own->sum;
-                if (!other->differs) {
-                        other->equal_index = own->index;
-                } else if (majority_has_sum(replica, other->sum) && can_be_outvoted(replica)) {
-                        damage_begin(replica, DAMAGE_OUTVOTED);
-                        return;
-                }
-        }
-        if (majority_has_sum(replica, own->sum) && linked_voters_have_sum(replica, own->sum))
-                own->equal_index = own->index;
+        if (verdict == TABLE_OUTVOTED)
+                damage_begin(replica, DAMAGE_OUTVOTED);
 }
 
 /* --- this node's sum --- */
 
-/* Computes this node's sum, and remembers who the voters are at this index. All nodes count the same voters for one
- * index, so only one sum can have a majority there. */
 static void compute_and_compare_sum(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
         struct comparison *comparison = &replica->comparison;
 
         if (configuration->level < LEVEL_SUM)
-                return;
-        comparison->own.index = replica->applied;
-        comparison->own.sum = lock_table_sum(replica->table);
-        comparison->voter_count = 0;
-        for (size_t i = 0; i < configuration->count && comparison->voter_count < LIMIT_VOTERS; i++)
-                if (configuration->members[i].standing == RAFT_VOTER)
-                        comparison->voters[comparison->voter_count++] = configuration->members[i].id;
-        comparison->next_report_ms = 0;
+                return; /* some members are too old to know sums */
+        table_reports_set_own(&comparison->reports, replica->applied, lock_table_sum(replica->table), configuration);
+        comparison->next_report_ms = AT_ONCE;
         compare_sums(replica);
 }
 
@@ -144,18 +109,16 @@ void compare_reset(struct replica *replica)
 {
         struct comparison *comparison = &replica->comparison;
 
-        comparison->own.is_damaged = replica->damage != DAMAGE_NONE;
-        comparison->own.index = comparison->own.sum = comparison->own.equal_index = 0;
-        comparison->next_report_ms = 0;
-        for (size_t i = 0; i < comparison->other_count; i++)
-                comparison->others[i].differs = false;
+        table_reports_clear_own(&comparison->reports);
+        comparison->reports.own.is_damaged = replica->damage != DAMAGE_NONE;
+        comparison->next_report_ms = AT_ONCE;
 }
 
 /* --- reports --- */
 
 static void send_report(struct replica *replica, uint64_t node)
 {
-        const struct table_report *own = &replica->comparison.own;
+        const struct table_report *own = &replica->comparison.reports.own;
         /* A damaged node has no sum. It reports its last applied index instead, which the leader needs for the
          * repair. */
         const struct node_sum told = { .index = own->is_damaged ? replica->applied : own->index,
@@ -164,59 +127,57 @@ static void send_report(struct replica *replica, uint64_t node)
                                        .is_damaged = own->is_damaged };
         bool is_empty = told.index == 0 && !told.is_damaged && told.repaired_ago_ms == 0;
 
-        if (!is_empty && node != raft_id(replica->raft) && raft_level_of(replica->raft, node) >= LEVEL_SUM)
+        if (is_empty || node == raft_id(replica->raft))
+                return;
+        if (raft_level_of(replica->raft, node) >= LEVEL_SUM)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_SUM, .sum = told });
+}
+
+static void send_report_to_members(struct replica *replica)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        struct comparison *comparison = &replica->comparison;
+
+        for (size_t i = 0; i < configuration->count; i++)
+                send_report(replica, configuration->members[i].id);
+
+        /* A healthy node sends each report once. A damaged node repeats its report until it is repaired. */
+        if (comparison->reports.own.is_damaged)
+                comparison->next_report_ms = replica->now + replica->settings.raft.election_timeout_ms / 2;
+        else
+                comparison->next_report_ms = NEVER;
 }
 
 void compare_tick(struct replica *replica)
 {
-        const struct raft_configuration *configuration = raft_configuration(replica->raft);
-        struct comparison *comparison = &replica->comparison;
-        bool is_quiet = replica->now - comparison->applied_ms >= configuration->count * QUIET_MS_PER_MEMBER;
+        const struct comparison *comparison = &replica->comparison;
+        const struct table_report *own = &comparison->reports.own;
+        const uint64_t quiet_ms = raft_configuration(replica->raft)->count * QUIET_MS_PER_MEMBER;
+        const bool is_quiet = replica->now - comparison->applied_ms >= quiet_ms;
+        const bool is_sum_outdated = !own->is_damaged && own->index != replica->applied;
 
-        if (is_quiet && !comparison->own.is_damaged && comparison->own.index != replica->applied)
+        if (is_quiet && is_sum_outdated)
                 compute_and_compare_sum(replica);
-        if (replica->now < comparison->next_report_ms)
-                return;
-        /* A healthy node sends each report once. A damaged node repeats its report until it is repaired. */
-        comparison->next_report_ms = UINT64_MAX;
-        if (comparison->own.is_damaged)
-                comparison->next_report_ms = replica->now + replica->settings.raft.election_timeout_ms / 2;
-        for (size_t i = 0; i < configuration->count; i++)
-                send_report(replica, configuration->members[i].id);
+        if (replica->now >= comparison->next_report_ms)
+                send_report_to_members(replica);
 }
 
 void compare_link(struct replica *replica, uint64_t node)
 {
-        struct comparison *comparison = &replica->comparison;
-
         if (raft_is_linked(replica->raft, node)) {
                 send_report(replica, node);
-                return;
+        } else {
+                table_reports_remove(&replica->comparison.reports, node);
+                compare_sums(replica);
         }
-        for (size_t i = 0; i < comparison->other_count; i++)
-                if (comparison->others[i].node == node)
-                        comparison->others[i] = comparison->others[--comparison->other_count];
-        compare_sums(replica);
-}
-
-/* Returns the member's report, and adds an empty one if it has none. Returns NULL if the array is full. */
-static struct table_report *find_or_add_report(struct comparison *comparison, uint64_t node)
-{
-        for (size_t i = 0; i < comparison->other_count; i++)
-                if (comparison->others[i].node == node)
-                        return &comparison->others[i];
-        if (comparison->other_count == LIMIT_MEMBERS)
-                return NULL;
-        comparison->others[comparison->other_count] = (struct table_report){ .node = node };
-        return &comparison->others[comparison->other_count++];
 }
 
 void compare_message(struct replica *replica, uint64_t node, const struct node_sum *told)
 {
-        struct table_report *report =
-                raft_is_linked(replica->raft, node) ? find_or_add_report(&replica->comparison, node) : NULL;
+        if (!raft_is_linked(replica->raft, node))
+                return;
 
+        struct table_report *report = table_reports_find_or_add(&replica->comparison.reports, node);
         if (!report)
                 return;
         if (told->is_damaged) {
@@ -227,8 +188,6 @@ void compare_message(struct replica *replica, uint64_t node, const struct node_s
         report->is_damaged = false;
         report->index = told->index;
         report->sum = told->sum;
-        report->repaired_until_ms = 0;
-        if (told->repaired_ago_ms != 0 && told->repaired_ago_ms < LIMIT_REPAIR_SHOWN_MS)
-                report->repaired_until_ms = replica->now + LIMIT_REPAIR_SHOWN_MS - told->repaired_ago_ms;
+        report->repaired_until_ms = get_repaired_until_ms(replica, told->repaired_ago_ms);
         compare_sums(replica);
 }

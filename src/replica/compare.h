@@ -14,29 +14,13 @@
 #pragma once
 
 #include "replica/replica.h"
+#include "replica/table_reports.h"
 
-/* The latest sum that one member has reported, and how it compares with this node's. */
-struct table_report {
-        uint64_t node;
-        /* sum is the sum of the table after the log entry at this index. If index is 0, there is no sum yet. */
-        uint64_t index, sum;
-        /* The last index at which the member's sum was equal to this node's, or 0. In this node's own report, it is the
-         * last index at which a majority of the voters, and all linked voters, had this node's sum. */
-        uint64_t equal_index;
-        /* After a repair of the member, the status mentions that repair until this time. */
-        uint64_t repaired_until_ms;
-        bool is_damaged;
-        bool differs; /* its sum differed from this node's at the last comparison */
-};
-
+/* A part of struct replica. Only compare.c changes it. */
 struct comparison {
-        struct table_report own;
-        struct table_report others[LIMIT_MEMBERS]; /* the reports of the linked members */
-        size_t other_count;
-        uint64_t voters[LIMIT_VOTERS]; /* the voters at the entry own.index */
-        size_t voter_count;
+        struct table_reports reports;
         uint64_t applied_ms;     /* when the table last changed */
-        uint64_t next_report_ms; /* when to send this node's report; UINT64_MAX: it has been sent */
+        uint64_t next_report_ms; /* when to send this node's report next */
 };
 
 /* Returns the report of a member, or of this node. Returns NULL if the member has sent none since it linked. */
@@ -51,6 +35,8 @@ uint64_t compare_repaired_ago_ms(const struct replica *replica, const struct tab
 void compare_after_entry(struct replica *replica, const struct raft_entry *entry, uint64_t previous_ms);
 /* Forgets this node's sum. Call it when the table turns out to be damaged, or when a snapshot has replaced it. */
 void compare_reset(struct replica *replica);
+/* Makes this node's reports say, for a while, that it has just been repaired. */
+void compare_note_repair(struct replica *replica);
 /* Call this regularly. It computes the sum if no entry has come for a while, and sends this node's report if it is
  * due. */
 void compare_tick(struct replica *replica);

@@ -48,7 +48,7 @@ void damage_end(struct replica *replica)
 {
         if (replica->damage != DAMAGE_NONE) {
                 replica->repair_count++;
-                replica->comparison.own.repaired_until_ms = replica->now + LIMIT_REPAIR_SHOWN_MS;
+                compare_note_repair(replica);
         }
         replica->damage = DAMAGE_NONE;
         replica->must_spoil_sum = false;
