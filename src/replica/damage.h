@@ -5,13 +5,13 @@
  * a snapshot (raft/repair.h). Answers that depend on its table wait until then.
  *
  * A restart must not make the node forget that it is damaged. The rows on disk have a checksum, the row "sum"
- * (raft/base_sum.h), which the node checks at each start. But a wrong table can have a matching checksum, for example
+ * (rows/sum_row.h), which the node checks at each start. But a wrong table can have a matching checksum, for example
  * if the node was outvoted. The node then stores a wrong checksum on purpose, so that the next start finds the damage
  * again. */
 #pragma once
 
-#include "raft/base_sum.h"
 #include "replica/replica.h"
+#include "replica/rows/sum_row.h"
 
 /* How the node noticed the damage. */
 enum damage {
@@ -39,29 +39,12 @@ bool replica_skip_bad_row(struct replica *replica);
 /* Finishes the loading of a node that is about to run, and checks the sum. Call it instead of replica_load_finish.
  * Returns false if the node is damaged beyond repair, and must not start. */
 bool replica_verify_loaded(struct replica *replica);
-/* True if the loaded rows match their stored sum. The answer is valid only until the next base snapshot is taken. */
-bool replica_has_right_sum(const struct replica *replica);
-/* Makes the row "sum" for a base snapshot, without the addresses of the members. A restore or a recovery stores this
- * row as it is, after replica_apply_log, because the new cluster has no addresses yet. Returns false if the base
- * snapshot is below LEVEL_SUM, and so needs no such row. */
-bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row);
 
 /* --- for the files of replica/ --- */
-
-/* The sum of a base snapshot covers the records of the lock table, the addresses of the members, and two more rows.
- * born_hash is the hash of the row that says when the cluster was created (clock.c). acked_hash is the hash of the row
- * that says which entries the voters have acknowledged (rollback_guard.c). */
-struct stored_rows {
-        struct base_sum sum; /* over the rows that were loaded */
-        uint32_t born_hash, acked_hash;
-};
 
 /* Marks this node as damaged. Does nothing if it is damaged already. */
 void damage_begin(struct replica *replica, enum damage damage);
 /* Call this when a snapshot has replaced the table. */
 void damage_end(struct replica *replica);
-/* Call this with each row that is loaded. */
-void damage_count_row(struct stored_rows *stored, const struct raft_record *row);
-/* Makes the row "sum" for the base snapshot that was just taken. Returns false if that base snapshot is below
- * LEVEL_SUM, and so needs no such row. */
-bool damage_write_sum(struct replica *replica, struct raft_record *ret_row);
+/* Returns true once after damage that a restart would not find. The caller must then store a wrong sum. */
+bool damage_take_spoil_request(struct replica *replica);
