@@ -50,14 +50,6 @@ struct progress {
         uint64_t next_repair_ms;             /* a guest gets no other repair before */
 };
 
-/* This process's knowledge of the log of another voter (rollback_guard.c). */
-struct voter_memory {
-        uint64_t node;
-        struct raft_acked promise;         /* what it has acknowledged */
-        struct raft_acked log;             /* what it had when it asked for a vote */
-        bool has_asked;
-};
-
 /* A transaction on its way to the disk. */
 struct pending_persist {
         uint64_t id;
@@ -109,10 +101,7 @@ struct raft {
         struct raft_configuration **configurations; /* the base's and later ones, by index (M2) */
         size_t configuration_count;
 
-        struct voter_memory memories[LIMIT_VOTERS];
-        struct raft_acked promised;        /* P10: more than this node's log had when it heard of it */
-        uint64_t promised_to;
-        bool doubts_log;                     /* P11 */
+        struct rollback_guard guard;
         bool is_damaged;                     /* repair.h */
 
         /* candidates */

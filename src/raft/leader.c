@@ -82,7 +82,7 @@ void raft_become_leader(struct raft *raft)
         raft->role = RAFT_LEADER;
         raft->leader = raft->id;
         raft->heard_leader = true;
-        raft->doubts_log = false;
+        raft_trust_log(raft);
         raft->round = raft->round_confirmed = 0;
         raft->cluster_origin_ms = MAX(raft_log_last_cluster_ms(&raft->log), raft->heard_cluster_ms);
         raft->leader_since_ms = raft->now;

@@ -1,10 +1,7 @@
-/* rollback_guard.c - the three checks against a voter that was rolled back. rollback_guard.h explains them.
+/* rollback_guard.c - the three checks against a voter that was rolled back, one after the other.
  *
- * In the names of fields here, a "promise" is an acked index: by acknowledging an entry, a voter promised to keep it.
- * The fields are:
- * - raft->memories has one record for each other voter, with that voter's acked index in the field "promise".
- * - raft->promised is this node's own acked index. It is set only when another node reports an acked index that this
- *   node's log does not reach. raft->promised_to is the id of the reporting node. */
+ * For example, A leads, and commits entry 90 with B, while C has only 80. Then B is restored from a copy that ends
+ * at 70. B must not elect C now. When B links again, A tells it "90", and raft_may_elect() on B refuses C. */
 #include "raft/rollback_guard.h"
 
 #include "base/cleanup.h"
@@ -12,61 +9,80 @@
 
 /* --- a leader remembers what the other voters have acknowledged (SAFETY.md P10) --- */
 
+static bool is_voter(const struct raft *raft, uint64_t node)
+{
+        return raft_configuration_votes(raft_configuration(raft), node);
+}
+
 /* Returns the record of this voter. A voter without a record gets an unused one, or takes over the record of a node
  * that no longer votes. Returns NULL if all records are in use. */
-static struct voter_memory *find_or_add_memory(struct raft *raft, uint64_t node)
+static struct voter_record *find_or_add_record(struct raft *raft, uint64_t node)
 {
-        struct voter_memory *all = raft->memories, *place = NULL;
+        struct voter_record *spare = NULL;
 
-        for (size_t i = 0; i < ARRAY_SIZE(raft->memories); i++) {
-                if (all[i].node == node)
-                        return &all[i];
-                if (!raft_configuration_votes(raft_configuration(raft), all[i].node))
-                        place = &all[i];
+        for (size_t i = 0; i < LIMIT_VOTERS; i++) {
+                struct voter_record *record = &raft->guard.voters[i];
+
+                if (record->node == node)
+                        return record;
+                if (!is_voter(raft, record->node))
+                        spare = record;
         }
-        if (place)
-                *place = (struct voter_memory){ .node = node };
-        return place;
+        if (spare)
+                *spare = (struct voter_record){ .node = node };
+        return spare;
 }
 
 /* Updates the acked index of a voter. Only committed entries count, because a later leader may rightly replace
  * uncommitted ones. */
 void raft_remember(struct raft *raft, const struct progress *progress)
 {
-        uint64_t index = MIN(progress->match, raft->commit), term = 0;
-        bool votes = raft_configuration_votes(raft_configuration(raft), progress->node);
-        struct voter_memory *memory = votes ? find_or_add_memory(raft, progress->node) : NULL;
+        const uint64_t index = MIN(progress->match, raft->commit);
+        uint64_t term;
 
-        if (!memory || index <= memory->promise.index)
+        if (!is_voter(raft, progress->node))
                 return;
-        /* If the entry is no longer in memory, term stays 0. The MAX then keeps the term of the previous acked entry.
-         * Terms never fall along a log, so that term may be too low, but is never too high. */
-        (void)raft_log_term(&raft->log, index, &term);
-        memory->promise = (struct raft_acked){ .log_term = MAX(term, memory->promise.log_term), .index = index };
+
+        struct voter_record *record = find_or_add_record(raft, progress->node);
+        if (!record || index <= record->acked.index)
+                return;
+
+        record->acked.index = index;
+        /* If the entry is no longer in memory, the previous term stays. Terms never fall along a log, so that term may
+         * be too low, but is never too high. */
+        if (raft_log_term(&raft->log, index, &term))
+                record->acked.log_term = MAX(term, record->acked.log_term);
 }
 
 const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node)
 {
-        for (size_t i = 0; i < ARRAY_SIZE(raft->memories); i++)
-                if (raft->memories[i].node == node && raft->memories[i].promise.index != 0)
-                        return &raft->memories[i].promise;
+        for (size_t i = 0; i < ARRAY_SIZE(raft->guard.voters); i++)
+                if (raft->guard.voters[i].node == node && raft->guard.voters[i].acked.index != 0)
+                        return &raft->guard.voters[i].acked;
         return NULL;
 }
 
 void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_all_acked[LIMIT_VOTERS])
 {
+        /* A leader first brings its records up to date. */
         for (size_t i = 0; i < raft->progress_count; i++)
                 if (raft->progress[i]->votes)
                         raft_remember(raft, raft->progress[i]);
         for (size_t i = 0; i < LIMIT_VOTERS; i++) {
-                ret_nodes[i] = raft->memories[i].promise.index != 0 ? raft->memories[i].node : 0;
-                ret_all_acked[i] = raft->memories[i].promise;
+                ret_nodes[i] = raft->guard.voters[i].acked.index != 0 ? raft->guard.voters[i].node : 0;
+                ret_all_acked[i] = raft->guard.voters[i].acked;
         }
 }
 
 void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked)
 {
-        raft->memories[place] = (struct voter_memory){ .node = node, .promise = *acked };
+        raft->guard.voters[place] = (struct voter_record){ .node = node, .acked = *acked };
+}
+
+void raft_forget_acked(struct raft *raft)
+{
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                raft->guard.voters[i] = (struct voter_record){ .node = 0 };
 }
 
 /* --- this node hears what it has acknowledged (SAFETY.md P10) --- */
@@ -81,29 +97,35 @@ static bool covers_acked(const struct raft_acked *acked, uint64_t log_term, uint
 
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked)
 {
-        /* Ignore the report if this node's log reaches its index, or if an earlier report had a higher index. */
-        if (covers_acked(acked, raft_log_last_term(&raft->log), raft->log.last) || acked->index < raft->promised.index)
-                return;
-        raft->promised = *acked;
-        raft->promised_to = node;
+        if (covers_acked(acked, raft_log_last_term(&raft->log), raft->log.last))
+                return; /* nothing is lost */
+        if (acked->index < raft->guard.lost.index)
+                return; /* a greater loss is known already */
+        raft->guard.lost = *acked;
+        raft->guard.lost_reporter = node;
 }
 
 uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked)
 {
-        *ret_acked = raft->promised;
-        return raft->promised_to;
+        *ret_acked = raft->guard.lost;
+        return raft->guard.lost_reporter;
 }
 
 /* --- this node's database is a copy, so it may lack any entry that another voter has (SAFETY.md P11) --- */
 
 void raft_doubt_log(struct raft *raft)
 {
-        raft->doubts_log = true;
+        raft->guard.doubts_log = true;
+}
+
+void raft_trust_log(struct raft *raft)
+{
+        raft->guard.doubts_log = false;
 }
 
 bool raft_doubts_log(const struct raft *raft)
 {
-        return raft->doubts_log;
+        return raft->guard.doubts_log;
 }
 
 /* True if a log whose last entry has this term and index is older than the log that ends at *other. This is Raft's
@@ -117,47 +139,57 @@ static bool is_behind(uint64_t log_term, uint64_t index, const struct raft_acked
  * node learns the ends of all logs. */
 void raft_hear_candidate(struct raft *raft, const struct raft_message *message)
 {
-        struct voter_memory *memory = raft->doubts_log ? find_or_add_memory(raft, message->node) : NULL;
-
-        if (!memory)
+        if (!raft->guard.doubts_log)
                 return;
-        memory->has_asked = true;
-        memory->log = (struct raft_acked){ .log_term = message->log_term, .index = message->index };
+
+        struct voter_record *record = find_or_add_record(raft, message->node);
+        if (!record)
+                return;
+        record->knows_log_end = true;
+        record->log_end = (struct raft_acked){ .log_term = message->log_term, .index = message->index };
 }
 
-/* Clears doubts_log when this node has stored all entries that the leader has committed. The entry at the leader's
- * commit index must be from the current term. Only then does that index cover everything that earlier leaders
- * committed. */
-void raft_hear_commit(struct raft *raft, uint64_t commit)
+/* True if this node has stored all entries that any leader has committed. */
+static bool has_caught_up(const struct raft *raft, uint64_t leader_commit)
 {
         uint64_t term;
 
-        if (raft->doubts_log && MIN(raft->commit, raft->durable) >= commit &&
-            raft_log_term(&raft->log, commit, &term) && term == raft->hard.term)
-                raft->doubts_log = false;
+        if (raft->commit < leader_commit || raft->durable < leader_commit)
+                return false;
+        /* The leader's commit index covers those of earlier leaders only if its entry is from the current term. */
+        return raft_log_term(&raft->log, leader_commit, &term) && term == raft->hard.term;
 }
 
-/* True if this node may vote for a candidate whose log ends at log_term and index. The candidate may be this node
- * itself. The candidate's log must reach this node's acked index.
- *
- * While doubts_log is set, the candidate's log must also be at least as new as the log of every other voter. This node
- * learns where such a log ends only when that voter asks for votes (has_asked). So it votes for nobody until all other
- * voters have asked. */
-bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
+void raft_hear_commit(struct raft *raft, uint64_t commit)
+{
+        if (raft->guard.doubts_log && has_caught_up(raft, commit))
+                raft_trust_log(raft);
+}
+
+/* True unless a log that ends here is known to be at least as new as the log of every other voter. */
+static bool may_be_behind_a_voter(struct raft *raft, uint64_t log_term, uint64_t index)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
 
-        for (size_t i = 0; raft->doubts_log && i < configuration->count; i++) {
+        for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
-                const struct voter_memory *memory;
 
                 if (member->standing != RAFT_VOTER || member->id == raft->id)
                         continue;
-                memory = find_or_add_memory(raft, member->id);
-                if (!memory || !memory->has_asked || is_behind(log_term, index, &memory->log))
-                        return false;
+
+                const struct voter_record *record = find_or_add_record(raft, member->id);
+                if (!record || !record->knows_log_end || is_behind(log_term, index, &record->log_end))
+                        return true;
         }
-        return covers_acked(&raft->promised, log_term, index);
+        return false;
+}
+
+/* True if this node may vote for a candidate whose log ends at log_term and index. That may be this node itself. */
+bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
+{
+        if (raft->guard.doubts_log && may_be_behind_a_voter(raft, log_term, index))
+                return false;
+        return covers_acked(&raft->guard.lost, log_term, index);
 }
 
 /* --- a leader that lacks committed entries was elected all the same --- */
@@ -177,11 +209,20 @@ static bool contradicts_commit(const struct raft *raft, uint64_t index, uint64_t
 
 bool raft_contradicts(const struct raft *raft, const struct raft_message *message)
 {
-        /* An append describes the entry before its new entries, in "index" and "log_term". Check that entry first, and
-         * then the new entries. */
-        bool found = contradicts_commit(raft, message->index, message->log_term);
+        if (message->kind != RAFT_APPEND || message->term < raft->hard.term)
+                return false;
 
-        for (size_t i = 0; i < message->entry_count && message->entries[i]->index <= raft->commit; i++)
-                found = found || contradicts_commit(raft, message->entries[i]->index, message->entries[i]->term);
-        return found && message->kind == RAFT_APPEND && message->term >= raft->hard.term;
+        /* An append describes the entry before its new entries, in "index" and "log_term". */
+        if (contradicts_commit(raft, message->index, message->log_term))
+                return true;
+
+        for (size_t i = 0; i < message->entry_count; i++) {
+                const struct raft_entry *entry = message->entries[i];
+
+                if (entry->index > raft->commit)
+                        break;
+                if (contradicts_commit(raft, entry->index, entry->term))
+                        return true;
+        }
+        return false;
 }

@@ -26,6 +26,22 @@ struct raft_acked {
         uint64_t log_term, index;
 };
 
+/* What this node knows about the log of another voter. */
+struct voter_record {
+        uint64_t node;             /* the id of that voter; 0: the record is unused */
+        struct raft_acked acked;   /* its acked index; zero: unknown */
+        bool knows_log_end;        /* it has asked for a vote while this node doubted its log */
+        struct raft_acked log_end; /* its last entry at that time */
+};
+
+/* This is raft->guard. It begins as zeros, and only rollback_guard.c uses it. */
+struct rollback_guard {
+        struct voter_record voters[LIMIT_VOTERS];
+        struct raft_acked lost; /* the newest entry that this node has acknowledged and then lacked, or zero */
+        uint64_t lost_reporter; /* the id of the node that has reported that entry */
+        bool doubts_log;
+};
+
 /* Returns the newest committed entry that this voter has acknowledged to this node, or NULL if none is known. */
 const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node);
 /* Returns the acked indexes of all voters, so that the caller can store them. ret_all_acked[i] belongs to the voter
@@ -34,6 +50,8 @@ void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct 
 /* Restores one element that raft_all_acked returned before a restart. Call it before Raft handles its first message or
  * timer. The parameter "place" is the element's position in the arrays. */
 void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked);
+/* Forgets all that raft_restore_acked has restored. */
+void raft_forget_acked(struct raft *raft);
 /* Call this when another node reports what this node once acknowledged to it. The parameter "node" is the id of the
  * reporting node. If this node's log does not reach *acked, this node was rolled back, and restricts its vote. */
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
@@ -45,6 +63,8 @@ uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked);
 /* Call this if the database file is a copy, and so may be out of date. Call it before Raft handles its first message or
  * timer. */
 void raft_doubt_log(struct raft *raft);
+/* Ends the doubt. Raft calls this itself. */
+void raft_trust_log(struct raft *raft);
 /* True from raft_doubt_log on, until the node has caught up with a leader or has become the leader. */
 bool raft_doubts_log(const struct raft *raft);
 

@@ -95,9 +95,7 @@ static void forget_rows(struct replica *replica)
         lock_table_free(replica->table);
         replica->table = lock_table_new();
         replica->age.born_ms = 0;
-        for (size_t i = 0; i < LIMIT_VOTERS; i++)
-                /* Node 0 clears this element of the acked indexes (rollback_guard.c). */
-                raft_restore_acked(replica->raft, i, 0, &(struct raft_acked){ 0 });
+        raft_forget_acked(replica->raft);
 }
 
 enum rows_verdict { ROWS_GOOD, ROWS_NEED_REPAIR, ROWS_FATAL };
