@@ -13,6 +13,7 @@
 #include "replica/process.h"
 #include "replica/question.h"
 #include "replica/reach.h"
+#include "replica/rows/acked_row.h"
 
 /* How often a member says again what the leader must hear. */
 #define REPLICA_REPEAT_MS 500
@@ -72,11 +73,7 @@ struct replica {
         enum damage damage;
         bool must_spoil_sum;                 /* the disk does not show the damage yet */
         uint64_t repair_count;
-        struct {
-                struct bytes body;           /* as the database has it */
-                char cluster[ID128_TEXT_BYTES];
-                bool is_due;                 /* it is written at once */
-        } promises;
+        struct acked_row acked_row;
         bool settled;                        /* has applied an entry of a leader's term since the start */
 
         struct origin_tree by_origin;
@@ -242,8 +239,5 @@ void replica_take_stages(struct replica *replica);
 /* rollback_guard.c */
 /* The link to a member is new, or has ended. */
 void replica_remind(struct replica *replica, uint64_t node);
-/* Like the record of clock.c, it is no part of the replicated state. */
-bool replica_is_acked_row(const struct raft_record *record);
-void replica_load_acked(struct replica *replica, const struct raft_record *record);
 /* False: the database has it already. */
 bool replica_write_acked(struct replica *replica, struct raft_record *ret_record);

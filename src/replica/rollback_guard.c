@@ -7,17 +7,8 @@
  *
  * This file sends those messages. It also stores the acked indexes in one row of the base snapshot, so that they
  * survive a restart of this node. */
-#include <string.h>
-
+#include "base/cleanup.h"
 #include "replica/internal.h"
-
-/* The key of the row with the acked indexes, in the database table "promise". The row's label is the id of the cluster.
- * "dlockctl recover" copies the row into a new cluster, where the indexes mean nothing. A node of the new cluster sees
- * the old id in the label, and ignores the row. */
-#define KEY "acknowledged"
-/* The first byte of the row's body. For each voter, three numbers follow: its id, and the term and the index of its
- * acked entry. */
-#define FORMAT 1
 
 static bool has_acked_level(const struct replica *replica)
 {
@@ -38,66 +29,26 @@ void replica_remind(struct replica *replica, uint64_t node)
         else if (!raft_is_linked(replica->raft, node))
                 /* The link to the voter has just ended, and somebody may now restore its host from an older copy. So
                  * ask for a base snapshot at once, which stores the voter's acked index. */
-                replica->promises.is_due = has_acked_level(replica);
-}
-
-bool replica_is_acked_row(const struct raft_record *record)
-{
-        return record->table == RAFT_TABLE_PROMISE && strcmp(record->key, KEY) == 0;
-}
-
-void replica_load_acked(struct replica *replica, const struct raft_record *record)
-{
-        struct bytes_reader reader = bytes_reader_of(record->body, record->body_size);
-
-        if (strcmp(record->label, id128_format(replica->settings.cluster, replica->promises.cluster)) != 0 ||
-            bytes_get_u8(&reader) != FORMAT)
-                return;
-        for (size_t i = 0; i < LIMIT_VOTERS && reader.left > 0; i++) {
-                uint64_t node = bytes_get_u64(&reader), log_term = bytes_get_u64(&reader),
-                         index = bytes_get_u64(&reader);
-
-                if (!reader.bad)
-                        raft_restore_acked(replica->raft, i, node, &(struct raft_acked){ log_term, index });
-        }
-        /* Keep a copy of the stored row, so that replica_write_acked can tell whether it has changed. */
-        bytes_put(&replica->promises.body, record->body, record->body_size);
+                replica->acked_row.is_due = has_acked_level(replica);
 }
 
 /* Makes the row with the acked indexes, for the next base snapshot. Returns false if no row needs to be written: there
  * are no acked indexes, the feature level is too low, or the row has not changed. */
 bool replica_write_acked(struct replica *replica, struct raft_record *ret_record)
 {
-        struct bytes body = { 0 }, *written = &replica->promises.body;
+        _cleanup_(bytes_done) struct bytes body = { 0 };
         struct raft_acked all_acked[LIMIT_VOTERS];
         uint64_t nodes[LIMIT_VOTERS];
 
-        replica->promises.is_due = false;
+        replica->acked_row.is_due = false;
         raft_all_acked(replica->raft, nodes, all_acked);
-        bytes_put_u8(&body, FORMAT);
-        for (size_t i = 0; i < LIMIT_VOTERS; i++) {
-                if (nodes[i] == 0)
-                        continue;
-                bytes_put_u64(&body, nodes[i]);
-                bytes_put_u64(&body, all_acked[i].log_term);
-                bytes_put_u64(&body, all_acked[i].index);
-        }
-        /* A body of one byte has only FORMAT, and no acked index. */
-        if (body.size == 1 || !has_acked_level(replica) ||
-            (body.size == written->size && memcmp(body.data, written->data, body.size) == 0)) {
-                bytes_done(&body);
+
+        const size_t count = acked_row_encode(nodes, all_acked, &body);
+        if (count == 0 || !has_acked_level(replica) || acked_row_has_body(&replica->acked_row, &body))
                 return false;
-        }
-        bytes_done(written);
-        *written = body;
-        *ret_record = (struct raft_record){
-                .table = RAFT_TABLE_PROMISE,
-                .key = KEY,
-                .label = id128_format(replica->settings.cluster, replica->promises.cluster),
-                .body = written->data,
-                .body_size = written->size,
-        };
-        /* The hash of this row is a part of the sum that is stored with the base snapshot (damage.c). */
+
+        *ret_record = acked_row_update(&replica->acked_row, replica->settings.cluster, &body);
+        /* The sum of the base snapshot covers this row too (rows/sum_row.h). */
         replica->stored.acked_hash = base_hash_row(ret_record);
         return true;
 }

@@ -349,7 +349,7 @@ void replica_flush_base(struct replica *replica)
         bool busy = is_busy(replica);
         bool is_due = replica->applied != replica->base_index && (busy || replica->now - replica->last_flush_ms >= FLUSH_MS);
 
-        is_due = is_due || replica->promises.is_due;
+        is_due = is_due || replica->acked_row.is_due;
         if (replica->damage != DAMAGE_NONE)
                 is_due = replica->must_spoil_sum;
         if (!is_due || raft_is_receiving_snapshot(replica->raft))
@@ -417,7 +417,7 @@ bool replica_load_record(struct replica *replica, const struct raft_record *reco
         if (replica_is_born(record))
                 replica_load_born(replica, record);
         else if (replica_is_acked_row(record))
-                replica_load_acked(replica, record);
+                acked_row_load(&replica->acked_row, replica->raft, replica->settings.cluster, record);
         else
                 return load_record(replica->table, &replica->directory, record);
         return true;
@@ -488,7 +488,7 @@ void replica_staged(struct replica *replica)
         replica->applied_cluster_ms = raft_base_cluster_ms(replica->raft);
         replica->log_first = replica->base_index + 1;
         replica->age.written_ms = 0;         /* the database has what the sender's had */
-        bytes_clear(&replica->promises.body);
+        bytes_clear(&replica->acked_row.body);
         replica->stored = replica->staged_rows;
         damage_end(replica);
         replica_look_at_awaits(replica, 0, UINT64_MAX, false);
