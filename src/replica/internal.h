@@ -10,6 +10,7 @@
 #include "replica/damage.h"
 #include "replica/entry.h"
 #include "replica/evict.h"
+#include "replica/members/roster.h"
 #include "replica/process.h"
 #include "replica/question.h"
 #include "replica/reach.h"
@@ -95,8 +96,7 @@ struct replica {
         uint64_t own_last;                   /* the newest entry that ends a session or grants a lock unasked; 0: none */
         uint64_t expiry_round, expiry_asked; /* the proof of leadership that is waited for, and when it was asked for; ROUND 0: none */
         struct bytes join_configuration;     /* of the replies to joins in this turn */
-        struct raft_configuration *heard_members;    /* the newest that other members told this one; or NULL */
-        struct bytes heard_body;             /* as bytes */
+        struct roster roster;
         uint64_t key_next;
         struct guest {
                 uint64_t node;
@@ -207,8 +207,6 @@ enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, cons
                                     uint64_t *index);
 
 /* admission.c */
-/* NULL: it may not be linked as a member. */
-const struct raft_member *replica_find_member(const struct replica *replica, uint64_t node);
 void replica_tell_key(struct replica *replica);
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key);
 
