@@ -10,6 +10,7 @@
 #include "replica/damage.h"
 #include "replica/entry.h"
 #include "replica/evict.h"
+#include "replica/members/guests.h"
 #include "replica/members/roster.h"
 #include "replica/process.h"
 #include "replica/question.h"
@@ -98,11 +99,7 @@ struct replica {
         struct bytes join_configuration;     /* of the replies to joins in this turn */
         struct roster roster;
         uint64_t key_next;
-        struct guest {
-                uint64_t node;
-                int questions;               /* of it, that wait here */
-        } guests[LIMIT_MEMBERS];             /* that are linked or have questions: also those that were removed a moment ago */
-        size_t guest_count;
+        struct guests guests;
         struct refusal *refusals;            /* a ring */
         size_t refusal_next;
         struct forwarded forgotten[LIMIT_MEMBERS];   /* of each node, the newest refusal that has left the ring */
@@ -211,8 +208,6 @@ void replica_tell_key(struct replica *replica);
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key);
 
 /* guest.c */
-/* Another node, which may be a guest, has so many more questions here. Or with 0: it was linked, or its last link has ended. */
-void replica_count_guest(struct replica *replica, uint64_t node, int questions);
 /* Whether this node does what the message says. A request that it refuses is answered. */
 bool replica_takes_raft(const struct replica *replica, const struct raft_message *message);
 bool replica_takes(struct replica *replica, uint64_t node, const struct node_message *message);

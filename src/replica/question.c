@@ -55,7 +55,7 @@ void *question_add(struct replica *replica, const struct question_kind *kind, si
         /* A guest is an untrusted node, and may have only so many open questions. For any other node, the call does
          * nothing. */
         if (node != ASKED_HERE)
-                replica_count_guest(replica, node, 1);
+                guests_add_question(replica, node);
         return question;
 }
 
@@ -98,7 +98,7 @@ void question_drop(struct replica *replica, struct question *question)
         RB_REMOVE(origin_tree, &replica->by_origin, question);
         RB_REMOVE(number_tree, &replica->waiting[question->waits], question);
         if (question->node != ASKED_HERE)
-                replica_count_guest(replica, question->node, -1);
+                guests_drop_question(replica, question->node);
         if (question->user != LAPS_NO_USER)
                 laps_leave(&replica->laps, question->user);
         spares_put(&replica->spare_questions, question);
