@@ -14,6 +14,7 @@
 #include "replica/members/roster.h"
 #include "replica/process.h"
 #include "replica/question.h"
+#include "replica/question_flow.h"
 #include "replica/reach.h"
 #include "replica/rows/acked_row.h"
 

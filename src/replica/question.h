@@ -101,6 +101,8 @@ void question_abandon(struct replica *replica, struct question *question);
 
 /* Returns the first question in this queue that has this number or a higher one, or NULL. */
 struct question *question_first(const struct replica *replica, enum waits_for waits, uint64_t number);
+/* Returns the first question in this queue, or NULL. */
+struct question *question_head(struct replica *replica, enum waits_for waits);
 /* Returns the next question in the same queue, or NULL. */
 struct question *question_next(struct question *question);
 /* Returns the question that was forwarded under this number, or NULL if it no longer waits for that reply. */
@@ -115,12 +117,5 @@ size_t question_count(const struct replica *replica, const struct question_kind 
 /* --- for replica.c --- */
 /* Frees all questions. */
 void questions_done(struct replica *replica);
-/* Takes the questions that wait FOR_LEADER. It decides them if this node leads, and otherwise forwards them. */
-void questions_ask(struct replica *replica);
-/* Calls the function "wake" of each question whose index, round or time has been reached. */
-void questions_wake(struct replica *replica);
 /* Calls the function "expire" of each question whose deadline has passed, and "sweep" of the others. */
 void questions_sweep(struct replica *replica);
-/* Call it when the leader changes, or when the link to the leader comes up, ends, or has lost messages. was_leader is
- * true if this node has stopped leading, or leads but has just become damaged. */
-void questions_leader_changed(struct replica *replica, bool was_leader);
