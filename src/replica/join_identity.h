@@ -1,4 +1,4 @@
-/* join_identity.h - says which name a new member gets, and by which ids the users of its host are known.
+/* join_identity.h - says which name a new member gets, and recognizes a host that was a member before.
  *
  * A node that asks to join is a "candidate". It normally has an "invite", which an operator has made. The invite may
  * name it, and may make it a "guest", a member that is not trusted. These functions change nothing. */
@@ -28,7 +28,7 @@ struct join_name {
 struct join_name join_name_invited(const struct replica *replica, const struct join_clues *candidate,
                                    const struct raft_member *absent_signer);
 
-/* Returns the ids by which the users of the candidate's host are recognized (SAFETY.md K5). "replaced" is the member
- * whose place it takes, or NULL. */
-struct raft_users join_identify_users(const struct raft_configuration *configuration,
-                                      const struct join_clues *candidate, const struct raft_member *replaced);
+/* True if this former member has joined from the candidate's host. */
+bool join_is_same_host(const struct raft_revoked *former, const struct join_clues *candidate);
+/* Returns the newest former member with this name, or NULL. */
+const struct raft_revoked *join_find_former_by_name(const struct raft_configuration *configuration, const char *name);
