@@ -17,7 +17,7 @@
 #include "replica/replica.h"
 
 /* A process that has asked while it was not the accepted one. It is remembered to measure how long it has waited. */
-struct stray_process {
+struct waiting_process {
         struct id128 run; /* null if there is none */
         uint64_t first_asked_ms;
         uint64_t last_asked_ms;
@@ -29,7 +29,7 @@ struct member_process {
         bool has_accepted;
         struct id128 accepted_run; /* counts only with has_accepted */
         uint64_t unlinked_ms;      /* when the last link to the member ended */
-        struct stray_process stray;
+        struct waiting_process waiter;
 };
 
 /* Call this when the last link to the member has ended. replica.h declares the other two functions. */
