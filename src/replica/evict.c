@@ -13,6 +13,8 @@
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
+#define NOT_FINISHED ((enum admin_outcome)0)
+
 /* The record that one entry ends. */
 struct target {
         const char *client;
@@ -71,47 +73,54 @@ static bool must_evict(const struct eviction *eviction, const char *principal, u
 }
 
 /* The leader frees the locks of an ending session with entries of its own, and nothing else may touch them
- * (SAFETY.md T7). For such a session, this returns true, and pauses the eviction until the whole log is applied. The
- * caller then looks at the same record again. */
-static bool wait_if_session_ends(const struct replica *replica, struct eviction *eviction, uint64_t session)
+ * (SAFETY.md T7). */
+static bool is_session_ending(const struct replica *replica, uint64_t session)
 {
-        if (!lock_flight_is_ending(replica->flight, replica->table, session))
-                return false;
-        eviction->awaited_index = raft_last(replica->raft);
-        return true;
+        return lock_flight_is_ending(replica->flight, replica->table, session);
 }
 
-/* Each evict_next_ function handles the next record of its stage. It then moves past that record, unless it has to look
- * at it again later. It returns false if the stage has no records left. */
-static bool evict_next_session(struct replica *replica, struct eviction *eviction)
+/* --- one step: look at the record after the cursor, and evict it if it is the user's --- */
+
+enum step {
+        STEP_ADVANCED,   /* the cursor is at that record now */
+        STEP_BLOCKED,    /* look at it again when all entries in the log are applied */
+        STEP_STAGE_DONE, /* there is no such record */
+};
+
+static enum step evict_next_session(struct replica *replica, struct eviction *eviction)
 {
         struct lock_session_view session;
 
         if (!lock_table_next_session(replica->table, eviction->cursor.id, &session))
-                return false;
+                return STEP_STAGE_DONE;
+
         eviction->cursor.id = session.id;
-        if (must_evict(eviction, session.principal, session.id) && !session.ended &&
-            !lock_flight_ends(replica->flight, session.id))
+        if (!must_evict(eviction, session.principal, session.id))
+                return STEP_ADVANCED;
+
+        const bool ends_anyway = session.ended || lock_flight_ends(replica->flight, session.id);
+        if (!ends_anyway)
                 propose_eviction(replica, eviction,
                                  &(struct target){ .client = session.client, .session = session.id });
-        return true;
+        return STEP_ADVANCED;
 }
 
 /* The previous stage has ended the sessions that the user opened before the eviction began, and their waiters go with
  * them. This stage finds the user's waiters in sessions of other users. */
-static bool evict_next_waiter(struct replica *replica, struct eviction *eviction)
+static enum step evict_next_waiter(struct replica *replica, struct eviction *eviction)
 {
         struct lock_waiter_view waiter;
 
         if (!lock_table_next_waiter(replica->table, eviction->cursor.id, &waiter))
-                return false;
+                return STEP_STAGE_DONE;
+
         bool is_target = must_evict(eviction, waiter.principal, waiter.id);
-        if (is_target && wait_if_session_ends(replica, eviction, waiter.session))
-                return true;
+        if (is_target && is_session_ending(replica, waiter.session))
+                return STEP_BLOCKED;
         eviction->cursor.id = waiter.id;
         if (is_target)
                 propose_eviction(replica, eviction, &(struct target){ .client = waiter.client, .token = waiter.id });
-        return true;
+        return STEP_ADVANCED;
 }
 
 /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They are not evicted, because
@@ -123,28 +132,29 @@ static bool marks_stopped_service(const struct lock_view *lock)
 }
 
 /* This finds the user's holds that have no session, or that are in a session of another user. */
-static bool evict_next_hold(struct replica *replica, struct eviction *eviction)
+static enum step evict_next_hold(struct replica *replica, struct eviction *eviction)
 {
         struct lock_name *name = &eviction->cursor.name;
         struct lock_view lock;
 
         if (!lock_table_next(replica->table, /* prefix= */ "", 0, name->text, name->size, eviction->cursor.id, &lock))
-                return false;
+                return STEP_STAGE_DONE;
+
         /* A waiter from before the eviction may have got its lock since. The token of that hold is above
          * eviction->newest_index, but the hold must go too. So such a hold is judged by the id of its waiter. */
         uint64_t id = lock.waiter != 0 ? lock.waiter : lock.token;
         bool is_target = must_evict(eviction, lock.principal, id) && !marks_stopped_service(&lock);
-        if (is_target && wait_if_session_ends(replica, eviction, lock.session))
-                return true;
+        if (is_target && is_session_ending(replica, lock.session))
+                return STEP_BLOCKED;
         (void)lock_name_set(name, lock.name, lock.name_size);
         eviction->cursor.id = lock.token;
         if (is_target)
                 propose_eviction(replica, eviction,
                                  &(struct target){ .client = lock.owner, .token = lock.token, .name = *name });
-        return true;
+        return STEP_ADVANCED;
 }
 
-static bool evict_next_period(struct replica *replica, struct eviction *eviction)
+static enum step evict_next_period(struct replica *replica, struct eviction *eviction)
 {
         struct lock_name *name = &eviction->cursor.name;
         struct lock_period_view period;
@@ -152,15 +162,18 @@ static bool evict_next_period(struct replica *replica, struct eviction *eviction
 
         /* This finds the period after *name, and moves *name to it. */
         if (!lock_table_next_granted(replica->table, name, name, &period))
-                return false;
+                return STEP_STAGE_DONE;
+
         /* If the hold that began the period still exists, the previous stage has decided to keep that hold. Then its
          * period stays too. */
         if (must_evict(eviction, period.principal, period.token) &&
             !lock_table_find_hold(replica->table, name, period.token, &lock))
                 propose_eviction(replica, eviction,
                                  &(struct target){ .client = period.client, .token = period.token, .name = *name });
-        return true;
+        return STEP_ADVANCED;
 }
+
+/* --- the stages --- */
 
 static void begin_stage(const struct replica *replica, struct eviction *eviction, enum eviction_stage stage)
 {
@@ -173,7 +186,7 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
                 eviction->newest_index = eviction->awaited_index;
 }
 
-static bool evict_next(struct replica *replica, struct eviction *eviction)
+static enum step evict_next(struct replica *replica, struct eviction *eviction)
 {
         switch (eviction->stage) {
         case EVICTION_SESSIONS:
@@ -187,7 +200,7 @@ static bool evict_next(struct replica *replica, struct eviction *eviction)
         case EVICTION_COMMIT:
                 break;
         }
-        return false;
+        return STEP_STAGE_DONE;
 }
 
 static void scan_batch(struct replica *replica, struct eviction *eviction)
@@ -197,17 +210,26 @@ static void scan_batch(struct replica *replica, struct eviction *eviction)
         for (unsigned i = 0; i < LOOKS_PER_ITERATION; i++) {
                 if (eviction->entry_count >= entry_limit || !can_scan(replica, eviction))
                         return;
-                if (!evict_next(replica, eviction))
+
+                switch (evict_next(replica, eviction)) {
+                case STEP_ADVANCED:
+                        break;
+                case STEP_BLOCKED:
+                        eviction->awaited_index = raft_last(replica->raft);
+                        break;
+                case STEP_STAGE_DONE:
                         begin_stage(replica, eviction, eviction->stage + 1);
+                        break;
+                }
         }
 }
 
 enum admin_outcome replica_eviction_iterate(struct replica *replica, struct eviction *eviction)
 {
         if (!replica_may_decide(replica))
-                return 0;
+                return NOT_FINISHED;
         scan_batch(replica, eviction);
         if (eviction->stage != EVICTION_COMMIT || is_paused(replica, eviction))
-                return 0;
+                return NOT_FINISHED;
         return eviction->entry_count > 0 ? ADMIN_DONE : ADMIN_HAD_NOTHING;
 }
