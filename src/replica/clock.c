@@ -1,9 +1,5 @@
-/* clock.c - counts the age of the cluster, corrects it by the leader, and stores the birth. */
+/* clock.c - counts the age of the cluster, and corrects it by the leader. rows/born_row.c stores the birth. */
 #include "replica/clock.h"
-
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "base/cleanup.h"
 #include "replica/internal.h"
@@ -14,14 +10,6 @@
  * restart does not make the wait begin again. */
 #define IDLE_ENTRY_MS (10 * 60 * 1000)
 #define QUIET_ENTRY_MS 10000
-
-/* A node stores the birth of the cluster, by its own wall clock, in the row with this key in the database table
- * "promise". The row's label is the id of the node. A snapshot contains the sender's row. The receiver sees another
- * node's id in the label, and ignores that row. */
-#define BORN_KEY "born"
-#define BORN_BODY "\1" /* only a format byte; the time is in the row's number */
-/* The row is written again if the birth has moved by this much, which happens when somebody sets the wall clock. */
-#define BORN_DIFFERS_MS 1000
 
 void replica_keep_time(struct replica *replica)
 {
@@ -66,14 +54,19 @@ static uint64_t corrected_age_ms(const struct replica *replica, uint64_t own_ms)
         return of_leader_ms;
 }
 
-static bool has_counted(const struct age *age)
+void age_set_birth(struct age *age, uint64_t born_ms)
+{
+        age->born_ms = born_ms;
+}
+
+bool age_has_counted(const struct age *age)
 {
         return age->counted_at_ms != 0;
 }
 
 static uint64_t count_on_ms(const struct age *age, uint64_t now_ms, uint64_t wall)
 {
-        if (has_counted(age))
+        if (age_has_counted(age))
                 return age->ms + (now_ms - age->counted_at_ms);
         /* This node has just started. Only the wall clock knows how long it was off. */
         if (age->born_ms != 0 && wall > age->born_ms)
@@ -110,41 +103,4 @@ uint64_t replica_age_ms(const struct replica *replica)
          * replica_cluster_ms is never behind the last applied entry. */
         return MAX(corrected_age_ms(replica, replica->age.ms),
                    lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
-}
-
-/* --- the row with the birth --- */
-
-bool replica_is_born(const struct raft_record *record)
-{
-        return record->table == RAFT_TABLE_PROMISE && strcmp(record->key, BORN_KEY) == 0;
-}
-
-void replica_load_born(struct replica *replica, const struct raft_record *record)
-{
-        (void)snprintf(replica->age.row_label, sizeof(replica->age.row_label), "%" PRIu64, raft_id(replica->raft));
-        if (strcmp(record->label, replica->age.row_label) == 0)
-                replica->age.born_ms = replica->age.written_ms = record->number;
-}
-
-bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
-{
-        struct age *age = &replica->age;
-        uint64_t moved_ms = MAX(age->born_ms, age->written_ms) - MIN(age->born_ms, age->written_ms);
-
-        if (!has_counted(age) || moved_ms < BORN_DIFFERS_MS)
-                return false;
-        /* Older versions do not know this row. */
-        if (raft_configuration_at(replica->raft, replica->applied)->level < LEVEL_AGE)
-                return false;
-        age->written_ms = age->born_ms;
-        (void)snprintf(age->row_label, sizeof(age->row_label), "%" PRIu64, raft_id(replica->raft));
-        *ret_record = (struct raft_record){ .table = RAFT_TABLE_PROMISE,
-                                            .key = BORN_KEY,
-                                            .label = age->row_label,
-                                            .number = age->born_ms,
-                                            .body = (const uint8_t *)BORN_BODY,
-                                            .body_size = 1 };
-        /* The sum of the base snapshot covers this row too (damage.h). */
-        replica->stored.born_hash = base_hash_row(ret_record);
-        return true;
 }

@@ -15,16 +15,14 @@
 
 #include "replica/replica.h"
 
-/* A part of struct replica. "Monotonic" times are values of replica->now. */
+/* A part of struct replica, which only clock.c changes. "Monotonic" times are values of replica->now. */
 struct age {
         uint64_t ms;             /* this node's own count of the age */
         uint64_t counted_at_ms;  /* the monotonic time of that count; 0 until the first count after a start */
         uint64_t of_leader_ms;   /* the age according to the leader, when this node last looked */
         uint64_t doubt_until_ms; /* after a suspend, the leader's value may be outdated until this monotonic time */
 
-        uint64_t born_ms;    /* the birth; 0: unknown */
-        uint64_t written_ms; /* the birth that the database has; 0: none, as after a snapshot has replaced it */
-        char row_label[24];  /* this node's id as a text, to which the row of the birth points */
+        uint64_t born_ms; /* the birth; 0: unknown */
 };
 
 /* replica.h declares the functions that count the age and read it. */
@@ -32,8 +30,7 @@ struct age {
 /* On an idle leader, appends an empty entry from time to time, so that the log records the cluster time. */
 void replica_keep_time(struct replica *replica);
 
-/* True if this is the row with the birth of the cluster. It is this node's own, and is not replicated. */
-bool replica_is_born(const struct raft_record *record);
-void replica_load_born(struct replica *replica, const struct raft_record *record);
-/* Makes the row with the birth, for the next base snapshot. Returns false if no row needs to be written. */
-bool replica_write_born(struct replica *replica, struct raft_record *ret_record);
+/* Sets the birth that the database has stored, or 0 if it cannot be trusted. Call it before the first count. */
+void age_set_birth(struct age *age, uint64_t born_ms);
+/* True if the age and the birth have been computed since this node has started. */
+bool age_has_counted(const struct age *age);

@@ -94,7 +94,7 @@ static void forget_rows(struct replica *replica)
 {
         lock_table_free(replica->table);
         replica->table = lock_table_new();
-        replica->age.born_ms = 0;
+        age_set_birth(&replica->age, 0);
         raft_forget_acked(replica->raft);
 }
 

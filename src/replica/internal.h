@@ -17,6 +17,7 @@
 #include "replica/question_flow.h"
 #include "replica/reach.h"
 #include "replica/rows/acked_row.h"
+#include "replica/rows/born_row.h"
 
 /* How often a member says again what the leader must hear. */
 #define REPLICA_REPEAT_MS 500
@@ -66,6 +67,7 @@ struct replica {
         uint64_t now;
         uint64_t applied, applied_term, applied_cluster_ms;
         struct age age;
+        struct born_row born_row;
         uint64_t term;                       /* as last seen, to notice changes of leadership */
         uint64_t leader;
         bool leader_linked;

@@ -487,7 +487,7 @@ void replica_staged(struct replica *replica)
         replica->applied_term = raft_base_term(replica->raft);
         replica->applied_cluster_ms = raft_base_cluster_ms(replica->raft);
         replica->log_first = replica->base_index + 1;
-        replica->age.written_ms = 0;         /* the database has what the sender's had */
+        replica->born_row.written_ms = 0;    /* the database has what the sender's had */
         bytes_clear(&replica->acked_row.body);
         replica->stored = replica->staged_rows;
         damage_end(replica);

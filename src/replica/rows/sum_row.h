@@ -8,8 +8,8 @@
 #include "replica/replica.h"
 
 /* The sum of a base snapshot covers the records of the lock table, the addresses of the members, and two more rows.
- * born_hash is the hash of the row that says when the cluster was created (clock.c). acked_hash is the hash of the row
- * that says which entries the voters have acknowledged (rollback_guard.c). */
+ * born_hash is the hash of the row that says when the cluster was created (born_row.h). acked_hash is the hash of the
+ * row that says which entries the voters have acknowledged (acked_row.h). */
 struct stored_rows {
         struct base_sum sum; /* over the rows that were loaded */
         uint32_t born_hash, acked_hash;
