@@ -1,5 +1,4 @@
-/* quota.c - compares the counts of the accounts with the limits. It implements quota.h, which refuses requests, and
- * usage.h, which reports how near a limit is.
+/* quota.c - compares the counts of the accounts with the limits.
  *
  * An enum lock_limit names one thing that is counted, such as locks or sessions. An "account" has these counts for one
  * user. The table has accounts for the applied entries, and "flight" has others for the entries in flight. For example,
@@ -13,13 +12,11 @@
 
 #include "format/rule.h"
 #include "lock/record.h"
-#include "lock/usage.h"
 
 /* Each check returns this, or else the exceeded limit. A limit of the user has the flag LOCK_LIMIT_OF_USER. */
 #define WITHIN_LIMITS 0
 
-/* Root has no limits of its own, except on a guest. A guest is not trusted, so its root is limited like any user. */
-static bool is_trusted_root(const struct principal *user)
+bool lock_quota_is_trusted_root(const struct principal *user)
 {
         return principal_is_root(user->text) && !principal_is_guest(user->text);
 }
@@ -29,11 +26,15 @@ static size_t count_used(const struct lock_account *account, enum lock_limit lim
         return account ? account->counts[limit] : 0;
 }
 
+/* --- three exceptions: cancels, expired records, and periods that are counted elsewhere --- */
+
 /* A client must be able to cancel a request even when the table is full, and each cancel adds a result to the table. So
  * a cancel may exceed the limit "most" by a sixteenth (1 / LIMIT_CANCELS). */
 static bool is_over(const struct lock_change *change, size_t count, size_t most)
 {
-        return count > (change->kind == LOCK_CHANGE_CANCEL ? most + most / LIMIT_CANCELS : most);
+        if (change->kind == LOCK_CHANGE_CANCEL)
+                return count > most + most / LIMIT_CANCELS;
+        return count > most;
 }
 
 /* True if the change should be accepted although a limit is reached. Expired records are removed only while an entry is
@@ -54,23 +55,28 @@ static bool would_remove_expired(const struct lock_table *table, const struct lo
  * or the key of --once-for. */
 static bool is_watched(enum lock_change_kind kind, uint16_t run)
 {
-        return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
+        if (kind == LOCK_CHANGE_BEGIN)
+                return (run & (RUN_EVERY | RUN_ONCE_FOR)) != 0;
+        return kind == LOCK_CHANGE_DUE;
 }
 
-/* True if this limit does not apply to the change. Only the limit of periods has exceptions:
- * - A request for a lock (PREEMPT or WAIT) creates no period if it has the flag PERIOD_AT_BEGIN, the top bit of
- *   period_ms. The holder's later BEGIN request does.
- * - A watched job is already counted against the limit of jobs (SAFETY.md L11). But at that limit, the leader may
- *   accept a run with the flag RUN_UNRECORDED. The job then gets no record, so the limit of periods applies after
- *   all. */
-static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
+/* A "period" is the record that keeps a lock from being used again too soon. True if the limit of periods does not
+ * apply to this change. */
+static bool is_period_counted_elsewhere(const struct lock_change *change)
 {
-        if (limit != LOCK_LIMIT_PERIODS)
-                return false;
-        if (change->kind == LOCK_CHANGE_PREEMPT || change->kind == LOCK_CHANGE_WAIT)
+        const bool asks_for_lock = change->kind == LOCK_CHANGE_PREEMPT || change->kind == LOCK_CHANGE_WAIT;
+
+        /* With this flag, the top bit of period_ms, only the holder's later BEGIN creates the period. */
+        if (asks_for_lock)
                 return (change->period_ms & PERIOD_AT_BEGIN) != 0;
-        return is_watched(change->kind, change->run) && !(change->run & RUN_UNRECORDED);
+        /* At the limit of jobs, the leader may accept a run without a record of its job. Only its period remains. */
+        if (change->run & RUN_UNRECORDED)
+                return false;
+        /* A watched job counts against the limit of jobs instead (SAFETY.md L11). */
+        return is_watched(change->kind, change->run);
 }
+
+/* --- the limits of all records except jobs --- */
 
 /* The counts of whoever pays for a change. That is normally its user. But all users of a guest share one account, and
  * so do all clients over TCP. */
@@ -88,7 +94,7 @@ static struct payer find_payer(const struct lock_table *table, const struct lock
         return (struct payer){
                 .applied = lock_account_find(&table->accounts, &account),
                 .in_flight = lock_flight_account(flight, &account),
-                .has_limits = !is_trusted_root(user),
+                .has_limits = !lock_quota_is_trusted_root(user),
         };
 }
 
@@ -102,7 +108,9 @@ static uint64_t check_count(const struct lock_table *table, const struct lock_fl
 {
         const size_t added = lock_change_adds(change, limit);
 
-        if (added == 0 || is_exempt(change, limit))
+        if (added == 0)
+                return WITHIN_LIMITS;
+        if (limit == LOCK_LIMIT_PERIODS && is_period_counted_elsewhere(change))
                 return WITHIN_LIMITS;
 
         const size_t cluster_most = lock_limit_most(limit, /* of_user= */ false);
@@ -142,6 +150,8 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
         return check_bytes(&payer, change);
 }
 
+/* --- the limit of jobs --- */
+
 uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct lock_request *request,
                                    const struct principal *user, size_t in_flight)
 {
@@ -149,7 +159,7 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         const struct principal payer = principal_account(user);
         size_t used_by_user = count_used(lock_account_find(&table->accounts, &payer), LOCK_LIMIT_JOBS);
         size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
-        bool is_root = is_trusted_root(user);
+        bool is_root = lock_quota_is_trusted_root(user);
 
         /* A job that has a record needs no new one. */
         if (period && period->job)
@@ -159,54 +169,7 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
                 return WITHIN_LIMITS;
         if (!is_root && used_by_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
-        return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : WITHIN_LIMITS;
-}
-
-/* --- how near a limit is --- */
-
-/* Compares the fractions used / most, without a division. */
-static bool is_fuller(const struct lock_usage *one, const struct lock_usage *other)
-{
-        return one->used * other->most > other->used * one->most;
-}
-
-static struct lock_usage measure_cluster(const struct lock_table *table, enum lock_limit limit)
-{
-        /* Bytes are not counted for the cluster. It is reported as empty, so that any user with bytes is higher. */
-        if (limit == LOCK_LIMIT_BYTES)
-                return (struct lock_usage){ .most = (uint64_t)LIMIT_USER_BYTES * LIMIT_USERS };
-        if (limit == LOCK_LIMIT_JOBS)
-                return (struct lock_usage){ .used = table->job_count, .most = LIMIT_JOBS };
-        return (struct lock_usage){ .used = lock_table_count(table, limit),
-                                    .most = lock_limit_most(limit, /* of_user= */ false) };
-}
-
-bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,
-                             struct lock_usage *ret_usage)
-{
-        struct lock_usage highest = measure_cluster(table, limit);
-        const uint64_t user_most = limit == LOCK_LIMIT_BYTES ? LIMIT_USER_BYTES : highest.most / LIMIT_USERS;
-
-        /* The counts are too high while they include expired records, so report nothing then. The count of locks is
-         * reported anyway. Its only expired records are lock-delays. Those are few, so they are no reason to suppress a
-         * warning about too many locks. */
-        if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
-                return false;
-
-        const struct lock_account *account = NULL;
-        while ((account = lock_account_next(&table->accounts, account))) {
-                const struct lock_usage usage = {
-                        .account = account->principal.text,
-                        .used = account->counts[limit],
-                        .most = user_most,
-                };
-
-                /* If a user is charged to a shared account, the limits apply only to that account. */
-                if (account->shared || is_trusted_root(&account->principal))
-                        continue;
-                if (is_fuller(&usage, &highest))
-                        highest = usage;
-        }
-        *ret_usage = highest;
-        return true;
+        if (table->job_count + in_flight >= most)
+                return LOCK_LIMIT_JOBS;
+        return WITHIN_LIMITS;
 }

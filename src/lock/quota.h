@@ -24,3 +24,6 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
  * other job has the lower limit LIMIT_JOBS_PLAIN, so that such jobs cannot use up all records (SAFETY.md L11). */
 uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct lock_request *request,
                                    const struct principal *user, size_t in_flight);
+
+/* Root has no limits of its own, except on a guest. A guest is not trusted, so its root is limited like any user. */
+bool lock_quota_is_trusted_root(const struct principal *user);
