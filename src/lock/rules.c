@@ -13,9 +13,10 @@
 /* An answer that refuses a request identifies the rule by the index of the log entry that set it. Built-in rules have
  * no entry. So they get indexes that begin at this number, which is higher than any real index. */
 #define BUILT_IN_INDEX (UINT64_C(1) << 63)
-#define BUILT_IN(number, lock, allowed)                                                                \
-        {                                                                                              \
-                .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
+
+#define NAME_OF(literal)                                     \
+        {                                                    \
+                .size = sizeof(literal) - 1, .text = literal \
         }
 
 /* Refusals carry these numbers, so they must not change. */
@@ -24,11 +25,11 @@ enum { RESERVED = 0, GUEST_ALARMS = 1, DRAINED = 2 };
 /* A guest is a host that is not trusted. The word "root" does not match its root, but "root@*" does. */
 static const struct lock_rule built_in[] = {
         /* The names below dlock/ belong to root and to the user who runs the node (SAFETY.md G4). */
-        BUILT_IN(RESERVED, RULE_RESERVED, "root"),
+        [RESERVED] = { .name = NAME_OF(RULE_RESERVED), .who = "root", .index = BUILT_IN_INDEX + RESERVED },
         /* The program that reports problems uses dlock/alarm/. Below LEVEL_ALARMS, guests run it too. */
-        BUILT_IN(GUEST_ALARMS, RULE_ALARM, "root@*"),
+        [GUEST_ALARMS] = { .name = NAME_OF(RULE_ALARM), .who = "root@*", .index = BUILT_IN_INDEX + GUEST_ALARMS },
         /* An operator can drain a guest like any other host, which then holds dlock/drained. */
-        BUILT_IN(DRAINED, RULE_DRAINED, "root@*"),
+        [DRAINED] = { .name = NAME_OF(RULE_DRAINED), .who = "root@*", .index = BUILT_IN_INDEX + DRAINED },
 };
 
 static bool is_built_in(uint64_t index)
@@ -48,8 +49,9 @@ const struct lock_rules *lock_table_rules(const struct lock_table *table)
 
 void lock_rules_done(struct lock_rules *rules)
 {
-        while (rules->count > 0)
-                free(rules->sorted[--rules->count]);
+        for (size_t i = 0; i < rules->count; i++)
+                free(rules->sorted[i]);
+        rules->count = 0;
 }
 
 /* --- finding --- */
