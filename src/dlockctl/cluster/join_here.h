@@ -5,6 +5,7 @@
 #pragma once
 
 #include "join.h"
+#include "join_local.h"
 
 enum join_verdict {
         JOIN_HERE_UNKNOWN,   /* neither of the following is certain, so the caller must ask the named host */
@@ -24,5 +25,6 @@ struct join_here {
         bool votes;
 };
 
-/* Asks the local node, and waits for it if it is just starting. It changes no node, and never exits. */
-struct join_here join_look_here(const struct join_request *request);
+/* "cluster" is what the local node has said. This may ask it more, and the named host too. It changes nothing, and
+ * never exits. */
+struct join_here join_judge_here(const struct join_request *request, const struct local_cluster *cluster);
