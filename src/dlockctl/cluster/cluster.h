@@ -24,7 +24,7 @@ struct invite_options {
         bool adds_yes; /* to the printed command; no option sets this */
 };
 
-#define INVITE_RANGE 1000, LIMIT_INVITE_MS, "a duration from 1s to 30d, such as 2h"
+#define INVITE_RANGE .min = 1000, .max = LIMIT_INVITE_MS, .expected = "a duration from 1s to 30d, such as 2h"
 
 /* Prints the first problems, up to most. */
 void problems_print(const struct problems *problems, size_t most);
