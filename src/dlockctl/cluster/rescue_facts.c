@@ -1,7 +1,35 @@
-/* rescue_facts.c - reads the KEY=VALUE lines that dlockd/rescue.c prints. */
+/* rescue_facts.c - runs dlockd, and reads the KEY=VALUE lines that dlockd/rescue.c prints. */
 #include "rescue_facts.h"
 
+#include <inttypes.h>
+
 #include "node.h"
+
+static int run_dlockd(const struct rescue_request *request, unsigned number, const char *mode, enum rescue_task task,
+                      uint64_t token_floor, const char **ret_output)
+{
+        const char *task_option = task == RESCUE_WRITE_DATABASE ? "--accept-loss" : "--facts";
+        const char *words[5] = { mode, task_option }; /* the last one stays NULL */
+        size_t count = 2;
+
+        if (request->grants_after_ms >= 0)
+                words[count++] = phrase("--grants-after=%" PRId64 "ms", request->grants_after_ms);
+        if (token_floor > 0)
+                words[count++] = phrase("--tokens-above=%" PRIu64, token_floor);
+        return node_run_dlockd(words, number, ret_output);
+}
+
+int rescue_run_recover(const struct rescue_request *request, unsigned number, enum rescue_task task,
+                       const char **ret_output)
+{
+        return run_dlockd(request, number, "--recover", task, /* token_floor= */ 0, ret_output);
+}
+
+int rescue_run_restore(const struct rescue_request *request, unsigned number, uint64_t token_floor,
+                       enum rescue_task task, const char **ret_output)
+{
+        return run_dlockd(request, number, phrase("--restore=%s", request->backup), task, token_floor, ret_output);
+}
 
 struct rescue_facts rescue_facts_parse(const char *output)
 {
@@ -37,4 +65,9 @@ bool rescue_facts_are_newer(const struct rescue_facts *facts, const struct rescu
         if (facts->term != other->term)
                 return facts->term > other->term;
         return facts->entry > other->entry;
+}
+
+bool rescue_facts_have_data(const struct rescue_facts *facts)
+{
+        return facts->cluster[0] != '\0';
 }

@@ -1,8 +1,32 @@
-/* rescue_facts.h - what dlockd tells "dlockctl recover" and "dlockctl restore" about a database or a backup. */
+/* rescue_facts.h - runs dlockd for "dlockctl recover" and "dlockctl restore", and parses what it tells them about a
+ * database or a backup. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
+
+struct tool;
+
+/* The command line. */
+struct rescue_request {
+        const struct tool *tool;
+        const char *backup;      /* the file to restore, or NULL for a recovery */
+        const char *address;     /* as it was typed, or NULL if the node keeps its own */
+        int64_t grants_after_ms; /* --grants-after, or -1 */
+        uint64_t tokens_above;   /* --tokens-above, or 0 */
+};
+
+enum rescue_task {
+        RESCUE_PRINT_FACTS, /* change nothing */
+        RESCUE_WRITE_DATABASE,
+};
+
+/* These run "dlockd --recover" and "dlockd --restore" for the node with this number, and return 0 if it succeeds.
+ * ret_output may be NULL. */
+int rescue_run_recover(const struct rescue_request *request, unsigned number, enum rescue_task task,
+                       const char **ret_output);
+int rescue_run_restore(const struct rescue_request *request, unsigned number, uint64_t token_floor,
+                       enum rescue_task task, const char **ret_output);
 
 /* The strings are phrases (base/phrase.h), and are never NULL. */
 struct rescue_facts {
@@ -43,3 +67,6 @@ struct rescue_facts rescue_facts_parse(const char *output);
 
 /* Compares the logs of two nodes of one cluster, as Raft does. */
 bool rescue_facts_are_newer(const struct rescue_facts *facts, const struct rescue_facts *other);
+
+/* Returns false if there is no data that can be read. */
+bool rescue_facts_have_data(const struct rescue_facts *facts);

@@ -1,40 +1,20 @@
-/* rescue_plan.c - plans "dlockctl recover" and "dlockctl restore". Begin with rescue_make_plan(), at the end.
+/* rescue_plan.c - decides whether "dlockctl recover" or "dlockctl restore" makes a new cluster.
  *
- * It chooses the node that begins the new cluster, reads the source, and refuses if the old cluster still works.
- * All "facts" come from dlockd, which reads a database or a backup, and asks the members that are listed there. */
+ *   the situation                                         the result
+ *   an earlier attempt of this command has made one       keep it                choose_action()
+ *   the old cluster has a majority, or a successor        exit with a message    refuse_needless_rescue()
+ *   recover: starting the node would give it a majority   exit with a message    is_start_enough()
+ *   anything else                                         make a new cluster
+ *
+ * All "facts" come from dlockd, which reads a database or a backup, and asks the members that are listed there. The
+ * "local" facts are about the present database of the node that rescue_choose_node() has chosen. */
 #include "rescue_plan.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/os/file.h"
-#include "report/words.h"
-
-/* --- running dlockd --- */
-
-static int run_dlockd(const struct rescue_request *request, unsigned number, const char *mode, const char *task,
-                      uint64_t token_floor, const char **ret_output)
-{
-        const char *words[5] = { mode, task }; /* the last one stays NULL */
-        size_t count = 2;
-
-        if (request->grants_after_ms >= 0)
-                words[count++] = phrase("--grants-after=%" PRId64 "ms", request->grants_after_ms);
-        if (token_floor > 0)
-                words[count++] = phrase("--tokens-above=%" PRIu64, token_floor);
-        return node_run_dlockd(words, number, ret_output);
-}
-
-int rescue_run_recover(const struct rescue_request *request, unsigned number, const char *task, const char **ret_output)
-{
-        return run_dlockd(request, number, "--recover", task, /* token_floor= */ 0, ret_output);
-}
-
-int rescue_run_restore(const struct rescue_request *request, unsigned number, uint64_t token_floor, const char *task,
-                       const char **ret_output)
-{
-        return run_dlockd(request, number, phrase("--restore=%s", request->backup), task, token_floor, ret_output);
-}
+#include "rescue_node.h"
 
 /* --- the note of a restore --- */
 
@@ -75,87 +55,6 @@ static struct note read_note(void)
                 .number = (unsigned)fields_get_number(text, "number"),
                 .tokens_above = fields_get_number(text, "tokens_above"),
         };
-}
-
-/* --- choosing the node --- */
-
-struct choice {
-        bool exists[UNITS_NODES]; /* by number: the nodes that have a database, or are enabled or active */
-        bool has_node;            /* one of them is chosen */
-        struct node_settings node;
-        struct rescue_facts facts; /* about its database; empty if none can be read */
-};
-
-static bool has_data(const struct rescue_facts *facts)
-{
-        return facts->cluster[0] != '\0';
-}
-
-/* Returns true if the candidate's database is a better start than that of the node that was chosen so far. */
-static bool is_better(const struct rescue_facts *candidate, const struct choice *choice)
-{
-        const struct rescue_facts *chosen = &choice->facts;
-
-        /* Logs of different clusters cannot be compared. The chosen node stays if it has a database and is in use. */
-        if (strcmp(candidate->cluster, chosen->cluster) != 0)
-                return !has_data(chosen) || !units_is_in_use(choice->node.number);
-        if (candidate->term == chosen->term && candidate->entry == chosen->entry)
-                return candidate->node_runs && !chosen->node_runs;
-        return rescue_facts_are_newer(candidate, chosen);
-}
-
-/* The node with the best database wins. If no database can be read, the first node that serves clients is chosen,
- * because rules may refer to its name. */
-static struct choice choose_node(const struct rescue_request *request)
-{
-        struct choice choice = { .facts = rescue_facts_parse("") };
-        struct node_settings node = { 0 };
-
-        while (node_next(&node)) {
-                if (!node.database && !units_is_in_use(node.number))
-                        continue;
-                choice.exists[node.number] = true;
-
-                const char *output;
-                const bool is_readable =
-                        node.database && rescue_run_recover(request, node.number, "--facts", &output) == 0;
-                const struct rescue_facts facts = rescue_facts_parse(is_readable ? output : "");
-                const bool is_fallback = !choice.has_node && node.socket[0] != '\0';
-
-                if (is_fallback || (is_readable && is_better(&facts, &choice))) {
-                        choice.has_node = true;
-                        choice.node = node;
-                        choice.facts = facts;
-                }
-        }
-        return choice;
-}
-
-/* Returns the typed address, or else the one in the node's settings. The other hosts will dial it, so this exits if it
- * is an IP address that this host lacks. */
-static struct address choose_address(const struct rescue_request *request, const struct node_settings *node,
-                                     bool is_new_host)
-{
-        struct address peers = { 0 };
-        char *choices = "";
-
-        if (request->address)
-                return node_read_address(request->address);
-
-        /* A host name needs no interface, and neither does a node that advertises another address. */
-        const bool is_numeric = address_parse(node->peers, NODE_PORT, &peers) && node_make_canonical(&peers);
-        if (!is_numeric || node_is_advertised(node))
-                return peers;
-        /* A node may stay on loopback. But on a new host, loopback is merely the default. */
-        if (address_is_local(&peers) && !is_new_host)
-                return peers;
-        if (node_has_interface_at(peers.host, &choices))
-                return peers;
-
-        const char *command = request->backup ? phrase("restore %s", words_quote(request->backup)) : "recover";
-        const char *hint = choices[0] != '\0' ? phrase(", with an ADDRESS such as %s", choices) : "";
-        tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s", command,
-                 hint);
 }
 
 /* --- refusals --- */
@@ -254,11 +153,11 @@ static enum rescue_action choose_action(const struct rescue_request *request, co
 
 /* --- the plan --- */
 
-static struct rescue_plan plan_recovery(const struct rescue_request *request, const struct choice *choice)
+static struct rescue_plan plan_recovery(const struct rescue_request *request, const struct rescue_choice *choice)
 {
         const struct rescue_facts *local = &choice->facts;
 
-        if (!choice->has_node || !has_data(local))
+        if (!choice->has_node || !rescue_facts_have_data(local))
                 tool_die(EXIT_USAGE,
                          "this host has no database to recover from: run this command on a surviving host, "
                          "or \"dlockctl restore FILE\" with a backup");
@@ -272,27 +171,39 @@ static struct rescue_plan plan_recovery(const struct rescue_request *request, co
         };
 
         refuse_bad_plan(request, &plan);
-        plan.peers = choose_address(request, &plan.node, /* is_new_host= */ false);
+        plan.peers = rescue_choose_address(request, &plan.node, LOOPBACK_IS_MEANT);
         return plan;
 }
 
-static struct rescue_plan plan_restore(const struct rescue_request *request, const struct choice *choice)
+/* New tokens must be above those of an earlier restore, and those of the local database (SAFETY.md B3). No token of a
+ * database is higher than the index of its last entry. If an earlier restore began above 5000, and the local log has
+ * reached entry 5200, the floor is 5200, unless --tokens-above is higher. */
+static uint64_t choose_token_floor(const struct rescue_request *request, const struct note *note,
+                                   const struct rescue_facts *local)
+{
+        const uint64_t highest_known_token = MAX(note->tokens_above, local->entry);
+
+        return MAX(highest_known_token, request->tokens_above);
+}
+
+static struct rescue_facts read_backup_or_exit(const struct rescue_request *request, unsigned number,
+                                               uint64_t token_floor)
+{
+        const char *output;
+
+        node_require_success(rescue_run_restore(request, number, token_floor, RESCUE_PRINT_FACTS, &output));
+        return rescue_facts_parse(output);
+}
+
+static struct rescue_plan plan_restore(const struct rescue_request *request, const struct rescue_choice *choice)
 {
         const struct rescue_facts *local = &choice->facts;
         const struct note note = read_note();
         const bool is_new_host = !choice->has_node && !note.exists;
         /* An interrupted restore may have ended its node already. Without a note, the number is 0, for dlock-leader. */
         const struct node_settings node = choice->has_node ? choice->node : node_read_settings(note.number);
-
-        /* New tokens must be above those of an earlier restore, and those of the local database (SAFETY.md B3). No
-         * token of a database is higher than the index of its last entry. */
-        const uint64_t highest_known_token = MAX(note.tokens_above, local->entry);
-        const uint64_t token_floor = MAX(highest_known_token, request->tokens_above);
-
-        const char *output;
-        node_require_success(rescue_run_restore(request, node.number, token_floor, "--facts", &output));
-        const struct rescue_facts backup = rescue_facts_parse(output);
-
+        const uint64_t token_floor = choose_token_floor(request, &note, local);
+        const struct rescue_facts backup = read_backup_or_exit(request, node.number, token_floor);
         const bool is_repeated = is_restored_already(request, &note, local, &backup);
         struct rescue_plan plan = {
                 .action = choose_action(request, local, is_repeated),
@@ -303,13 +214,13 @@ static struct rescue_plan plan_restore(const struct rescue_request *request, con
         };
 
         refuse_bad_plan(request, &plan);
-        plan.peers = choose_address(request, &plan.node, is_new_host);
+        plan.peers = rescue_choose_address(request, &plan.node, is_new_host ? LOOPBACK_IS_DEFAULT : LOOPBACK_IS_MEANT);
         return plan;
 }
 
 struct rescue_plan rescue_make_plan(const struct rescue_request *request)
 {
-        const struct choice choice = choose_node(request);
+        const struct rescue_choice choice = rescue_choose_node(request);
         struct rescue_plan plan = request->backup ? plan_restore(request, &choice) : plan_recovery(request, &choice);
 
         plan.moves_node = request->address && strcmp(node_format_address(&plan.peers), plan.node.peers) != 0;

@@ -9,20 +9,14 @@
  * may have granted locks (SAFETY.md B2). After a recovery, the database itself shows that. A restore must also know
  * which backup was used, so it writes a "note" before it replaces the database.
  *
+ * A struct rescue_request has the command line. Its "backup" is NULL in a recovery, and its grants_after_ms is -1
+ * without --grants-after.
+ *
  * A host can have several nodes, each with a number. Nobody frees the strings (base/phrase.h). */
 #pragma once
 
 #include "node.h"
 #include "rescue_facts.h"
-
-/* The command line. */
-struct rescue_request {
-        const struct tool *tool;
-        const char *backup;      /* the file to restore, or NULL for a recovery */
-        const char *address;     /* as it was typed, or NULL if the node keeps its own */
-        int64_t grants_after_ms; /* --grants-after, or -1 */
-        uint64_t tokens_above;   /* --tokens-above, or 0 */
-};
 
 enum rescue_action {
         RESCUE_MAKE_CLUSTER,
@@ -46,10 +40,3 @@ struct rescue_plan rescue_make_plan(const struct rescue_request *request);
 
 /* Writes the note of a restore, or exits with a message. */
 void rescue_write_note(const struct rescue_plan *plan);
-
-/* These run "dlockd --recover" and "dlockd --restore" for the node with this number, and return 0 if it succeeds.
- * The task "--facts" only prints, and "--accept-loss" writes the new database. ret_output may be NULL. */
-int rescue_run_recover(const struct rescue_request *request, unsigned number, const char *task,
-                       const char **ret_output);
-int rescue_run_restore(const struct rescue_request *request, unsigned number, uint64_t token_floor, const char *task,
-                       const char **ret_output);
