@@ -35,11 +35,16 @@ enum standing {
 /* What this host is to its cluster when the command begins. */
 struct membership {
         enum standing standing;
-        const char *node; /* the name of the node that answers, or "" */
-        char *siblings;   /* for LEAVE_MEMBER: the other members on this host, each after a space */
+        const char *node;        /* the name of the node that answers, or "" */
+        struct members *members; /* the list that the node has given, or NULL; the command frees it */
 };
 
 /* --- finding the membership --- */
+
+static void free_membership(struct membership *membership)
+{
+        members_free(&membership->members);
+}
 
 static bool has_node_in_use(void)
 {
@@ -49,21 +54,25 @@ static bool has_node_in_use(void)
         return false;
 }
 
-static bool is_sibling(const struct member *member, const struct member *own)
+/* A "sibling" is another member on this host. */
+static bool is_sibling(const struct membership *membership, const struct member *member)
 {
-        return member != own && strcmp(member->link.kind, "this-host") == 0;
+        return member != members_find(membership->members, membership->node) &&
+               strcmp(member->link.kind, "this-host") == 0;
 }
 
 /* Ends the command if the other hosts could not work without this one. The cluster would refuse the removal too, but
  * only after this host has given up its work. */
-static void require_enough_other_voters(const struct members *members, const struct member *own)
+static void require_enough_other_voters(const struct membership *membership)
 {
+        const struct members *members = membership->members;
+        const struct member *own = members_find(members, membership->node);
         int voters = 0, working = 0, servers = 0;
 
         for (size_t i = 0; i < members->count; i++) {
                 const struct member *member = &members->all[i];
 
-                if (member == own || is_sibling(member, own) || !member->voter)
+                if (member == own || is_sibling(membership, member) || !member->voter)
                         continue;
                 voters++;
                 if (member_is_working(member))
@@ -81,25 +90,21 @@ static void require_enough_other_voters(const struct members *members, const str
                          working, voters);
 }
 
-static struct membership judge_members(const struct members *members, const char *node)
+/* The result takes the list over. */
+static struct membership judge_members(struct members *members, const char *node)
 {
         const struct member *own = members_find(members, node);
-        char *siblings = "";
+        struct membership membership = { .standing = LEAVE_MEMBER, .node = node, .members = members };
 
         if (!own)
-                return (struct membership){ .standing = LEAVE_NO_ANSWER, .node = node };
-        if (own->link.guest)
-                return (struct membership){ .standing = LEAVE_GUEST, .node = node };
-
-        require_enough_other_voters(members, own);
-        for (size_t i = 0; i < members->count; i++)
-                if (is_sibling(&members->all[i], own))
-                        phrase_add(&siblings, " %s", members->all[i].name);
-        return (struct membership){ .standing = LEAVE_MEMBER, .node = node, .siblings = siblings };
+                membership.standing = LEAVE_NO_ANSWER;
+        else if (own->link.guest)
+                membership.standing = LEAVE_GUEST;
+        return membership;
 }
 
-/* Connects the tool to the node of this host, if there is one. Exits if this host cannot leave now. */
-static struct membership find_membership(struct tool *tool)
+/* Connects the tool to the node of this host, if there is one. Exits if that node has no majority. */
+static struct membership connect_to_own_node(struct tool *tool)
 {
         const char *node = "";
         struct dlock_answer answer;
@@ -119,7 +124,7 @@ static struct membership find_membership(struct tool *tool)
 
                 /* A node that was removed a moment ago does not know it yet, but it can no longer catch up. */
                 if (node_has_caught_up(tool->dlock)) {
-                        _cleanup_members_ struct members *members = members_ask(tool->dlock);
+                        struct members *members = members_ask(tool->dlock);
 
                         if (members)
                                 return judge_members(members, node);
@@ -135,12 +140,23 @@ static struct membership find_membership(struct tool *tool)
  *
  * "units" names the enabled units of dlock that are no nodes, such as timers, with spaces between them. */
 
+static const char *name_own_members(const struct membership *membership)
+{
+        const struct members *members = membership->members;
+        char *names = phrase("%s", membership->node);
+
+        for (size_t i = 0; i < members->count; i++)
+                if (is_sibling(membership, &members->all[i]))
+                        phrase_add(&names, " %s", members->all[i].name);
+        return names;
+}
+
 static void show_plan(const struct membership *membership, const char *units)
 {
         if (membership->standing == LEAVE_GUEST || membership->standing == LEAVE_MEMBER)
                 tool_say("This drains this host, and drops it from its jobs. A job that runs here now is stopped.");
         if (membership->standing == LEAVE_MEMBER)
-                tool_say("It removes %s%s from the cluster.", membership->node, membership->siblings);
+                tool_say("It removes %s from the cluster.", name_own_members(membership));
         if (units[0] != '\0')
                 tool_say("It disables %s.", units);
         tool_say("It disables the nodes of this host, and renames their state directories.");
@@ -176,27 +192,33 @@ static void hand_over_work(struct tool *tool, const char *host, const char *unit
 {
         char *no_operands[] = { NULL };
 
-        if (command_call(&drain_command, tool, tool->servers, NULL, no_operands) != EXIT_YES)
+        if (command_call(&drain_command, tool, tool->servers, /* options= */ NULL, no_operands) != EXIT_YES)
                 tool_die(EXIT_NO,
                          "this host is drained, but stays a member until its services run elsewhere: correct that and "
                          "run this command again, or run \"dlockctl undrain\"");
         disable_units(units);
         hosts_forget_everywhere(tool->dlock, host, /* only_lost_timers= */ false);
         /* Otherwise the cluster would list it as drained for ever. */
-        tool_require(command_call(&undrain_command, tool, tool->servers, NULL, no_operands));
+        tool_require(command_call(&undrain_command, tool, tool->servers, /* options= */ NULL, no_operands));
+}
+
+static void remove_member(struct tool *tool, const char *name)
+{
+        struct dlock_answer answer;
+
+        allow_warn_of_former(tool, name); /* warns of rules that still name the node */
+        tool_require(tool_ask_node(tool, DLOCK_OP_REMOVE, name, &answer));
 }
 
 /* The node that answers comes last, because it takes the requests for the others. */
 static void remove_members(struct tool *tool, const struct membership *membership)
 {
-        char *names = phrase("%s %s", membership->siblings, membership->node);
-        char *rest;
-        struct dlock_answer answer;
+        const struct members *members = membership->members;
 
-        for (const char *name = strtok_r(names, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
-                allow_warn_of_former(tool, name); /* warns of rules that still name the node */
-                tool_require(tool_ask_node(tool, DLOCK_OP_REMOVE, name, &answer));
-        }
+        for (size_t i = 0; i < members->count; i++)
+                if (is_sibling(membership, &members->all[i]))
+                        remove_member(tool, members->all[i].name);
+        remove_member(tool, membership->node);
 }
 
 static void withdraw(struct tool *tool, const struct membership *membership, const char *units)
@@ -234,8 +256,13 @@ static bool end_nodes(void)
 {
         bool had_any = has_node_in_use();
 
-        for (struct node_settings node = { 0 }; node_next(&node);) {
-                had_any = had_any || node.database;
+        for (unsigned number = 0; number < UNITS_NODES; number++) {
+                if (!units_may_run(number))
+                        continue;
+
+                const struct node_settings node = node_read_settings(number);
+                if (node.database)
+                        had_any = true;
                 node_end(node.number, /* spared= */ NULL, "before-leave");
         }
         forget_members();
@@ -275,8 +302,10 @@ static int command_leave(struct tool *tool, _unused_ char **operands)
 
         node_require_root("take a host out");
         const char *units = units_list_others();
-        const struct membership membership = find_membership(tool);
+        _cleanup_(free_membership) struct membership membership = connect_to_own_node(tool);
 
+        if (membership.standing == LEAVE_MEMBER)
+                require_enough_other_voters(&membership);
         if (!tool->json)
                 show_plan(&membership, units);
         tool_require(host_ask_to_go_on(tool, options->yes));
@@ -295,11 +324,18 @@ static int command_leave(struct tool *tool, _unused_ char **operands)
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "yes", VALUE_FLAG, VALUE_IN(struct options, yes) }, .help = "do it without asking"),
+        { .value = { .name = "yes", .kind = VALUE_FLAG, VALUE_IN(struct options, yes) },
+          .help = "do it without asking" },
 };
 
 const struct command leave_command = {
-        COMMAND("leave", "", 0, 0, "Take this host out of the cluster", command_leave, .changes = true),
+        .name = "leave",
+        .operands = "",
+        .operands_min = 0,
+        .operands_max = 0,
+        .summary = "Take this host out of the cluster",
+        .run = command_leave,
+        .changes = true,
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Drains this host, drops it from its jobs, removes its node from the cluster, and\n"
                  "disables all units of dlock, with the alarm. The state directory is renamed.\n"
