@@ -1,6 +1,7 @@
 /* node.c - steps that create, join, leave, recover and restore share. dlockd reads and writes the settings for them. */
 #include "node.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -14,62 +15,36 @@
 #include "dlockctl/host/systemctl.h"
 #include "format/status_line.h"
 
+/* How long to wait for a new cluster, without --timeout. */
 #define PATIENCE_MS 60000
+#define DLOCKD_OPTIONS_MAX 5
 
-/* The value on this line if it is that of name; NULL: it is not. */
-static const char *value_on(const char *line, const char *name)
-{
-        line = text_after(line + strspn(line, " \t"), name);
-        if (!line)
-                return NULL;
-        line += strspn(line, " \t");
-        return *line == '=' || *line == ':' ? line + 1 + strspn(line + 1, " \t") : NULL;
-}
-
-const char *fields_find(const char *text, const char *name)
-{
-        const char *value;
-
-        while (!(value = value_on(text, name)) && (text = strchr(text, '\n')))
-                text++;
-        return value;
-}
-
-const char *fields_get(const char *text, const char *name)
-{
-        const char *value = fields_find(text, name);
-
-        return value ? phrase("%.*s", (int)strcspn(value, "\n"), value) : "";
-}
-
-uint64_t fields_get_number(const char *text, const char *name)
-{
-        uint64_t number;
-
-        return parse_u64(fields_get(text, name), &number) ? number : 0;
-}
+/* --- files and addresses --- */
 
 const char *node_read_file(const char *name)
 {
         const char *path = phrase("%s/%s", host_config_directory(), name);
-        /* That subdirectory belongs to the user of the nodes. */
+        /* The subdirectory cluster/ belongs to the user of the nodes, so root must not trust what is there. */
         _cleanup_fclose_ FILE *file = text_after(name, "cluster/") ? file_open_untrusted(path) : fopen(path, "re");
-        char text[8192] = "";
+        char text[8192];
 
-        if (file)
-                text[fread(text, 1, sizeof(text) - 1, file)] = 0;
-        return phrase("%s", text);
+        if (!file)
+                return "";
+
+        const size_t size = fread(text, 1, sizeof(text) - 1, file);
+        return phrase("%.*s", (int)size, text);
 }
 
 /* People type IPv6 addresses without brackets, too. */
 bool node_parse_address(const char *text, struct address *ret_address)
 {
-        const char *colon = strchr(text, ':');
+        const bool has_several_colons = strchr(text, ':') != strrchr(text, ':');
 
-        if (*text != '[' && colon && strchr(colon + 1, ':'))
+        if (has_several_colons && text[0] != '[')
                 text = phrase("[%s]", text);
-        return address_parse(text, NODE_PORT, ret_address) && ret_address->kind == ADDRESS_TCP &&
-               address_is_plain(ret_address) && !address_is_any(ret_address);
+        if (!address_parse(text, NODE_PORT, ret_address))
+                return false;
+        return ret_address->kind == ADDRESS_TCP && address_is_plain(ret_address) && !address_is_any(ret_address);
 }
 
 const char *node_format_address(const struct address *address)
@@ -79,6 +54,9 @@ const char *node_format_address(const struct address *address)
         return phrase("%s", address_format(address, text));
 }
 
+/* --- running dlockd --- */
+
+/* The two variables let tests use their own directory and their own systemctl. */
 void node_require_root(const char *task)
 {
         if (geteuid() != 0 && !getenv("DLOCK_CONFIG_DIR"))
@@ -87,27 +65,30 @@ void node_require_root(const char *task)
                 tool_die(EXIT_USAGE, "systemd does not run on this host, but the node needs it");
 }
 
-/* dlockd gets its state directory as from its unit. */
+/* For example: dlockd --config-dir=/etc/dlock --check-config follower 2 */
 int node_run_dlockd(const char *const options[], unsigned number, const char **ret_output)
 {
-        const char *argv[10] = { host_dlockd(), phrase("--config-dir=%s", host_config_directory()) };
+        const char *argv[2 + DLOCKD_OPTIONS_MAX + 3] = { host_dlockd(),
+                                                         phrase("--config-dir=%s", host_config_directory()) };
         size_t count = 2;
 
-        while (*options)
-                argv[count++] = *options++;
-        argv[count++] = number ? "follower" : "leader";
-        argv[count] = number ? phrase("%u", number) : NULL;
+        for (size_t i = 0; options[i]; i++) {
+                assert(i < DLOCKD_OPTIONS_MAX);
+                argv[count++] = options[i];
+        }
+        if (number == 0) {
+                argv[count++] = "leader";
+        } else {
+                argv[count++] = "follower";
+                argv[count++] = phrase("%u", number);
+        }
+        argv[count] = NULL;
+
+        /* dlockd gets its state directory in the same way as from systemd. */
         (void)setenv("STATE_DIRECTORY", units_directory(number), 1);
-        const int r = program_run(argv, NULL, ret_output);
+        const int r = program_run(argv, /* input= */ NULL, ret_output);
         (void)unsetenv("STATE_DIRECTORY");
         return r;
-}
-
-static const char *find_database(const char *directory, const char *usual)
-{
-        if (access(phrase("%s/dlock.db", directory), F_OK) == 0)
-                return directory;
-        return access(phrase("%s/dlock.db", usual), F_OK) == 0 ? usual : NULL;
 }
 
 void node_require_success(int r)
@@ -119,6 +100,22 @@ void node_require_success(int r)
                 tool_die(EXIT_USAGE, "cannot run %s: %s", host_dlockd(), strerror(-r));
         if (r > 0)
                 tool_exit(EXIT_USAGE); /* dlockd has said why */
+}
+
+static const char *find_database(const char *directory, const char *usual)
+{
+        if (access(phrase("%s/dlock.db", directory), F_OK) == 0)
+                return directory;
+        return access(phrase("%s/dlock.db", usual), F_OK) == 0 ? usual : NULL;
+}
+
+/* "clients" is a list with commas, such as "/run/dlock/leader.sock,10.0.0.1". Returns its first entry if that is a
+ * path, and otherwise "". */
+static const char *find_socket(const char *clients)
+{
+        if (clients[0] != '/')
+                return "";
+        return phrase("%.*s", (int)strcspn(clients, ","), clients);
 }
 
 int node_try_settings(unsigned number, struct node_settings *ret_settings)
@@ -134,7 +131,7 @@ int node_try_settings(unsigned number, struct node_settings *ret_settings)
                 .join = fields_get(text, "join"),
                 .directory = fields_get(text, "directory"),
                 .database = find_database(fields_get(text, "directory"), units_directory(number)),
-                .socket = *clients == '/' ? phrase("%.*s", (int)strcspn(clients, ","), clients) : "",
+                .socket = find_socket(clients),
         };
         return r;
 }
@@ -147,21 +144,11 @@ struct node_settings node_read_settings(unsigned number)
         return settings;
 }
 
-bool node_next(struct node_settings *node)
-{
-        for (unsigned number = node->peers ? node->number + 1 : 0; number < UNITS_NODES; number++)
-                if (units_may_run(number)) {
-                        *node = node_read_settings(number);
-                        return true;
-                }
-        return false;
-}
-
 void node_end(unsigned number, const char *spared, const char *why)
 {
         const char *directory = node_read_settings(number).database;
 
-        tool_require(units_end(number, NULL, NULL));
+        tool_require(units_end(number, /* directory= */ NULL, /* spared= */ NULL));
         if (directory && !units_move_away(number, directory, spared, why))
                 tool_exit(EXIT_USAGE);
         units_sync();
@@ -173,6 +160,8 @@ void node_write_address(unsigned number, const struct address *address)
 
         node_require_success(node_run_dlockd(options, number, NULL));
 }
+
+/* --- the running node --- */
 
 void node_write_generation(const char *cluster)
 {
@@ -218,10 +207,15 @@ void node_wait_for_cluster(const struct tool *tool, unsigned number, const char 
         tool_require(tool_new_handle(tool, socket, &dlock));
         /* Root's clients on this host belong to this cluster from now on. */
         (void)dlock_forget_cluster(dlock);
-        while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
-                if (answer.outcome == DLOCK_YES)
+        for (;;) {
+                const int r = dlock_ask(dlock, &request, &answer);
+                const bool has_status = answer.outcome == DLOCK_YES;
+
+                if (r >= 0 && has_status && answer.status->leader[0] != '\0')
+                        break;
+                if (has_status)
                         refuse_former_member(answer.status, unit);
-                if (answer.outcome == DLOCK_YES && answer.status->members > 1 && !has_warned) {
+                if (has_status && answer.status->members > 1 && !has_warned) {
                         tool_warn(
                                 "this host is a member of a cluster already, and waits for its majority; "
                                 "if that is lost for good, run \"dlockctl recover\"");

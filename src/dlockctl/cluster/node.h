@@ -1,8 +1,15 @@
-/* node.h - the steps that set up a node of this host, by its number in host/units.h. A failure ends the command. */
+/* node.h - the steps that set up a node of this host, for create, join, leave, recover and restore.
+ *
+ * A host can have several nodes. Each has a number: 0 is the unit dlock-leader, and N is dlock-follower@N. dlockctl
+ * does not parse or write their settings itself, but runs dlockd for that.
+ *
+ * A step that fails prints a message and exits, unless it returns that failure. All strings are phrases
+ * (base/phrase.h), which the caller does not free. */
 #pragma once
 
 #include "base/parse.h"
 #include "dlockctl/host/host.h"
+#include "dlockctl/host/key_lines.h"
 #include "dlockctl/host/units.h"
 
 /* Where nodes listen for others if nothing else is set. */
@@ -14,18 +21,13 @@
 /* The settings of a node, with all defaults, as phrases. */
 struct node_settings {
         unsigned number;
-        const char *peers, *advertise, *join, *directory;
-        const char *database; /* the directory that has it: that of the settings, or else the usual one; NULL: none */
-        const char *socket;   /* for clients; "": it has none */
+        const char *peers;     /* where it listens for other nodes */
+        const char *advertise; /* the address that it tells them instead: see node_is_advertised() */
+        const char *join;      /* where it looks for its cluster, or "none" */
+        const char *directory; /* its state directory */
+        const char *database;  /* the directory that has it: that of the settings, or else the usual one; NULL: none */
+        const char *socket;    /* for clients; "": it has none */
 };
-
-/* For texts with a value on each line: "name=follower-1", as nodes and dlockd print them, or "peers = 10.0.0.1" in an
- * ini file. This finds the value of the first line with that name. NULL: there is no such line. */
-const char *fields_find(const char *text, const char *name);
-/* The same value as a phrase, or "". */
-const char *fields_get(const char *text, const char *name);
-/* The same value as a number, or 0. */
-uint64_t fields_get_number(const char *text, const char *name);
 
 /* The text of a file in the directory of the settings, as a phrase. "": it cannot be read. */
 const char *node_read_file(const char *name);
@@ -51,7 +53,7 @@ struct address node_read_address(const char *text);
 void node_require_root(const char *task);
 /* Runs dlockd for the node, and returns as program_run does. options has up to five words, and ends with NULL. */
 int node_run_dlockd(const char *const options[], unsigned number, const char **ret_output);
-/* Takes the result of that function. */
+/* Exits with a message unless r, the result of that function, is 0. */
 void node_require_success(int r);
 
 /* Disables the node, and renames its directory to DIRECTORY.WHY-TIME. spared: the directory of a node that goes on,
@@ -61,12 +63,11 @@ void node_end(unsigned number, const char *spared, const char *why);
 /* Lets dlockd read the files. This does not end the command, but returns as program_run does. */
 int node_try_settings(unsigned number, struct node_settings *ret_settings);
 struct node_settings node_read_settings(unsigned number);
-/* Reads the settings of the next node that may run on this host. *node is zero at first. False: there is none. */
-bool node_next(struct node_settings *node);
 /* Writes to its settings where the node listens for others. */
 void node_write_address(unsigned number, const struct address *address);
-/* Lets all users of this host accept this cluster: see libdlock/known_cluster.c. Its id becomes the generation, so a
- * repeated command changes nothing. This only warns if it cannot write. */
+/* Clients remember their cluster, and refuse any other (libdlock/known_cluster.c). This lets all users of this host
+ * accept a new one, by writing its id to the file "generation". So a repeated command changes nothing. It only warns if
+ * it cannot write. */
 void node_write_generation(const char *cluster);
 /* Waits until the node, which listens on this socket, knows a leader. Then it writes the generation.
  * It ends the command at once if the node is no member, and will make no cluster. */
