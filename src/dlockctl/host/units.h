@@ -1,5 +1,14 @@
-/* units.h - the units and directories of the nodes of this host, by number: 0 is the leader, N is follower N.
- * All texts are phrases. */
+/* units.h - the systemd units and the directories of the nodes of this host.
+ *
+ * A host can have several nodes, and each has a number. The names say nothing about a node's role in Raft:
+ *
+ *   number  service           settings                   state directory
+ *   0       dlock-leader      /etc/dlock/leader.ini      /var/lib/dlock/leader
+ *   N       dlock-follower@N  /etc/dlock/follower-N.ini  /var/lib/dlock/follower-N
+ *
+ * Each service has two socket units, for clients and for other nodes. A connection to either starts it.
+ *
+ * No function exits. All returned texts are phrases (base/phrase.h), which the caller does not free. */
 #pragma once
 
 #include <stdbool.h>
@@ -29,7 +38,8 @@ bool units_is_in_use(unsigned number); /* enabled or active */
 char *units_list_others(void);
 /* Warns of nodes that run now, but would not run after a boot. */
 void units_warn_of_disabled(void);
-/* Renames the directory of a disabled node to DIRECTORY.WHY-TIME, and says so. False: it is still there. */
+/* Renames the directory of a disabled node to DIRECTORY.WHY-TIME, and says so. Returns false if that fails. "spared" is
+ * NULL, or the directory of a node that goes on, which is never renamed. */
 bool units_move_away(unsigned number, const char *directory, const char *spared, const char *why);
 
 /* Writes to disk which units are enabled. systemctl does not, so a power cut would bring the old nodes back. */
@@ -39,7 +49,7 @@ void units_sync(void);
 const char *units_add_to_command(unsigned number, char **command);
 
 /* These return 0, or what to exit with after a line on standard error. */
-/* Enables and starts the node. done begins the line: "follower-1 has joined". */
+/* Enables and starts the node. "done" begins the message of a failure, as in "follower-1 has joined, but ...". */
 int units_start(unsigned number, const char *done);
 /* Stops the node and its sockets. */
 int units_stop(unsigned number);
