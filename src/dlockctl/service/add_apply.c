@@ -1,12 +1,13 @@
 /* add_apply.c - compares the drop-ins that "service add" has planned with those on this host, and writes them.
  *
- * A plain "add" always enables and starts the supervisor, which pulls the hold in. --again leaves a service off if the
- * administrator has turned it off.
+ * add_apply_plan() and add_apply_again(), at the end, have the steps in order. Each step can be repeated.
+ * service_require() and tool_require() exit if their step has failed.
  *
- * Version 1.1.0 enabled the hold instead of the supervisor, which shows as a link to dlock-hold-boot@. --again converts
- * such a setup, and enables nothing else. */
+ * Version 1.1.0 enabled the hold instead of the supervisor, which shows as a link to dlock-hold-boot@. That is called
+ * the "old way" here. */
 #include "add_apply.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -76,18 +77,6 @@ bool add_plan_differs(struct systemd *systemd, const struct add_plan *plan)
 
 /* --- writing --- */
 
-/* Upgrades run --again, which must not start a supervisor that the administrator has turned off. Returns true if the
- * supervisor is meant to run. */
-static bool is_supervisor_wanted(const struct add_plan *plan, bool hold_runs)
-{
-        /* A running hold without its supervisor is a maintenance, which must go on. But if the hold's drop-in is out of
-         * date, an older version has set the service up, and may have run it without a supervisor. */
-        if (hold_runs)
-                return add_part_differs(plan, PART_HOLD);
-        /* Otherwise it is meant to run if it is enabled, in the old way or in the new one. */
-        return is_enabled_in_old_way(plan->setup) || setup_has_link(plan->setup, BOOT_LINKS, "dlock-check@");
-}
-
 /* The gates test a link that the hold makes. A running hold of version 1.1.0 does not, so it would get the lock and
  * start nothing. The link is safe on a standby, because its target is missing while the hold waits. */
 static void make_gate_link(const struct setup *setup)
@@ -106,26 +95,43 @@ static int stop_old_address(const struct setup *setup)
         const int code = SYSTEMCTL("stop", setup->units[PART_CHECK], unit);
 
         /* A unit that stops too slowly is left "failed". The next supervisor would blame that on the new address. */
-        return code == EXIT_YES && systemctl_is(unit, "failed") ? SYSTEMCTL("reset-failed", unit) : code;
+        if (code == EXIT_YES && systemctl_is(unit, "failed"))
+                return SYSTEMCTL("reset-failed", unit);
+        return code;
 }
 
-/* Replaces the drop-in of the supervisor or of the address unit. "options" names the options that it stores. */
-static void replace_settings(const struct add_plan *plan, enum part part, const char *options)
+/* The supervisor leaves this mark when the service has failed here. It is about the old settings. */
+static void forget_failure(const struct setup *setup)
 {
-        const int code = part == PART_ADDRESS ? stop_old_address(plan->setup) : EXIT_YES;
+        (void)unlink(mark_path(setup->name, UNHEALTHY_MARK));
+}
 
-        /* The mark is about the old settings, so it is deleted even if that stop has failed. */
-        (void)unlink(mark_path(plan->setup->name, UNHEALTHY_MARK));
+/* "options" names the options that the drop-in stores, for the message about its deletion. */
+static void write_settings(const char *unit, const char *text, const char *options)
+{
+        service_require(drop_in_write(unit, text));
+        if (text[0] == '\0')
+                tool_warn("deleted %s, because this command has no %s", drop_in_path(unit), options);
+}
+
+static void replace_check(const struct add_plan *plan)
+{
+        forget_failure(plan->setup);
+        write_settings(plan->setup->units[PART_CHECK], plan->parts[PART_CHECK], "--check or --prefer");
+}
+
+static void replace_addresses(const struct add_plan *plan)
+{
+        const int code = stop_old_address(plan->setup);
+
+        forget_failure(plan->setup); /* even if that stop has failed */
         service_require(code);
-        service_require(drop_in_write(plan->setup->units[part], plan->parts[part]));
-        if (plan->parts[part][0] == '\0')
-                tool_warn("deleted %s, because this command has no %s", drop_in_path(plan->setup->units[part]),
-                          options);
+        write_settings(plan->setup->units[PART_ADDRESS], plan->parts[PART_ADDRESS], "--address");
 }
 
 static void ungate_former_members(struct systemd *systemd, const struct add_plan *plan)
 {
-        systemd_retry(systemd);
+        systemd_retry(systemd); /* forgets an earlier error */
 
         const struct drop_ins former = find_former_members(systemd, plan);
 
@@ -146,7 +152,7 @@ static void start_guard(const struct add_plan *plan)
                                         phrase(DISK_UNIT_PREFIX "%s.service", plan->setup->name));
 }
 
-static void write_drop_ins(struct systemd *systemd, const struct add_plan *plan)
+static void write_drop_ins(const struct add_plan *plan)
 {
         /* Version 1.1.0 kept a list of links in the old gate, so those are restored first. */
         upgrade_restore_links(plan->setup);
@@ -155,42 +161,91 @@ static void write_drop_ins(struct systemd *systemd, const struct add_plan *plan)
         if (add_part_differs(plan, PART_HOLD))
                 service_require(drop_in_write(plan->setup->units[PART_HOLD], plan->parts[PART_HOLD]));
         if (add_part_differs(plan, PART_CHECK))
-                replace_settings(plan, PART_CHECK, "--check or --prefer");
+                replace_check(plan);
         if (add_part_differs(plan, PART_ADDRESS))
-                replace_settings(plan, PART_ADDRESS, "--address");
-        if (!plan->is_again)
-                ungate_former_members(systemd, plan);
+                replace_addresses(plan);
 }
+
+static void mark_as_changing(const struct setup *setup)
+{
+        (void)mknod(mark_path(setup->name, CHANGING_MARK), S_IFREG | 0644, 0);
+}
+
+/* The supervisor starts the hold, so that need not be enabled itself. */
+static void enable_supervisor(const struct setup *setup)
+{
+        service_require(SYSTEMCTL("enable", "--no-reload", setup->units[PART_CHECK]));
+        service_require(SYSTEMCTL("disable", "--no-reload", setup->units[PART_HOLD]));
+}
+
+static void load_drop_ins(const struct add_plan *plan)
+{
+        systemctl_sync();
+        tool_require(SYSTEMCTL("daemon-reload"));
+        start_guard(plan);
+}
+
+static void finish_change(const struct setup *setup)
+{
+        (void)unlink(mark_path(setup->name, CHANGING_MARK));
+        /* After an upgrade, the hold may still run the old program. */
+        upgrade_replace_hold(setup->units[PART_HOLD]);
+}
+
+/* --- a plain "add" --- */
 
 void add_apply_plan(struct systemd *systemd, const struct add_plan *plan, bool has_changes)
 {
         const struct setup *setup = plan->setup;
-        const char *hold = setup->units[PART_HOLD];
-        const char *supervisor = setup->units[PART_CHECK];
+
+        assert(!plan->is_again);
+        if (is_hold_running(setup))
+                make_gate_link(setup);
+        if (has_changes)
+                mark_as_changing(setup);
+
+        write_drop_ins(plan);
+        ungate_former_members(systemd, plan);
+        enable_supervisor(setup);
+        load_drop_ins(plan);
+        if (has_changes)
+                tool_require(SYSTEMCTL("restart", setup->units[PART_CHECK]));
+        finish_change(setup);
+}
+
+/* --- "add --again" --- */
+
+/* Upgrades run --again, which must not start a supervisor that the administrator has turned off. Returns true if the
+ * supervisor is meant to run. */
+static bool is_supervisor_wanted(const struct add_plan *plan, bool hold_runs)
+{
+        /* A running hold without its supervisor is a maintenance, which must go on. But if the hold's drop-in is out of
+         * date, an older version has set the service up, and may have run it without a supervisor. */
+        if (hold_runs)
+                return add_part_differs(plan, PART_HOLD);
+        /* Otherwise it is meant to run if it is enabled, in the old way or in the new one. */
+        return is_enabled_in_old_way(plan->setup) || setup_has_link(plan->setup, BOOT_LINKS, "dlock-check@");
+}
+
+void add_apply_again(const struct add_plan *plan, bool has_changes)
+{
+        const struct setup *setup = plan->setup;
         const bool hold_runs = is_hold_running(setup);
         /* These two look at the old links and drop-ins, so they come before the writes. */
-        const bool must_enable = !plan->is_again || is_enabled_in_old_way(setup);
-        const bool must_start = !plan->is_again || is_supervisor_wanted(plan, hold_runs);
+        const bool was_enabled_in_old_way = is_enabled_in_old_way(setup);
+        const bool must_start = is_supervisor_wanted(plan, hold_runs);
 
+        assert(plan->is_again);
         if (hold_runs)
                 make_gate_link(setup);
         if (has_changes)
-                (void)mknod(mark_path(setup->name, CHANGING_MARK), S_IFREG | 0644, 0);
+                mark_as_changing(setup);
 
-        write_drop_ins(systemd, plan);
-
-        /* Make systemd and the running units use the new files. */
-        if (must_enable) {
-                service_require(SYSTEMCTL("enable", "--no-reload", supervisor));
-                service_require(SYSTEMCTL("disable", "--no-reload", hold));
-        }
-        systemctl_sync();
-        tool_require(SYSTEMCTL("daemon-reload"));
-        start_guard(plan);
+        write_drop_ins(plan);
+        if (was_enabled_in_old_way)
+                enable_supervisor(setup);
+        load_drop_ins(plan);
         /* "try-restart" leaves a stopped supervisor off. */
-        if (has_changes || plan->is_again)
-                tool_require(SYSTEMCTL(must_start ? "restart" : "try-restart", supervisor));
-        (void)unlink(mark_path(setup->name, CHANGING_MARK));
-        /* After an upgrade, the hold may still run the old program. */
-        upgrade_replace_hold(hold);
+        tool_require(SYSTEMCTL(must_start ? "restart" : "try-restart", setup->units[PART_CHECK]));
+        finish_change(setup);
 }

@@ -15,6 +15,10 @@ bool add_part_differs(const struct add_plan *plan, enum part part);
  * of a former member, the rest of an interrupted command, or a supervisor or hold that is off. */
 bool add_plan_differs(struct systemd *systemd, const struct add_plan *plan);
 
-/* Writes the drop-ins, and makes the supervisor use them. has_changes is what add_plan_differs() returned before the
- * command changed anything. A failure exits with a message, and the command can then be repeated. */
+/* Writes the drop-ins, enables the supervisor, and makes it use them. has_changes is what add_plan_differs() returned
+ * before the command changed anything. A failure exits with a message, and the command can then be repeated. */
 void add_apply_plan(struct systemd *systemd, const struct add_plan *plan, bool has_changes);
+
+/* The same for --again, which each upgrade of the package runs. It takes no gate away, and leaves a supervisor off if
+ * the administrator has turned it off. */
+void add_apply_again(const struct add_plan *plan, bool has_changes);
