@@ -1,93 +1,10 @@
-/* add_plan.c - composes the drop-ins of "service add" in memory. It changes nothing on the host. */
+/* add_plan.c - composes the gates of "service add" in memory, and puts the plan together. */
 #include "add_plan.h"
 
 #include <string.h>
 
+#include "add_settings.h"
 #include "refuse.h"
-
-/* --- composing the drop-ins of the parts --- */
-
-#define SETTINGS_HEAD SERVICE_HEAD "[Service]\n"
-
-/* In a unit file, a single percent sign begins a specifier such as %i. */
-static const char *double_percent_signs(const char *value)
-{
-        char *text = "";
-
-        for (const char *letter = value; *letter != '\0'; letter++) {
-                if (*letter == '%')
-                        phrase_add(&text, "%%%%");
-                else
-                        phrase_add(&text, "%c", *letter);
-        }
-        return text;
-}
-
-/* Escapes a value for use inside the quotes of Environment=. */
-static const char *escape(const char *value)
-{
-        char *text = "";
-
-        for (const char *letter = value; *letter != '\0'; letter++) {
-                if (*letter == '\n')
-                        phrase_add(&text, "\\n");
-                else if (*letter == '\t')
-                        phrase_add(&text, "\\t");
-                else if (*letter == '\\' || *letter == '"')
-                        phrase_add(&text, "\\%c", *letter);
-                else
-                        phrase_add(&text, "%c", *letter);
-        }
-        return double_percent_signs(text);
-}
-
-/* Returns a drop-in that sets one variable, or "" for an empty value. */
-static char *compose_variable(const char *variable, const char *value)
-{
-        if (value[0] == '\0')
-                return "";
-        return phrase(SETTINGS_HEAD "Environment=\"%s=%s\"\n", variable, value);
-}
-
-static const char *compose_hold(uint32_t ttl_ms)
-{
-        /* This keeps the service loaded while it is stopped, so that the hold and the supervisor find the group. */
-        return phrase("%s[Unit]\nPropagatesStopTo=%%i.service\n", drop_in_of_hold(ttl_ms));
-}
-
-static const char *compose_supervisor(const struct service_options *options, const struct setup *setup)
-{
-        char *text = "";
-
-        if (options->again)
-                text = drop_in_read(setup->units[PART_CHECK]);
-        else if (options->check)
-                text = compose_variable("CHECK", escape(options->check));
-
-        if (options->check_standbys)
-                phrase_add(&text, "Environment=CHECK_STANDBYS=yes\n");
-        /* With --again, the existing drop-in may have this line already. */
-        if (options->prefer && !strstr(text, "\nEnvironment=PREFER=yes\n")) {
-                if (text[0] == '\0')
-                        phrase_add(&text, SETTINGS_HEAD);
-                phrase_add(&text, "Environment=PREFER=yes\n");
-        }
-        return text;
-}
-
-static const char *compose_addresses(const struct service_options *options, const struct setup *setup)
-{
-        char *addresses = "";
-
-        if (options->again)
-                return drop_in_read(setup->units[PART_ADDRESS]);
-
-        for (size_t i = 0; i < options->address_count; i++)
-                phrase_join(&addresses, " ", options->addresses[i]);
-        return compose_variable("ADDRESS", addresses);
-}
-
-/* --- composing the gates --- */
 
 /* This is the gate of app.service, if it needs the mount /srv/data:
  *
@@ -121,9 +38,23 @@ static char *compose_mount_conditions(struct systemd *systemd, const struct add_
                         continue;
 
                 const char *path = unit_get(systemd, plan->group.members[i], "Mount.Where");
-                phrase_add(&lines, "%sPathIsMountPoint=%s\n", kind, double_percent_signs(path));
+                phrase_add(&lines, "%sPathIsMountPoint=%s\n", kind, add_double_percent_signs(path));
         }
         return lines;
+}
+
+static bool mounts_disk(struct systemd *systemd, const char *unit)
+{
+        return unit_is_kind(unit, ".mount") && !unit_has(systemd, unit, "Mount.Type", "tmpfs");
+}
+
+/* A helper must be shut if it has RemainAfterExit= and a stop command. */
+static bool is_helper_to_shut(struct systemd *systemd, const struct group *group, const char *unit)
+{
+        /* A template, such as worker@.service, has no properties to ask for. */
+        if (strstr(unit, "@."))
+                return false;
+        return unit_stops_by_command(systemd, unit) && !group_is_program(systemd, group, unit);
 }
 
 /* Returns all lines about disks for the gate of a unit:
@@ -133,28 +64,47 @@ static char *compose_mount_conditions(struct systemd *systemd, const struct add_
  *   mounts a disk                  Upholds=GUARD         the guard runs while it is mounted (SAFETY.md V19)
  *   is a helper that must be shut  Before=GUARD          it stops after the guard, as units stop in reverse order
  *
- * A helper must be shut if it has RemainAfterExit= and a stop command.
  * The guard's stop ends only when the disk is free. Before that, a helper such as cryptsetup cannot close its device.
  * A mount is not ordered against the guard, so that the guard can work while a slow service still stops. */
 static const char *compose_disk_lines(struct systemd *systemd, const struct add_plan *plan, const char *unit)
 {
         const char *conditions = compose_mount_conditions(systemd, plan, unit);
-        /* A unit that needs a mount must stop before the disk is free. A template has no properties to ask for. */
-        const bool may_be_helper = conditions[0] == '\0' && !strstr(unit, "@.");
+        const char *guard = phrase(DISK_UNIT_PREFIX "%s.service", plan->setup->name);
 
-        if (unit_is_kind(unit, ".mount") && !unit_has(systemd, unit, "Mount.Type", "tmpfs"))
-                return phrase("%sUpholds=" DISK_UNIT_PREFIX "%s.service\n", conditions, plan->setup->name);
-        if (may_be_helper && unit_stops_by_command(systemd, unit) && !group_is_program(systemd, &plan->group, unit))
-                return phrase("Before=" DISK_UNIT_PREFIX "%s.service\n", plan->setup->name);
-        return conditions;
+        if (mounts_disk(systemd, unit))
+                return phrase("%sUpholds=%s\n", conditions, guard);
+        /* A unit that needs a mount must stop before the disk is free, so it is no such helper. */
+        if (conditions[0] != '\0')
+                return conditions;
+        if (is_helper_to_shut(systemd, &plan->group, unit))
+                return phrase("Before=%s\n", guard);
+        return "";
 }
 
 /* Adds the gate of a unit to the plan. Several instances can share one template, which gets only one gate. */
 static void plan_gate(struct systemd *systemd, struct add_plan *plan, const char *unit, const char *last_line)
 {
-        if (drop_ins_add(&plan->gated, unit))
-                plan->gates[plan->gated.count - 1] = phrase("%s%s%s", compose_gate_head(plan->setup),
-                                                            compose_disk_lines(systemd, plan, unit), last_line);
+        const size_t index = plan->gated.count;
+        const bool is_new = drop_ins_add(&plan->gated, unit);
+
+        if (!is_new)
+                return;
+
+        const char *disk_lines = compose_disk_lines(systemd, plan, unit);
+        plan->gates[index] = phrase("%s%s%s", compose_gate_head(plan->setup), disk_lines, last_line);
+}
+
+/* A drop-in of an instance hides that of its template. So it must be kept up to date if it exists, and it is needed if
+ * the instance has other disks than the template. */
+static bool needs_own_gate(struct systemd *systemd, const struct add_plan *plan, const char *instance,
+                           const char *template_unit)
+{
+        if (drop_in_exists(instance))
+                return true;
+
+        const char *template_lines = compose_disk_lines(systemd, plan, template_unit);
+        const char *own_lines = compose_disk_lines(systemd, plan, instance);
+        return strcmp(own_lines, template_lines) != 0;
 }
 
 /* Plans the gate of the member with this index. The service itself has the index 0. */
@@ -171,16 +121,12 @@ static void plan_member(struct systemd *systemd, struct add_plan *plan, size_t i
         const char *gated = group_find_gated(systemd, &plan->group, member);
 
         plan_gate(systemd, plan, gated, after_address);
-        if (strcmp(gated, member) == 0)
-                return;
-        /* A drop-in of the instance hides that of its template. So it must be kept up to date if it exists, and it is
-         * needed if the instance has other disks than the template. */
-        if (drop_in_exists(member) ||
-            strcmp(compose_disk_lines(systemd, plan, member), compose_disk_lines(systemd, plan, gated)) != 0)
+        if (strcmp(gated, member) != 0 && needs_own_gate(systemd, plan, member, gated))
                 plan_gate(systemd, plan, member, after_address);
 }
 
-static void check_group(const struct systemd *systemd, const struct add_plan *plan)
+/* group->refused names a unit that cannot become a member. If that is the service itself, the group is empty. */
+static void refuse_incomplete_group(const struct systemd *systemd, const struct add_plan *plan)
 {
         const struct group *group = &plan->group;
 
@@ -200,9 +146,9 @@ struct add_plan add_make_plan(struct systemd *systemd, const struct service_opti
 {
         struct add_plan plan = { .setup = setup, .is_again = options->again, .ttl_ms = ttl_ms };
 
-        plan.parts[PART_HOLD] = compose_hold(ttl_ms);
-        plan.parts[PART_CHECK] = compose_supervisor(options, setup);
-        plan.parts[PART_ADDRESS] = compose_addresses(options, setup);
+        plan.parts[PART_HOLD] = add_compose_hold(ttl_ms);
+        plan.parts[PART_CHECK] = add_compose_supervisor(options, setup);
+        plan.parts[PART_ADDRESS] = add_compose_addresses(options, setup);
 
         /* Only --print works without systemd. The group is unknown then. */
         if (!systemd_runs()) {
@@ -214,7 +160,7 @@ struct add_plan add_make_plan(struct systemd *systemd, const struct service_opti
         group_find(systemd, setup->units[PART_SERVICE], &plan.group);
         for (size_t i = 0; i < plan.group.count; i++)
                 plan_member(systemd, &plan, i);
-        check_group(systemd, &plan);
+        refuse_incomplete_group(systemd, &plan);
         service_check_disks(options, systemd, setup, &plan.group);
         return plan;
 }

@@ -28,6 +28,7 @@ struct add_plan {
 /* Asks systemd for the group, and composes all drop-ins. It changes nothing on the host.
  *
  * It exits with a message if systemd does not answer, if a unit cannot become a member, or if another service has one
- * of the disks. With --again the last two are only warnings, so that the other members still get their gates. */
+ * of the disks. With --again the last two are only warnings, so that the other members still get their gates.
+ * But if the service itself is refused, it exits even then. */
 struct add_plan add_make_plan(struct systemd *systemd, const struct service_options *options, const struct setup *setup,
                               uint32_t ttl_ms);

@@ -1,0 +1,83 @@
+/* add_settings.c - turns the options of "service add" into variables of systemd units. */
+#include "add_settings.h"
+
+#include <string.h>
+
+#define SETTINGS_HEAD SERVICE_HEAD "[Service]\n"
+
+const char *add_double_percent_signs(const char *value)
+{
+        char *text = "";
+
+        for (const char *letter = value; *letter != '\0'; letter++) {
+                if (*letter == '%')
+                        phrase_add(&text, "%%%%");
+                else
+                        phrase_add(&text, "%c", *letter);
+        }
+        return text;
+}
+
+/* Escapes a value for use inside the quotes of Environment=. */
+static const char *escape(const char *value)
+{
+        char *text = "";
+
+        for (const char *letter = value; *letter != '\0'; letter++) {
+                if (*letter == '\n')
+                        phrase_add(&text, "\\n");
+                else if (*letter == '\t')
+                        phrase_add(&text, "\\t");
+                else if (*letter == '\\' || *letter == '"')
+                        phrase_add(&text, "\\%c", *letter);
+                else
+                        phrase_add(&text, "%c", *letter);
+        }
+        return add_double_percent_signs(text);
+}
+
+/* Returns a drop-in that sets one variable, or "" for an empty value. */
+static char *compose_variable(const char *variable, const char *value)
+{
+        if (value[0] == '\0')
+                return "";
+        return phrase(SETTINGS_HEAD "Environment=\"%s=%s\"\n", variable, value);
+}
+
+const char *add_compose_hold(uint32_t ttl_ms)
+{
+        /* This keeps the service loaded while it is stopped, so that the hold and the supervisor find the group. */
+        return phrase("%s[Unit]\nPropagatesStopTo=%%i.service\n", drop_in_of_hold(ttl_ms));
+}
+
+const char *add_compose_supervisor(const struct service_options *options, const struct setup *setup)
+{
+        char *text = "";
+
+        if (options->again)
+                text = drop_in_read(setup->units[PART_CHECK]);
+        else if (options->check)
+                text = compose_variable("CHECK", escape(options->check));
+
+        if (options->check_standbys)
+                phrase_add(&text, "Environment=CHECK_STANDBYS=yes\n");
+        /* With --again, the existing drop-in may have this line already. */
+        if (options->prefer && !strstr(text, "\nEnvironment=PREFER=yes\n")) {
+                if (text[0] == '\0')
+                        phrase_add(&text, SETTINGS_HEAD);
+                phrase_add(&text, "Environment=PREFER=yes\n");
+        }
+        return text;
+}
+
+const char *add_compose_addresses(const struct service_options *options, const struct setup *setup)
+{
+        char *addresses = "";
+
+        if (options->again)
+                return drop_in_read(setup->units[PART_ADDRESS]);
+
+        for (size_t i = 0; i < options->address_count; i++)
+                phrase_join(&addresses, " ", options->addresses[i]);
+        return compose_variable("ADDRESS", addresses);
+}

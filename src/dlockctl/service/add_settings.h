@@ -1,0 +1,21 @@
+/* add_settings.h - composes the drop-ins in which "dlockctl service add" stores its options, such as:
+ *
+ *   [Service]
+ *   Environment="CHECK=curl -f localhost"
+ *   Environment=PREFER=yes
+ *
+ * With --again, a text begins as the drop-in that exists. All results are phrases (base/phrase.h), which the caller
+ * does not free. "" means that the unit needs no drop-in. */
+#pragma once
+
+#include "service.h"
+
+/* For dlock-hold@, which holds the lock: --ttl. */
+const char *add_compose_hold(uint32_t ttl_ms);
+/* For dlock-check@, the supervisor: --check, --check-standbys and --prefer. */
+const char *add_compose_supervisor(const struct service_options *options, const struct setup *setup);
+/* For dlock-address@: --address. */
+const char *add_compose_addresses(const struct service_options *options, const struct setup *setup);
+
+/* In a unit file, a single percent sign begins a specifier such as %i. */
+const char *add_double_percent_signs(const char *value);
