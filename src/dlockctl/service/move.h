@@ -8,7 +8,14 @@
 
 #include "view.h"
 
-/* Moves the one service of the view from a holder to a waiter of its last reading, and prints the result. Returns
- * EXIT_YES if the service then runs on that host, and otherwise the exit status after a message. It never exits. */
-int move_between_hosts(const struct tool *tool, struct view *view, const struct service_host *from,
-                       const struct service_host *to);
+struct move {
+        const struct tool *tool;
+        struct view *view;            /* of this one service, whose last reading has a holder */
+        struct service_host from, to; /* copies of the old holder and the chosen waiter, from before the move */
+        uint64_t begin_ms;            /* the result says how long the move has taken since then */
+        bool accepts_any_host;        /* the user has named no host, so any but the old one will do */
+};
+
+/* Makes the move, and prints the result. Returns EXIT_YES if the service then runs on the wanted host, and otherwise
+ * the exit status after a message. It never exits. */
+int move_carry_out(const struct move *move);
