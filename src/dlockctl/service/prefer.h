@@ -12,13 +12,21 @@
 
 #include "view.h"
 
+enum probation {
+        PROBATION_NONE,
+        PROBATION_RUNS,    /* this host has asked for the service, which may still fail here */
+        PROBATION_CUT_OFF, /* the same, but its node has lost the majority, and the service has not run here since */
+};
+
+/* Further failures do not count, so the longest wait is about 17 hours. */
+#define PREFERENCE_FAILURES_MAX 10
+
 /* The memory of a preferred host. It begins zeroed, and only prefer.c changes it. */
 struct preference {
         bool is_healthy_waiter;
         uint64_t healthy_since_ms; /* since when it has been one */
         unsigned failures;         /* of its moves, in a row */
-        bool is_on_probation;      /* it has asked for the service, which may still fail here */
-        bool was_cut_off;          /* its node has lost the majority since it last waited for the service or ran it */
+        enum probation probation;
 };
 
 /* Updates the memory from a new reading of the view's one service. Returns the holder that should give the service up
@@ -26,8 +34,11 @@ struct preference {
 const struct service_host *preference_judge(struct preference *preference, const struct view *view, uint64_t set_for_ms,
                                             uint64_t now_ms);
 
+/* Call it when this host asks for the service. Only the count of failures is kept. */
+void preference_begin_probation(struct preference *preference);
+
 /* Ends the probation, doubles the wait, and warns of that. */
 void preference_count_failure(struct preference *preference);
 
-/* Polls and moves until the process is killed. */
+/* Polls and moves until the process is killed (prefer_loop.c). */
 _Noreturn void preference_follow(struct tool *tool, const struct setup *setup);

@@ -85,12 +85,12 @@ TEST(each_failure_doubles_the_pause_until_the_service_has_stayed)
         waiter.unhealthy = false;
         ck_assert(has_pause(120000));
         /* It arrives, and fails later. */
-        preference.is_on_probation = true;
+        preference.probation = PROBATION_RUNS;
         waiter.unhealthy = true;
         ck_assert(!asks_after(0) && !asks_after(DAY_MS));
         waiter.unhealthy = false;
         ck_assert(has_pause(240000));
-        preference.is_on_probation = true;
+        preference.probation = PROBATION_RUNS;
         (void)strcpy(holder.name, "home");
         holder.held_ms = 600000;
         service.next.count = 0;
@@ -118,12 +118,12 @@ static void return_to_queue(void)
 
 TEST(a_cut_after_a_move_is_a_failure_unless_the_service_has_outlasted_it)
 {
-        preference.is_on_probation = true;
+        preference.probation = PROBATION_RUNS;
         hold_for(1000, true);
         hold_for(1000, false);
         return_to_queue();
         ck_assert(has_pause(60000));
-        preference.is_on_probation = true;
+        preference.probation = PROBATION_RUNS;
         hold_for(1000, true);
         return_to_queue();
         ck_assert(has_pause(120000));
