@@ -12,8 +12,9 @@
 /* dlock-address needs a lease that lasts longer than the kernel takes to delete an address. */
 #define ADDRESS_TTL_MS_MIN 4000
 
-/* Splits a text into words as a shell does: a "b c" d\ e has three. Returns the next word without its quotes and
- * backslashes, and advances *text behind it. Returns NULL at the end. */
+/* Splits a text into words at spaces outside quotes: a "b c" d\ e has three. Unlike in a shell, a backslash also
+ * escapes inside single quotes. Returns the next word without its quotes and backslashes, and advances *text behind it.
+ * Returns NULL at the end. */
 static char *take_word(const char **text)
 {
         const char *at = *text + strspn(*text, " ");
