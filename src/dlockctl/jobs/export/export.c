@@ -1,0 +1,154 @@
+/* export.c - dlockctl job export: prints the jobs of this host as a file that "job apply" can read on another host.
+ *
+ * Each job is stored in a systemd service. This reads those services, and prints a crontab with named lines:
+ *
+ *   MAILTO=ops@example.org
+ *   backup: 30 2 * * * root dump | gzip >log
+ *
+ * A variable applies to all later lines. With --from, the jobs come from a plain crontab instead (names.h).
+ * tool_die() ends dlockctl, and so does tool_require() unless its argument is EXIT_YES. */
+#include <glob.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "dlockctl/jobs/cron.h"
+#include "dlockctl/jobs/exec_words.h"
+#include "dlockctl/jobs/units.h"
+#include "names.h"
+
+/* Patterns for the files that an administrator may have added to a job. */
+#define VARIABLE_FILES "/etc/default/" JOB_UNIT_PREFIX "*"
+#define DROP_IN_FILES SERVICES_UNITS "/" JOB_UNIT_PREFIX "*.d/*.conf"
+
+/* --- reading the jobs --- */
+
+/* Returns true if "job apply" would read the same command from the exported line. */
+static bool survives_export(const struct job_setup *job)
+{
+        /* As the variables before the job are its own, the text has only the line of the job. */
+        struct crontab file = { .rest = crontab_format(/* before= */ &job->variables, job) };
+        const char *exported = crontab_next_line(&file);
+        struct job_setup parsed;
+
+        const char *problem = crontab_read_line(&file, exported, &parsed);
+        if (problem || !parsed.name)
+                return false;
+
+        return strcmp(parsed.line, job->line) == 0;
+}
+
+/* The plain line is best, such as: dump | gzip. But a crontab would lose a blank at its start, for example. The whole
+ * call of the shell protects that by quotes: /bin/sh -c ' dump | gzip'. */
+static const char *choose_spelling(const struct job_setup *job)
+{
+        return survives_export(job) ? job->line : exec_words_to_shell(job->exec_words);
+}
+
+/* Returns true if the job has the same --server as this command. */
+static bool has_own_servers(const struct tool *tool, const struct job_setup *job)
+{
+        const char *own = tool->servers ? tool->servers : getenv("DLOCK_SERVER");
+
+        return own && job->options.servers && strcmp(job->options.servers, own) == 0;
+}
+
+/* Returns false if the service at this path cannot be exported. */
+static bool read_job(const struct tool *tool, const char *path, struct job_setup *ret_job)
+{
+        if (!units_read(path, ret_job))
+                return false;
+
+        ret_job->line = choose_spelling(ret_job);
+        /* Another host reaches the same cluster in its own way. */
+        if (has_own_servers(tool, ret_job))
+                ret_job->options.servers = NULL;
+
+        /* "job add" also takes commands that a crontab cannot have in any spelling, such as one with a newline. */
+        return survives_export(ret_job);
+}
+
+/* --- printing them --- */
+
+/* Jobs with the same variables stand together, and those with fewer come first. So few lines need to set a variable. */
+static int compare_jobs(const void *one, const void *other)
+{
+        const struct job_setup *a = one, *b = other;
+
+        if (a->variables.count != b->variables.count)
+                return a->variables.count < b->variables.count ? -1 : 1;
+
+        for (size_t i = 0; i < a->variables.count; i++) {
+                const int order = strcmp(a->variables.all[i], b->variables.all[i]);
+
+                if (order != 0)
+                        return order;
+        }
+
+        return strverscmp(a->name, b->name);
+}
+
+static void print_jobs(const struct job_setup *jobs, size_t count)
+{
+        const struct crontab_variables no_variables = { .count = 0 };
+        const struct crontab_variables *before = &no_variables;
+
+        (void)puts("# The jobs for \"dlockctl job apply\": see dlock-jobs(7).");
+        for (size_t i = 0; i < count; i++) {
+                (void)fputs(crontab_format(before, &jobs[i]), stdout);
+                before = &jobs[i].variables;
+        }
+}
+
+static void warn_of_other_files(void)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+
+        (void)glob("{" VARIABLE_FILES "," DROP_IN_FILES "}", GLOB_BRACE, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                tool_warn("%s stays behind, so copy it yourself", found.gl_pathv[i]);
+}
+
+/* Returns EXIT_NO if it has left a job out. */
+static int export_host(const struct tool *tool)
+{
+        _cleanup_(globfree) glob_t services = { 0 };
+        size_t count = 0;
+
+        (void)glob(UNITS_ALL_SERVICES, 0, NULL, &services);
+        /* One spare item avoids an allocation of zero bytes. */
+        _cleanup_free_ struct job_setup *jobs = alloc_zeroed(services.gl_pathc + 1, sizeof(*jobs));
+
+        for (size_t i = 0; i < services.gl_pathc; i++) {
+                const char *path = services.gl_pathv[i];
+
+                if (read_job(tool, path, &jobs[count]))
+                        count++;
+                else
+                        tool_warn("%s is left out: it was edited, or its command has several lines", path);
+        }
+
+        qsort(jobs, count, sizeof(*jobs), compare_jobs);
+        print_jobs(jobs, count);
+        warn_of_other_files();
+
+        return count == services.gl_pathc ? EXIT_YES : EXIT_NO;
+}
+
+void job_export(struct tool *tool, _unused_ char **operands)
+{
+        const struct job_options *options = tool->options;
+
+        if (tool->json || (options->user && !options->from))
+                tool_die(EXIT_USAGE, "job export prints a crontab: expected no --json, and --user only with --from");
+
+        if (options->from) {
+                /* The crontab of one user has no column of users. */
+                export_print_with_names(cron_load(options->from), /* may_name_users= */ options->user == NULL);
+                return;
+        }
+
+        if (geteuid() != 0)
+                tool_die(EXIT_USAGE, "only root can read all jobs and their variables");
+        tool_require(export_host(tool));
+}
