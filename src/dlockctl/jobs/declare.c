@@ -5,8 +5,8 @@
  *
  * That is dangerous while hosts disagree. Say that web1 has a new schedule, web2 has the old one, and configuration
  * management repeats "job add" on both. If each declared its schedule in turn, the job might never be due. So web2,
- * which only repeats its old setup, "yields" while web1 uses the current schedule: it sends no declaration. It
- * learns of web1 from job->hosts, where the cluster records each host of the job with the schedule that it uses. */
+ * which only repeats its old setup, sends nothing while web1 uses the current schedule. It learns of web1 from
+ * job->hosts, where the cluster records each host with the schedule that it uses. choose_action() has all cases. */
 #include "declare.h"
 
 #include <pwd.h>
@@ -16,7 +16,11 @@
 
 static struct schedule get_schedule(const struct job_setup *setup)
 {
-        return (struct schedule){ setup->calendar, setup->options.late_after_ms, setup->options.until_success };
+        return (struct schedule){
+                .calendar = setup->calendar,
+                .late_after_ms = setup->options.late_after_ms,
+                .until_success = setup->options.until_success,
+        };
 }
 
 void declare_read(const struct tool *tool, struct declaration *declaration)
@@ -27,36 +31,67 @@ void declare_read(const struct tool *tool, struct declaration *declaration)
                 tool_die(EXIT_FORBIDDEN, "%s", refusal);
 }
 
-/* True if a due time has come, and its run has not begun. */
+/* --- deciding --- */
+
+/* True if a due time has come, and its run has not begun. Both ages are times on the cluster's own clock. */
 static bool is_due(const struct job *job)
 {
         return job->age_ms >= job->due.next_age_ms;
 }
 
-static bool yields_to_other_schedule(struct dlock *dlock, const struct declaration *declaration)
+/* Returns this host's record in the job, or NULL. */
+static const struct job_host *find_own_record(struct dlock *dlock, const struct job *job)
 {
-        const struct job *job = &declaration->job;
-        const struct job_host *own = job_hosts_find(job, hosts_own_name(dlock, job));
-        const char *current = job->schedule, *wanted = declaration->setup->calendar.text;
+        return job_hosts_find(job, hosts_own_name(dlock, job));
+}
 
-        /* There is no conflict if the job has no schedule now, or has the wanted one. */
-        if (!*current || job->removed || calendar_same_schedule(current, wanted))
-                return false;
+/* True if this host has had the wanted schedule before, in its timer or in its record. */
+static bool repeats_old_setup(const struct declaration *declaration, const struct job_host *own)
+{
+        if (declaration->has_same_timer)
+                return true;
 
-        /* If this host has the wanted schedule neither in its timer nor in its record, the user is changing it on
-         * purpose. */
-        const bool is_recorded_here = own && own->has_timer && calendar_same_schedule(own->schedule, wanted);
-        if (!declaration->has_same_timer && !is_recorded_here)
-                return false;
+        return own && own->has_timer && calendar_same_schedule(own->schedule, declaration->setup->calendar.text);
+}
 
-        /* This host only repeats its setup. It yields if another host uses the current schedule. */
+static bool is_schedule_used_elsewhere(const struct job *job, const struct job_host *own)
+{
         for (size_t i = 0; i < job->host_count; i++)
-                if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, current))
+                if (&job->hosts[i] != own && calendar_same_schedule(job->hosts[i].schedule, job->schedule))
                         return true;
 
-        /* Otherwise it yields in two cases. If no hosts are recorded, as in an old cluster, such a host may still
-         * exist. And if the job is due, a declaration would cancel that run. */
-        return job->host_count == 0 || is_due(job);
+        return false;
+}
+
+enum action {
+        ACTION_SET,     /* the wanted schedule becomes the current one */
+        ACTION_CONFIRM, /* it is the current one already, so only the job's options can change */
+        ACTION_YIELD,   /* another schedule stays the current one, and nothing is sent */
+};
+
+static enum action choose_action(const struct declaration *declaration, const struct job_host *own)
+{
+        const struct job *job = &declaration->job;
+
+        if (job->schedule[0] == '\0' || job->removed)
+                return ACTION_SET;
+        if (calendar_same_schedule(job->schedule, declaration->setup->calendar.text))
+                return ACTION_CONFIRM;
+
+        /* The user is changing the schedule on purpose. */
+        if (!repeats_old_setup(declaration, own))
+                return ACTION_SET;
+
+        if (is_schedule_used_elsewhere(job, own))
+                return ACTION_YIELD;
+        /* An old cluster records no hosts, so the current schedule may be in use all the same. */
+        if (job->host_count == 0)
+                return ACTION_YIELD;
+        /* A new schedule would cancel the run that is due. */
+        if (is_due(job))
+                return ACTION_YIELD;
+
+        return ACTION_SET;
 }
 
 /* True if the job was removed, but should go on with its old runs and due times. That is so if this host still has
@@ -82,44 +117,69 @@ bool declare_is_needed(struct dlock *dlock, const struct declaration *declaratio
 
         if (hosts_need_record(dlock, job, &schedule.calendar))
                 return true;
-        if (yields_to_other_schedule(dlock, declaration))
-                return false;
-        return job->removed || !calendar_same_schedule(job->schedule, schedule.calendar.text) ||
-               job->grace_ms != schedule_get_grace_ms(&schedule);
+
+        const enum action action = choose_action(declaration, find_own_record(dlock, job));
+        if (action == ACTION_CONFIRM)
+                return job->grace_ms != schedule_get_grace_ms(&schedule);
+
+        return action == ACTION_SET;
 }
 
-/* Returns whether the cluster has said yes. A failure ends the command. */
-static bool send_due(const struct tool *tool, const char *name, struct dlock_due due, enum dlock_due_kind kind)
+/* --- sending --- */
+
+/* Returns the body of the request, which points into both arguments. */
+static struct dlock_due make_body_or_exit(const struct declaration *declaration, const struct schedule *schedule)
 {
-        due.kind = kind;
-        return job_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = name, .due = &due });
+        struct due_start times; /* the due times around this moment */
+
+        if (!schedule_find_start(schedule, &times))
+                tool_die(EXIT_USAGE, "no due time is near this host's clock");
+
+        const struct passwd *user = getpwnam(declaration->setup->user);
+        if (!user)
+                tool_die(EXIT_USAGE, "the user %s is gone", declaration->setup->user);
+
+        struct dlock_due body = schedule_describe(schedule, DLOCK_DUE_ADD, &times);
+        body.uid = user->pw_uid;
+        /* The cluster counts this time as done, so the first run is at the next due time. */
+        body.due_wall_ms = times.now_wall_ms;
+
+        /* The nodes compare schedules as texts, and would take "0 0 * * *" after "@daily" for a change. So the job's
+         * own spelling is sent, which keeps its due times. */
+        if (calendar_same_schedule(declaration->job.schedule, body.schedule))
+                body.schedule = declaration->job.schedule;
+
+        return body;
+}
+
+/* Returns whether the cluster has said yes. A failure ends dlockctl. */
+static bool send_body(const struct tool *tool, const char *name, const struct dlock_due *body)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = name, .due = body };
+
+        return job_ask(tool, &request);
 }
 
 void declare_job(const struct tool *tool, const struct declaration *declaration)
 {
-        const struct job_setup *setup = declaration->setup;
-        const struct schedule schedule = get_schedule(setup);
-        struct due_start start;
+        const char *name = declaration->setup->name;
+        const struct job_host *own = find_own_record(tool->dlock, &declaration->job);
 
-        if (yields_to_other_schedule(tool->dlock, declaration))
+        if (choose_action(declaration, own) == ACTION_YIELD)
                 return;
-        if (!schedule_find_start(&schedule, &start))
-                tool_die(EXIT_USAGE, "no due time is near this host's clock");
-        const struct passwd *user = getpwnam(setup->user);
-        if (!user)
-                tool_die(EXIT_USAGE, "the user %s is gone", setup->user);
-        struct dlock_due due = schedule_describe(&schedule, DLOCK_DUE_ADD, &start);
-        /* The nodes compare schedules as texts, and would take "0 0 * * *" after "@daily" for a change. So the job's
-         * own spelling is sent, which keeps its due times. */
-        if (calendar_same_schedule(declaration->job.schedule, due.schedule))
-                due.schedule = declaration->job.schedule;
-        /* The cluster counts this time as done, so the first run is at the next due time. */
-        due.due_wall_ms = start.now_wall_ms;
-        due.uid = user->pw_uid;
+
+        const struct schedule schedule = get_schedule(declaration->setup);
+        const struct dlock_due add = make_body_or_exit(declaration, &schedule);
+
         /* ADD alone would clear the runs of a removed job, so REVIVE brings the job back first. Its answer does not
          * matter, because ADD declares the job in either case. */
-        if (revives_removed_job(tool->dlock, declaration))
-                (void)send_due(tool, setup->name, due, DLOCK_DUE_REVIVE);
-        if (!send_due(tool, setup->name, due, DLOCK_DUE_ADD))
+        if (revives_removed_job(tool->dlock, declaration)) {
+                struct dlock_due revive = add;
+
+                revive.kind = DLOCK_DUE_REVIVE;
+                (void)send_body(tool, name, &revive);
+        }
+
+        if (!send_body(tool, name, &add))
                 tool_exit(EXIT_NO);
 }

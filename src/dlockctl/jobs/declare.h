@@ -1,12 +1,16 @@
 /* declare.h - tells the cluster of a job that "job add" or "job apply" sets up on this host.
  *
+ * A job runs a command at each "due time" of its schedule, on one of several hosts. Each host starts it by two systemd
+ * units, a timer and a service. A "declaration" gives the cluster the schedule, and the "grace": how long after a due
+ * time the job counts as late. The cluster keeps a removed job and its runs, with job.removed set.
+ *
  * The declaration comes before the units, because a new timer fires at once, and that start must find nothing to do. */
 #pragma once
 
 #include "crontab.h"
 
 struct declaration {
-        const struct job_setup *setup;
+        const struct job_setup *setup;         /* the job as this host wants it */
         bool has_same_timer, has_same_service; /* this host has these units already, with the wanted texts */
         struct job job;                        /* as read from the cluster; all zero if the job is unknown there */
 };
