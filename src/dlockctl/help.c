@@ -1,4 +1,7 @@
-/* help.c - a short screen for newcomers, and the full help. */
+/* help.c - prints the help, for "dlockctl help [--all] [COMMAND]" and for --help.
+ *
+ * Newcomers get one short screen, which is written by hand. All other help is made from the struct command of each
+ * command, and from its table of options (command.h). */
 #include <string.h>
 
 #include "options.h"
@@ -6,6 +9,7 @@
 #define COLUMNS 80
 #define SUMMARY_COLUMN 27
 #define OPTION_COLUMN 26
+#define GAP 2
 
 struct options {
         bool all;
@@ -53,39 +57,93 @@ static const char first_screen[] =
         "  join ADDRESS CODE       Let this host join a cluster\n"
         "More: dlockctl help COMMAND, dlockctl help --all, man dlock\n";
 
-/* A long name gets a line of its own. */
-static void pad_to(int column, int width)
+/* --- two columns: a label, and its description --- */
+
+/* Prints the label, and moves to the column. A label that is too long for that gets a line of its own. */
+static void print_label(const char *label, int column)
 {
-        if (width + 2 > column) {
-                (void)putchar('\n');
-                width = 0;
+        if ((int)strlen(label) + GAP <= column)
+                (void)printf("%-*s", column, label);
+        else
+                (void)printf("%s\n%*s", label, column, "");
+}
+
+/* Returns the length of the first line. It ends at a newline, or after the last word that fits. No word is cut. */
+static size_t measure_line(const char *text, size_t width)
+{
+        size_t length = strcspn(text, "\n");
+
+        while (length > width) {
+                const char *last_space = memrchr(text, ' ', length);
+
+                if (!last_space)
+                        break;
+                length = (size_t)(last_space - text);
         }
-        (void)printf("%*s", column - width, "");
+
+        return length;
+}
+
+/* Returns a label such as "  -t, --timeout TIME". option->word stands for the value. */
+static const char *format_option(const struct command_option *option)
+{
+        const char *name = option->value.name; /* NULL if the row describes an operand */
+        char *label = phrase("  ");
+
+        if (option->may_lack_value)
+                return phrase("  -%c %s, --%s[=%s]", option->letter, option->word, name, option->word);
+
+        if (option->letter != '\0')
+                phrase_add(&label, "-%c, ", option->letter);
+
+        if (name && option->word)
+                phrase_add(&label, "--%s %s", name, option->word);
+        else if (name)
+                phrase_add(&label, "--%s", name);
+        else if (option->word)
+                phrase_add(&label, "%s", option->word);
+
+        return label;
 }
 
 static void print_option(const struct command_option *option)
 {
-        int width = printf("  ");
+        const char *label = format_option(option);
+        const char *rest = option->help;
 
-        if (option->may_lack_value) {
-                width += printf("-%c %s, --%s[=%s]", option->letter, option->word, option->value.name, option->word);
-        } else {
-                if (option->letter)
-                        width += printf("-%c, ", option->letter);
-                if (option->value.name)
-                        width += printf("--%s%s", option->value.name, option->word ? " " : "");
-                if (option->word)
-                        width += printf("%s", option->word);
-        }
-        for (const char *text = option->help; *text; width = 0) {
-                size_t size = strcspn(text, "\n");
+        while (rest[0] != '\0') {
+                const size_t length = measure_line(rest, COLUMNS - OPTION_COLUMN);
 
-                while (size > COLUMNS - OPTION_COLUMN && memchr(text, ' ', size))
-                        size = (size_t)((const char *)memrchr(text, ' ', size) - text);
-                pad_to(OPTION_COLUMN, width);
-                (void)printf("%.*s\n", (int)size, text);
-                text += size + (text[size] != 0);
+                print_label(label, OPTION_COLUMN);
+                (void)printf("%.*s\n", (int)length, rest);
+
+                label = "";
+                rest += length;
+                if (rest[0] != '\0')
+                        rest++; /* skips the space or the newline */
         }
+}
+
+static void print_common_options(void)
+{
+        (void)puts("\nOptions of all commands:");
+        for (size_t i = 0; options_at(/* command= */ NULL, i); i++)
+                print_option(options_at(/* command= */ NULL, i));
+        (void)fputs(syntax_help, stdout);
+}
+
+/* --- the help of dlockctl itself --- */
+
+static void print_summary(const struct command *command)
+{
+        char *label = phrase("  %s", command->name);
+
+        if (command->other_name)
+                phrase_add(&label, ", %s", command->other_name);
+        phrase_add(&label, " %s", command->operands);
+
+        print_label(label, SUMMARY_COLUMN);
+        (void)puts(command->summary);
 }
 
 static void print_all_commands(void)
@@ -94,22 +152,28 @@ static void print_all_commands(void)
                 "Usage: dlockctl [OPTIONS] COMMAND [OPTIONS] [NAME...]\n\n"
                 "Distributed locks for commands, services and scripts on several hosts.\n"
                 "Without a command, dlockctl shows the status.\n");
-        for (size_t at = 0; commands[at]; at++) {
-                if (commands[at]->title)
-                        (void)printf("\n%s:\n", commands[at]->title);
-                int width = printf("  %s", commands[at]->name);
-                if (commands[at]->other_name)
-                        width += printf(", %s", commands[at]->other_name);
-                pad_to(SUMMARY_COLUMN, width + printf(" %s", commands[at]->operands));
-                (void)puts(commands[at]->summary);
+
+        for (size_t i = 0; commands[i]; i++) {
+                /* The first command of each group has its title. */
+                if (commands[i]->title)
+                        (void)printf("\n%s:\n", commands[i]->title);
+                print_summary(commands[i]);
         }
         (void)printf("\ndlockctl help --all COMMAND shows all options of a command.\n");
+
+        print_common_options();
+        (void)fputs(exit_help, stdout);
 }
 
-static void print_command(const struct command *command)
+/* --- the help of one command --- */
+
+static void print_own_help(const struct command *command)
 {
-        (void)printf("Usage: dlockctl %s [OPTIONS]%s%s\n\n%s.\n", command->name, *command->operands ? " " : "",
-                     command->operands, command->summary);
+        (void)printf("Usage: dlockctl %s [OPTIONS]", command->name);
+        if (command->operands[0] != '\0')
+                (void)printf(" %s", command->operands);
+
+        (void)printf("\n\n%s.\n", command->summary);
         if (command->other_name)
                 (void)printf("dlockctl %s does the same.\n", command->other_name);
         if (command->about)
@@ -122,46 +186,71 @@ static void print_command(const struct command *command)
                 (void)printf("\n%s", command->notes);
 }
 
+static void print_full_help(const struct command *command)
+{
+        print_own_help(command);
+        print_common_options();
+        /* A wrapper such as "run" exits with the status of the program that it starts. */
+        if (!command->is_wrapper)
+                (void)fputs(exit_help, stdout);
+}
+
+static void print_usual_help(const struct command *command)
+{
+        if (command->short_help) {
+                (void)fputs(command->short_help, stdout);
+        } else if (isatty(STDOUT_FILENO)) {
+                print_own_help(command);
+                (void)printf("\nCommon options, times and exit statuses: dlockctl help --all %s\n", command->name);
+        } else {
+                print_full_help(command);
+        }
+}
+
+/* --- choosing the help --- */
+
 void help_print(const struct command *command, bool all)
 {
-        const char *screen = command ? command->short_help : first_screen;
-
-        if (screen && !all) {
-                (void)fputs(screen, stdout);
-                return;
-        }
-        if (command)
-                print_command(command);
-        else
+        if (command && all)
+                print_full_help(command);
+        else if (command)
+                print_usual_help(command);
+        else if (all)
                 print_all_commands();
-        if (command && !all && isatty(STDOUT_FILENO)) {
-                (void)printf("\nCommon options, times and exit statuses: dlockctl help --all %s\n", command->name);
-                return;
-        }
-        (void)puts("\nOptions of all commands:");
-        for (size_t i = 0; options_at(NULL, i); i++)
-                print_option(options_at(NULL, i));
-        (void)printf("%s%s", syntax_help, command && command->is_wrapper ? "" : exit_help);
+        else
+                (void)fputs(first_screen, stdout);
 }
 
 static int command_help(struct tool *tool, char **operands)
 {
         const struct options *options = tool->options;
-        const struct command *command = *operands ? command_find(*operands) : NULL;
+        const char *name = operands[0];
+        const struct command *command = name ? command_find(name) : NULL;
 
-        if (*operands && !command)
-                return command_refuse_unknown(*operands);
+        if (name && !command)
+                return command_refuse_unknown(name);
+
         help_print(command, options->all);
         return EXIT_YES;
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "all", VALUE_FLAG, VALUE_IN(struct options, all) },
-               .help = "list all commands, or all options of COMMAND"),
+        {
+                .value = { .name = "all", .kind = VALUE_FLAG, VALUE_IN(struct options, all) },
+                .help = "list all commands, or all options of COMMAND",
+        },
 };
 
 const struct command help_command = {
-        COMMAND("help", "[COMMAND]", 0, 1, "Show this help, or that of a command", command_help,
-                .complete = { complete_commands }),
-        COMMAND_OPTIONS(option_table, struct options, 0),
+        .name = "help",
+        .operands = "[COMMAND]",
+        .operands_min = 0,
+        .operands_max = 1,
+        .summary = "Show this help, or that of a command",
+        .run = command_help,
+        .complete = { complete_commands },
+        .options = option_table,
+        .option_count = ARRAY_SIZE(option_table),
+        .defaults = &(const struct options){ 0 },
+        .options_size = sizeof(struct options),
 };
