@@ -45,7 +45,7 @@ static bool parse_moment(const char *text, time_t now, time_t *ret_time)
         return false;
 }
 
-bool history_parse_since(const char *text, void *ret_wall_ms)
+bool history_parse_since(const char *text, uint64_t *ret_wall_ms)
 {
         uint64_t now_ms = clock_wall_ms(), age_ms, since_ms;
         time_t moment;
@@ -57,6 +57,6 @@ bool history_parse_since(const char *text, void *ret_wall_ms)
         else
                 return false;
         /* 0 would mean that --since was not given. */
-        *(uint64_t *)ret_wall_ms = MAX(since_ms, (uint64_t)1);
+        *ret_wall_ms = MAX(since_ms, (uint64_t)1);
         return true;
 }
