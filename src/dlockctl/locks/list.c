@@ -1,4 +1,7 @@
-/* list.c - dlockctl list: prints the locks that are held, page by page. */
+/* list.c - dlockctl list: prints the locks that are held.
+ *
+ * A node sends them in pages, sorted by name and token. A page has one row for each holder, so a shared lock has
+ * several. Each page is printed when it comes, in one of three formats. A failed request ends dlockctl. */
 #include <inttypes.h>
 
 #include "dlockctl/table.h"
@@ -8,7 +11,15 @@ struct options {
         bool wide;
 };
 
-/* "1": exclusive; "4 shared"; "2 of 3". */
+enum format {
+        FORMAT_COLUMNS, /* for scripts, so these columns must stay as they are */
+        FORMAT_TABLE,   /* for people */
+        FORMAT_JSON,
+};
+
+/* --- the columns for scripts --- */
+
+/* Returns "1" for an exclusive lock, "4 shared", or "2 of 3" for a lock that admits three holders. */
 static const char *format_holders(const struct dlock_row *row)
 {
         if (row->slots == DLOCK_SHARED)
@@ -16,7 +27,8 @@ static const char *format_holders(const struct dlock_row *row)
         return row->slots > 1 ? phrase("%" PRIu32 " of %" PRIu32, row->holders, row->slots) : "1";
 }
 
-/* The id of a lease is its token, which has a column of its own. */
+/* A hold expires if it belongs to a session. A lease is a session of one hold. Its id is the token, which has a column
+ * of its own. */
 static const char *format_session(const struct dlock_row *row)
 {
         if (row->lease)
@@ -26,8 +38,10 @@ static const char *format_session(const struct dlock_row *row)
 
 static void print_row(const struct dlock_row *row)
 {
-        const char *ttl = row->session != 0 ? words_duration(row->ttl_ms) : "-";
-        const char *left = row->session != 0 && row->expires_ms >= 0 ? words_duration((uint64_t)row->expires_ms) : "-";
+        const bool expires = row->session != 0;
+        const bool is_expiry_known = expires && row->expires_ms >= 0;
+        const char *ttl = expires ? words_duration(row->ttl_ms) : "-";
+        const char *left = is_expiry_known ? words_duration((uint64_t)row->expires_ms) : "-";
 
         tool_print_column(row->lock, 32);
         (void)printf("  ");
@@ -37,8 +51,7 @@ static void print_row(const struct dlock_row *row)
                      row->waiting, format_holders(row));
 }
 
-/* Scripts read these columns: they stay as they are. */
-static void print_page(const struct dlock_answer *answer, bool with_titles)
+static void print_columns(const struct dlock_answer *answer, bool with_titles)
 {
         if (with_titles && answer->count > 0)
                 (void)printf("%-32s  %-36s  %10s  %12s  %-19s  %10s  %12s  %12s  %7s  %12s\n", "LOCK", "OWNER", "TOKEN",
@@ -47,7 +60,9 @@ static void print_page(const struct dlock_answer *answer, bool with_titles)
                 print_row(&answer->rows[i]);
 }
 
-static void print_page_for_people(const struct tool *tool, const struct dlock_answer *answer)
+/* --- the table for people --- */
+
+static void print_table(const struct tool *tool, const struct dlock_answer *answer)
 {
         const struct options *options = tool->options;
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
@@ -65,57 +80,121 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
         table_print(&table, options->wide ? 0 : table_terminal_columns());
 }
 
-/* An empty list, and the loss of the majority, need words. */
-static void print_end(struct tool *tool, const char *prefix, bool is_empty)
+static void explain_empty_list(const char *prefix)
+{
+        if (prefix)
+                tool_say("No lock that begins with %s is held.", prefix);
+        else
+                tool_say("No locks are held.");
+}
+
+static void warn_without_majority(struct dlock *dlock)
 {
         struct dlock_answer answer;
 
-        if (is_empty && prefix)
-                tool_say("No lock that begins with %s is held.", prefix);
-        else if (is_empty)
-                tool_say("No locks are held.");
-        if (dlock_status(tool->dlock, &answer) == 0 && answer.outcome == DLOCK_YES && !*answer.status->leader)
+        if (dlock_status(dlock, &answer) != 0 || answer.outcome != DLOCK_YES)
+                return;
+        if (answer.status->leader[0] == '\0')
                 (void)printf("No majority: this list may be old, and no lock can change hands now.\n");
+}
+
+/* --- the command --- */
+
+static void print_page(const struct tool *tool, enum format format, const struct dlock_answer *page, size_t rows_before)
+{
+        switch (format) {
+        case FORMAT_COLUMNS:
+                print_columns(page, /* with_titles= */ rows_before == 0);
+                break;
+        case FORMAT_TABLE:
+                print_table(tool, page);
+                break;
+        case FORMAT_JSON:
+                for (size_t i = 0; i < page->count; i++)
+                        tool_put_json(tool_json_row(json_object_new_object(), &page->rows[i]));
+                break;
+        }
+}
+
+/* prefix is NULL for all locks. Returns the number of rows. */
+static size_t print_all_pages(const struct tool *tool, const char *prefix, enum format format)
+{
+        /* A page begins after the last row so far. Its name is copied, because the next request frees that row. */
+        char last_lock[DLOCK_NAME_MAX + 1] = "";
+        uint64_t last_token = 0;
+        size_t row_count = 0;
+        struct dlock_answer page;
+
+        do {
+                PHRASE_SCOPE; /* frees the strings from phrase() after each page */
+                const struct dlock_request request = {
+                        .operation = DLOCK_OP_LIST,
+                        .lock = prefix,
+                        .after = last_lock,
+                        .after_token = last_token,
+                };
+
+                tool_require(tool_request(tool, &request, &page));
+                print_page(tool, format, &page, row_count);
+                row_count += page.count;
+
+                if (page.count > 0) {
+                        const struct dlock_row *last = &page.rows[page.count - 1];
+
+                        (void)snprintf(last_lock, sizeof(last_lock), "%s", last->lock);
+                        last_token = last->token;
+                }
+        } while (page.more && !ferror(stdout));
+
+        return row_count;
+}
+
+static enum format choose_format(const struct tool *tool)
+{
+        const struct options *options = tool->options;
+
+        if (tool->json)
+                return FORMAT_JSON;
+        if (options->wide || table_terminal_columns() > 0)
+                return FORMAT_TABLE;
+        return FORMAT_COLUMNS;
 }
 
 static int command_list(struct tool *tool, char **operands)
 {
-        const struct options *options = tool->options;
-        bool is_for_people = !tool->json && (options->wide || table_terminal_columns() > 0), is_empty = true;
-        char after[DLOCK_NAME_MAX + 1] = "";
-        struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = operands[0], .after = after };
-        struct dlock_answer answer;
+        const char *prefix = operands[0];
+        const enum format format = choose_format(tool);
+        const size_t row_count = print_all_pages(tool, prefix, format);
 
-        do {
-                PHRASE_SCOPE;
+        if (format == FORMAT_TABLE) {
+                if (row_count == 0)
+                        explain_empty_list(prefix);
+                warn_without_majority(tool->dlock);
+        }
 
-                tool_require(tool_request(tool, &request, &answer));
-                for (size_t i = 0; tool->json && i < answer.count; i++)
-                        tool_put_json(tool_json_row(json_object_new_object(), &answer.rows[i]));
-                if (is_for_people)
-                        print_page_for_people(tool, &answer);
-                else if (!tool->json)
-                        print_page(&answer, /* with_titles= */ is_empty);
-                is_empty = is_empty && answer.count == 0;
-                if (answer.count > 0) {
-                        (void)snprintf(after, sizeof(after), "%s", answer.rows[answer.count - 1].lock);
-                        request.after_token = answer.rows[answer.count - 1].token;
-                }
-        } while (answer.more && !ferror(stdout));
-        if (is_for_people)
-                print_end(tool, operands[0], is_empty);
         return EXIT_YES;
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "wide", VALUE_FLAG, VALUE_IN(struct options, wide) },
-               .help = "show long texts whole, as on a very wide terminal"),
+        {
+                .value = { .name = "wide", .kind = VALUE_FLAG, VALUE_IN(struct options, wide) },
+                .help = "show long texts whole, as on a very wide terminal",
+        },
 };
 
 const struct command list_command = {
-        COMMAND("list", "[PREFIX]", 0, 1, "List the locks that are held", command_list, .opens = true,
-                .complete = { complete_locks }),
-        COMMAND_OPTIONS(option_table, struct options, 0),
+        .name = "list",
+        .operands = "[PREFIX]",
+        .operands_min = 0,
+        .operands_max = 1,
+        .summary = "List the locks that are held",
+        .run = command_list,
+        .opens = true,
+        .complete = { complete_locks },
+        .options = option_table,
+        .option_count = ARRAY_SIZE(option_table),
+        .defaults = &(const struct options){ 0 },
+        .options_size = sizeof(struct options),
         .about = "PREFIX limits the list to locks whose names begin with it.\n"
                  "On a terminal, each line shows the lock, the user and host that hold it, since\n"
                  "when, how many clients wait, and the note. Long texts are cut to fit.\n"
