@@ -3,6 +3,7 @@
 #pragma once
 
 #include "dlockctl/tool.h"
+#include "allow_show.h"
 
 enum allow_warning { ALLOW_NO_WARNING, ALLOW_UNKNOWN_NAME, ALLOW_NAME_IS_VERB };
 
@@ -11,12 +12,3 @@ enum allow_warning allow_warn_of_name(const struct tool *tool, const char *name,
 /* The command for a word such as "remove". NULL: the word is no verb. */
 const char *allow_verb_hint(const char *word);
 void allow_warn_of_users(const struct tool *tool, const char *who);
-/* After a member was removed: names the rules that single it out. */
-void allow_warn_of_former(const struct tool *tool, const char *member);
-
-/* Prints all rules. Returns the exit status. */
-int allow_list(struct tool *tool);
-/* These add to what show and status print, or to their JSON unless object is NULL. Without a rule
- * they print nothing. */
-void allow_show_rule(const struct tool *tool, const char *lock, struct json_object *object);
-void allow_show_names(const struct tool *tool, const struct dlock_status *status, struct json_object *object);
