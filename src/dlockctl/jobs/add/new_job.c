@@ -4,12 +4,12 @@
 #include <unistd.h>
 
 #include "dlockctl/host/systemctl.h"
+#include "dlockctl/jobs/env_file.h"
+#include "dlockctl/jobs/exec_words.h"
+#include "dlockctl/jobs/schedule.h"
+#include "dlockctl/jobs/units.h"
 #include "dlockctl/suggest.h"
-#include "env_file.h"
-#include "exec_words.h"
-#include "schedule.h"
 #include "typed_command.h"
-#include "units.h"
 
 /* --timeout limits the wait for the cluster. A value this large was probably meant to limit the job's command. */
 #define SUSPICIOUS_TIMEOUT_MS 30000

@@ -3,7 +3,7 @@
  *     dlockctl job add --user=ann backup '30 2 * * *' -- backup.sh --full */
 #pragma once
 
-#include "crontab.h"
+#include "dlockctl/jobs/crontab.h"
 
 /* Nothing in it needs to be freed: its strings point into the command line, or are phrases (base/phrase.h). */
 struct new_job {

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "dlockctl/host/systemctl.h"
+#include "dlockctl/jobs/declare.h"
+#include "dlockctl/jobs/hosts.h"
+#include "dlockctl/jobs/units.h"
 #include "add_print.h"
-#include "declare.h"
-#include "hosts.h"
 #include "new_job.h"
-#include "units.h"
 
 /* How the units on this host compare with the wanted ones. */
 struct old_units {

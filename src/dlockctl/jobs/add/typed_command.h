@@ -8,8 +8,8 @@
  * Where it can, the message shows a corrected "job add". */
 #pragma once
 
-#include "command.h"
-#include "variables.h"
+#include "dlockctl/jobs/command.h"
+#include "dlockctl/jobs/variables.h"
 
 struct typed_command {
         const char *const *words; /* at least one, and then NULL */

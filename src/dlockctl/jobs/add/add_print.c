@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "dlockctl/jobs/hosts.h"
+#include "dlockctl/jobs/units.h"
+#include "dlockctl/jobs/variables.h"
 #include "dlockctl/lease/times.h"
-#include "hosts.h"
-#include "units.h"
-#include "variables.h"
 
 #define DUE_TIMES_SHOWN 3
 

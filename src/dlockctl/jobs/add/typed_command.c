@@ -12,9 +12,9 @@
 #include "base/os/search.h"
 #include "base/text.h"
 #include "dlockctl/host/program.h"
+#include "dlockctl/jobs/shell.h"
 #include "dlockctl/suggest.h"
 #include "dlockctl/tool.h"
-#include "shell.h"
 
 #define SHELL "/bin/sh"
 /* These are in the PATH of a job by default. Each has a space on both sides. */
