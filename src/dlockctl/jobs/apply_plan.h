@@ -48,5 +48,5 @@ struct apply_plan {
 struct apply_plan apply_plan_make(struct tool *tool, char **paths);
 void apply_plan_done(struct apply_plan *plan);
 
-/* Reads the job from the cluster, and compares its installed units with the step. A failure ends dlockctl. */
-struct declaration apply_read_job(const struct tool *tool, const struct apply_step *step);
+/* Copies the step to the end of the list. */
+void apply_steps_append(struct apply_steps *steps, const struct apply_step *step);
