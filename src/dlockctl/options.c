@@ -1,24 +1,17 @@
 /* options.c - reads the command line word by word. Begin with options_read(), at the end.
  *
- * options_table.c finds an option by its name, and usage.c explains most errors. Nobody frees a phrase(). */
+ *   --json    run       --ttl 5s    backup     --    tar        -c .
+ *   option    command   option      NAME             PROGRAM    its arguments, which are operands like those two
+ *
+ * options_table.c finds an option by its name, and options_value.c stores its value. usage.c explains most errors.
+ * Nobody frees a phrase(). */
 #include "options.h"
 
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/parse.h"
 #include "base/text.h"
-#include "duration.h"
 #include "usage.h"
-
-static int count_word(char **words, const char *word)
-{
-        int count = 0;
-
-        for (; *words; words++)
-                count += strcmp(*words, word) == 0;
-        return count;
-}
 
 /* Returns the command, or NULL. If it is not read yet, as in "--help run", this looks ahead for it. */
 static const struct command *guess_command(const struct command_line *line)
@@ -36,15 +29,6 @@ static const struct command *guess_command(const struct command_line *line)
         return NULL;
 }
 
-/* --- a forgotten name, as in "run -- sync -j" --- */
-
-/* True if an option that dlockctl knows was probably meant for the program. That is not so in a line with a second
- * "--", such as "run -- sync -j -- true". There, the user has marked where the program begins. */
-static bool may_be_for_program(const struct command_line *line)
-{
-        return line->program && count_word(line->words, "--") < 2;
-}
-
 const char *options_doubt_name(const struct command_line *line)
 {
         if (!line->program)
@@ -54,83 +38,6 @@ const char *options_doubt_name(const struct command_line *line)
                 return NULL;
 
         return usage_insert_name(line);
-}
-
-/* --- the value of an option --- */
-
-bool options_has_weeks(const char *word)
-{
-        return strchr(word, 'w');
-}
-
-static int store_value(struct command_line *line, const struct command_option *option, const char *text)
-{
-        const struct value *value = &option->value;
-        void *target = option->is_in_tool ? &line->tool : line->options;
-        char expected[VALUE_EXPECTED_BYTES];
-
-        if (value_parse(value, text, target))
-                return OPTIONS_GO_ON;
-        if (may_be_for_program(line))
-                return usage_refuse_missing_name(line);
-
-        const char *shown = text[0] != '\0' ? text : "''";
-        const char *hint = value->kind == VALUE_DURATION ? duration_hint(option, text) : "";
-
-        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, shown,
-                         value_describe(value, expected), hint);
-}
-
-/* In "--ttl 5 min", the duration arrives as two words. "min" must not become the name of a lock. */
-static bool is_split_duration(const char *text, const char *next_word)
-{
-        char joined[64];
-        uint64_t ms;
-
-        if (!next_word || options_has_weeks(next_word))
-                return false;
-        if (snprintf(joined, sizeof(joined), "%s %s", text, next_word) >= (int)sizeof(joined))
-                return false;
-
-        return parse_duration_ms(joined, &ms);
-}
-
-static int store_duration(struct command_line *line, const struct command_option *option, const char *text)
-{
-        const char *next_word = *line->next;
-
-        if (is_split_duration(text, next_word))
-                return tool_fail(EXIT_USAGE,
-                                 "--%s %s %s: expected quotes around a duration with a space, or -- before a "
-                                 "lock name such as %s",
-                                 option->value.name, text, next_word, next_word);
-
-        const int code = store_value(line, option, text);
-        if (code != OPTIONS_GO_ON)
-                return code;
-
-        /* "--every 24" is valid, but means 24 seconds. */
-        const char *warning = duration_doubt(&option->value, text, next_word);
-        if (warning)
-                line->warning = warning;
-
-        return OPTIONS_GO_ON;
-}
-
-int options_take_value(struct command_line *line, const struct command_option *option, const char *text)
-{
-        const struct value *value = &option->value;
-        const bool refuses_empty_text = value->kind == VALUE_POINTER && value->expected;
-
-        if (!text)
-                text = "yes";
-        if (refuses_empty_text && text[0] == '\0')
-                return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name,
-                                 value->expected);
-
-        if (value->kind == VALUE_DURATION)
-                return store_duration(line, option, text);
-        return store_value(line, option, text);
 }
 
 /* --- options --- */
@@ -148,11 +55,13 @@ static int take_option(struct command_line *line, const struct command_option *o
         /* All commands have these letters, but in "sh -c" or "df -h" they are meant for the program. */
         const bool has_popular_letter = option->letter != '\0' && strchr("chVj", option->letter);
 
-        if (has_popular_letter && may_be_for_program(line))
+        if (has_popular_letter && usage_may_be_for_program(line))
                 return usage_refuse_missing_name(line);
 
         if (strcmp(option->value.name, "help") == 0) {
-                help_print(guess_command(line), /* all= */ count_word(line->next, "--all") > 0);
+                const bool wants_all = text_is_one_of("--all", (const char *const *)line->next);
+
+                help_print(guess_command(line), /* all= */ wants_all);
                 return EXIT_YES;
         }
         if (strcmp(option->value.name, "version") == 0) {

@@ -6,6 +6,20 @@
 #include "base/text.h"
 #include "suggest.h"
 
+bool usage_may_be_for_program(const struct command_line *line)
+{
+        int separators = 0;
+
+        if (!line->program)
+                return false;
+
+        for (char **word = line->words; *word; word++)
+                if (strcmp(*word, "--") == 0)
+                        separators++;
+
+        return separators < 2;
+}
+
 const char *usage_insert_name(const struct command_line *line)
 {
         const char *synopsis = line->tool.command->operands; /* its first word stands for the name */

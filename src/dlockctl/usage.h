@@ -16,6 +16,10 @@
 
 #include "options.h"
 
+/* True if an option that dlockctl knows was probably meant for the program, because the name is suspect. That is not so
+ * with a second "--", as in "run -- sync -j -- true". There, the user has marked where the program begins. */
+bool usage_may_be_for_program(const struct command_line *line);
+
 /* The line must have a suspect name. */
 int usage_refuse_missing_name(const struct command_line *line);
 /* The command lacks this option, which is written as "-q" or "--quiet". Names the commands that have it. */
