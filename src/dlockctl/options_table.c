@@ -5,23 +5,46 @@
 
 #include "base/text.h"
 
-/* A row begins with the name, the type and the member that gets the value. .word stands for that value in the help. */
-#define IN(member) VALUE_IN(struct tool, member)
+/* VALUE_IN names the member that gets the value. .word stands for that value in the help. */
 static const struct command_option common_options[] = {
-        OPTION({ "server", VALUE_POINTER, IN(servers),
-                 .expected = "the path of a socket, ssh://user@host, host:port or local" },
-               .is_in_tool = true, .letter = 's', .word = "ADDRESS[,ADDRESS...]", .complete = complete_servers,
-               .help = "servers to try in turn: a socket's path, ssh://user@host, host:port, or local for the sockets "
-                       "in /run/dlock (default: $DLOCK_SERVER, else /etc/dlock/client.ini, else local)"),
-        OPTION({ "client", VALUE_POINTER, IN(client) }, .is_in_tool = true, .letter = 'c', .word = "ID",
-               .help = "act as this client; '' gets a new id from the leader (default: "
-                       "$DLOCK_CLIENT, else an id kept for you)"),
+        {
+                .value = { .name = "server",
+                           .kind = VALUE_POINTER,
+                           VALUE_IN(struct tool, servers),
+                           .expected = "the path of a socket, ssh://user@host, host:port or local" },
+                .is_in_tool = true,
+                .letter = 's',
+                .word = "ADDRESS[,ADDRESS...]",
+                .complete = complete_servers,
+                .help = "servers to try in turn: a socket's path, ssh://user@host, host:port, or local for the sockets "
+                        "in /run/dlock (default: $DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
+        },
+        {
+                .value = { .name = "client", .kind = VALUE_POINTER, VALUE_IN(struct tool, client) },
+                .is_in_tool = true,
+                .letter = 'c',
+                .word = "ID",
+                .help = "act as this client; '' gets a new id from the leader (default: "
+                        "$DLOCK_CLIENT, else an id kept for you)",
+        },
         TIMEOUT_OPTION("how long to wait for an answer (default: 10s)"),
-        OPTION({ "json", VALUE_FLAG, IN(json) }, .is_in_tool = true, .letter = 'j',
-               .help = "print JSON, one object on a line"),
+        {
+                .value = { .name = "json", .kind = VALUE_FLAG, VALUE_IN(struct tool, json) },
+                .is_in_tool = true,
+                .letter = 'j',
+                .help = "print JSON, one object on a line",
+        },
         /* These two have no member, because options.c answers them at once. */
-        OPTION({ "help", .kind = VALUE_FLAG }, .letter = 'h', .help = "show this help, or that of a command"),
-        OPTION({ "version", .kind = VALUE_FLAG }, .letter = 'V', .help = "show the version"),
+        {
+                .value = { .name = "help", .kind = VALUE_FLAG },
+                .letter = 'h',
+                .help = "show this help, or that of a command",
+        },
+        {
+                .value = { .name = "version", .kind = VALUE_FLAG },
+                .letter = 'V',
+                .help = "show the version",
+        },
 };
 
 static const struct command_option *common_option_at(size_t index)

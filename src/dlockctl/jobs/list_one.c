@@ -59,8 +59,9 @@ static void add_missed_before_run(struct table *table, const struct job *job, co
 {
         uint64_t times[JOBS_MISSED_MAX];
         const size_t count = jobs_missed_before(job, run, times);
+        const bool is_count_unknown = run->missed == UINT64_MAX;
 
-        if (run->missed == UINT64_MAX)
+        if (is_count_unknown)
                 add_missed_rows(table, times, count, "missed, and many more");
         else if (run->missed > count)
                 add_missed_rows(table, times, count, phrase("missed, and %" PRIu64 " more", run->missed - count));
