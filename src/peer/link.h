@@ -66,7 +66,9 @@ struct peer_link {
 
         /* Only for a link that is up. */
         uint64_t since_ms;
-        bool closing;              /* it was refused, carries no more messages, and is closed by the hub's tick */
+        /* It was refused, and is no longer chosen for sending. Its incoming frames are still handled, until the hub's
+         * tick closes it. */
+        bool closing;
         uint64_t spare_until_ms;   /* when it is closed because it is not needed, or 0 (spare.c) */
         bool is_probed_seldom;     /* the kernel sends fewer keepalives (spare.c) */
         uint64_t suspect_until_ms; /* until then it is distrusted, because TCP was stuck (dial.c) */

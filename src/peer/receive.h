@@ -6,7 +6,7 @@
  *   LINK_GREETING   This node has dialled, and waits for WELCOME or REFUSAL.
  *   LINK_MEETING    Both are members. Each says with RUN which process it is, and accepts the other with READY.
  *   LINK_UP         Messages go to the daemon, through the callbacks in hub->handler.
- *   LINK_NEWCOMER   The other node is no member, and may ask to join.
+ *   LINK_NEWCOMER   One of the two is no member, perhaps this node. The other node may ask to join.
  *   LINK_JOINING    This node has asked to join, and waits for the reply.
  *   LINK_REFUSED    This node has refused the link, and ignores all frames.
  *

@@ -1,7 +1,8 @@
 /* tls_policy.h - decides which links between nodes are encrypted, and which key the other end must prove.
  *
- * The node that dials decides:
+ * The node that dials decides, by the first of these rules that fits:
  *
+ * - A link to a join address begins with TLS if its struct peer_pin has always_encrypts.
  * - A link within this host is plain, because the kernel says who is at the other end. hub->encrypts_all turns that
  *   exception off.
  * - A link to a member whose key is known begins with TLS. The first message, the "hello", waits for the right key.

@@ -26,8 +26,8 @@ void rules_test(struct waiting *waiting);
 void rules_begin_naming(struct waiting *waiting);
 
 /* PREVIEW: whom would a changed rule refuse (preview.h)? Call these in order. rules_read_log asks the store for a page
- * of the log. rules_take_log gets that page, or NULL after a failure, and asks for the next one. After the last page,
- * it answers and frees the request, now or later. */
+ * of the log. rules_take_log gets that page, and asks for the next one. After a failure it gets NULL, and asks for no
+ * further page. When it needs no more pages, it answers and frees the request, now or later. */
 void rules_prepare_preview(struct waiting *waiting, const struct wire_request *request);
 void rules_read_log(const struct waiting *waiting);
 void rules_take_log(struct waiting *waiting, const struct store_event *event);

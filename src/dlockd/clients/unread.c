@@ -6,8 +6,8 @@
 #include "base/diag.h"
 #include "dlockd/clients/connection_internal.h"
 
-/* A connection with more unsent bytes than this gets no further answers. The tight limit applies while all connections
- * of its user together use more than BUSY_USER_BYTES. */
+/* With more unsent bytes than this, the node takes no more requests from a connection, and holds back its long answers
+ * and its watches. The tight limit applies while all connections of its user together use more than BUSY_USER_BYTES. */
 #define CAPACITY_BYTES (LIMIT_CONNECTION_UNSENT_BYTES / 4)
 #define TIGHT_CAPACITY_BYTES 4096
 #define BUSY_USER_BYTES (LIMIT_USER_UNREAD_BYTES / 4)

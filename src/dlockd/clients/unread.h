@@ -4,7 +4,8 @@
  * connection, and adds them up in the field output_memory of its user and of the table of all connections. The node
  * defends itself in three steps:
  *
- *   1. It produces no more answers for a client that has many unread ones.
+ *   1. If a client has many unread answers, the node takes no more of its requests, and holds back its long answers
+ *      and its watches. Other requests that the node has already taken are still answered.
  *   2. It disconnects a client that reads nothing for a long time.
  *   3. If one user or all users together exceed their limit, it disconnects the slowest clients. */
 #pragma once
