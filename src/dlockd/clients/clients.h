@@ -7,6 +7,7 @@
  *   flow.c             reads requests, round-robin among users (fair.c) and within each user's limits (share.c)
  *   dispatch.c         passes each request to the replica or the store, and keeps it until the answer comes
  *   dispatch_pages.c   queues long answers, and writes them round-robin among users
+ *   log_read.c         fetches pages of the log from the store
  *
  * These files write the answers:
  *

@@ -18,6 +18,7 @@
 #include "base/spares.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
+#include "dlockd/clients/dispatch_pages.h"
 #include "dlockd/clients/dispatch_waiting.h"
 #include "dlockd/clients/fair.h"
 #include "dlockd/clients/flow.h"
@@ -113,7 +114,7 @@ struct connection_table {
         size_t watches, awaits, output_memory; /* sums over all connections */
         struct fair_queue readers;             /* connections that have a backlog, and may be served now */
         struct fair_queue pages, histories;    /* connections whose client has room for its next page */
-        bool reads_history;                    /* the store is reading a page of the history */
+        bool reads_history;                    /* only log_read.c uses it */
         size_t work, accepted;                 /* the work done and the clients accepted in this iteration */
         /* dirty has the connections with new output. ungreeted has those whose hello the node has not accepted yet. */
         TAILQ_HEAD(, connection) dirty, ungreeted;
@@ -203,14 +204,3 @@ bool dispatch_request(struct connection *connection, const struct wire_frame *fr
 void dispatch_finish(struct waiting *waiting, struct wire_result *result);
 /* Writes the page that answers this request into the buffer "out". */
 void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
-
-/* --- dispatch_pages.c --- */
-
-/* Appends the request to connection->pages. dispatch_write_pages answers it later. */
-void dispatch_queue_page(struct waiting *waiting);
-/* Removes the request from connection->pages, and the connection from the table's queue for pages. */
-void dispatch_leave_pages(struct connection *connection, struct waiting *waiting);
-/* Queues the connection for its next page, if a page is ready and the client has room for it. */
-void dispatch_offer_page(struct connection *connection);
-/* Writes a limited number of pages, round-robin among users. Call it once per iteration. */
-void dispatch_write_pages(struct connection_table *table);

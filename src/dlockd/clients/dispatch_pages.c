@@ -1,17 +1,33 @@
-/* dispatch_pages.c - decides when the node writes a page. A page is a long answer, such as a part of a list.
- *
- * A page costs much time and memory, so it is not written at once. The request waits in the list of its connection.
- * When the client has read enough of its earlier answers, the connection joins a queue that serves users round-robin
- * (fair.h). Each iteration writes a few pages from that queue. Pages of the history have a second queue, because the
- * store must read them first. */
+/* dispatch_pages.c - queues the requests for long answers, and gives each its turn. */
+#include "dlockd/clients/dispatch_pages.h"
+
+#include <assert.h>
+
 #include "base/cleanup.h"
 #include "dlockd/clients/connection_internal.h"
-#include "dlockd/clients/page.h"
-#include "store/history.h"
+#include "dlockd/clients/log_read.h"
 
 /* An iteration stops writing pages after LIMIT_PAGES_PER_TURN_BYTES. Each page counts as at least this many bytes, so
  * that the number of small pages is limited too. */
 #define PAGE_BYTES_MIN 1024
+
+/* Where the answer to a request comes from. */
+enum page_source {
+        PAGE_FROM_MEMORY, /* it is written at once when its turn comes */
+        PAGE_FROM_DISK,   /* the store must read the log first */
+        PAGE_FROM_WATCH,  /* a watch has changes of locks to report, and has waited here until its client has room */
+};
+
+static enum page_source find_source(const struct waiting *waiting)
+{
+        if (waiting->state == WAITING_WATCHES)
+                return PAGE_FROM_WATCH;
+        /* A request is not "fresh" if this node has not caught up as far as the client demands. The answer is then a
+         * failure, which needs no disk. */
+        if (waiting->type == WIRE_HISTORY && waiting->fresh)
+                return PAGE_FROM_DISK;
+        return PAGE_FROM_MEMORY;
+}
 
 void dispatch_queue_page(struct waiting *waiting)
 {
@@ -33,106 +49,84 @@ void dispatch_offer_page(struct connection *connection)
 
         if (!waiting || !unread_has_capacity(connection))
                 return;
-        /* waiting->fresh is false if this node's table of locks has not reached the state that the request demands. The
-         * answer to a HISTORY request is then a failure. That needs no read from the store, so the request goes into
-         * the ordinary queue. */
-        if (waiting->type == WIRE_HISTORY && waiting->fresh)
+        if (find_source(waiting) == PAGE_FROM_DISK)
                 fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
         else
                 fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
 }
 
-/* The queue holds connections. This function returns the first request of the next connection, or NULL if there is
- * none. If that connection has more requests for pages, it joins a queue again.
- *
- * A connection with too many unread answers is skipped, and leaves the queue. It joins again when the client has read
- * more. */
-static struct waiting *take_page(struct fair_queue *queue)
+/* Removes and returns the first request of the next connection. Returns NULL if no client has room for a page. */
+static struct waiting *take_request(struct fair_queue *queue)
 {
-        struct fair_item *item;
-
-        while ((item = fair_take(queue))) {
+        for (struct fair_item *item = fair_take(queue); item; item = fair_take(queue)) {
                 struct connection *connection = FAIR_OWNER(item, struct connection, pager);
                 struct waiting *waiting = TAILQ_FIRST(&connection->pages);
 
+                /* Other answers have used up the room. The connection is offered again when its client has read more.
+                 */
                 if (!unread_has_capacity(connection))
                         continue;
+
+                assert(waiting);
                 dispatch_leave_pages(connection, waiting);
-                dispatch_offer_page(connection);
+                dispatch_offer_page(connection); /* for its next request */
                 return waiting;
         }
         return NULL;
 }
 
-/* Asks the store for the log entries that a HISTORY request wants. The result goes to connection_history. If
- * request->exact is set, the result also has records that are not in the log (store/history.h). They say which waiter
- * got a lock, and what operators did in entries that have since been trimmed. */
-static void read_history(const struct connection *connection, const struct waiting *waiting)
+/* Gives a request from table->pages its turn. Returns the bytes that count towards the limit of this iteration. */
+static size_t serve_request(struct waiting *waiting)
 {
-        const struct wire_request *request = waiting->request;
-        const struct read_request read = { .kind = READ_HISTORY,
-                                           .connection = connection->id,
-                                           .tag = (uint64_t)(uintptr_t)waiting };
-        const char *lock = request->name.size ? request->name.text : NULL;
-        struct daemon *daemon = connection->table->daemon;
-        uint64_t cookie = daemon_read_cookie(daemon, &read), applied = replica_applied(daemon->replica);
+        struct connection *connection = waiting->connection;
+        struct bytes *out = connection_out(connection);
+        const size_t size_before = out->size;
 
-        if (request->exact)
-                store_read_exact_history(daemon->store, cookie, lock, request->after_index, applied, request->limit);
-        else
-                store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
+        if (find_source(waiting) == PAGE_FROM_WATCH) {
+                watch_resume(connection->table->watch, &waiting->watcher); /* watch.c will write the answer */
+                return 0;
+        }
+
+        dispatch_write_page(waiting, out);
+        const size_t page_bytes = out->size - size_before;
+        dispatch_forget(connection, waiting); /* frees the request */
+        return MAX(page_bytes, (size_t)PAGE_BYTES_MIN);
 }
 
-/* A page may have a thousand rows, so an iteration writes only a few pages.
- *
- * The store serves reads in the order of their arrival. If it got all HISTORY requests at once, one user with many
- * requests could make all others wait. So this function gives the store one HISTORY request, and sets reads_history. It
- * holds back the next request until connection_history clears that flag.
- *
- * Previews of rules also read the log, but do not wait in a queue (rules_read_log). Their results go to
- * connection_history too, so they can clear the flag early. */
-void dispatch_write_pages(struct connection_table *table)
+static void serve_pages(struct connection_table *table)
 {
-        struct waiting *waiting;
         size_t written = 0;
 
-        while (written < LIMIT_PAGES_PER_TURN_BYTES && (waiting = take_page(&table->pages))) {
-                struct bytes *out = connection_out(waiting->connection);
-                size_t before = out->size;
+        while (written < LIMIT_PAGES_PER_TURN_BYTES) {
+                struct waiting *waiting = take_request(&table->pages);
 
-                /* A parked request is a watch, and not a page. It is in this queue because its client had too many
-                 * unread answers (admit_or_queue_watch in dispatch_waiting.c). Now the client has read enough, so
-                 * watch.c may write the answer. */
-                if (waiting->state == WAITING_WATCHES) {
-                        watch_resume(table->watch, &waiting->watcher);
-                        continue;
-                }
-                dispatch_write_page(waiting, out);
-                written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
-                dispatch_forget(waiting->connection, waiting);
-        }
-        if (!table->reads_history && (waiting = take_page(&table->histories))) {
-                table->reads_history = true;
-                read_history(waiting->connection, waiting);
+                if (!waiting)
+                        return;
+                written += serve_request(waiting);
         }
 }
 
-void connection_history(struct connection_table *table, const struct read_request *request,
-                        const struct store_event *event)
+/* The store serves reads in the order of their arrival. If it got all requests at once, one user with many of them
+ * could make all others wait. So it gets one at a time. */
+static void serve_histories(struct connection_table *table)
 {
-        struct connection *connection = connection_find(table, request->connection);
-        struct waiting *waiting = (struct waiting *)(uintptr_t)request->tag;
+        if (log_read_is_busy(table))
+                return;
 
-        table->reads_history = false;
-        daemon_want_turn(table->daemon);
-        /* If the connection has closed during the read, the request was freed with it, and "waiting" must not be
-         * used. */
-        if (!connection)
-                return;
-        if (waiting->type == WIRE_PREVIEW) {
-                rules_take_log(waiting, event);
-                return;
-        }
-        page_write_history(table->daemon, connection_out(connection), waiting->request, event);
-        dispatch_forget(connection, waiting);
+        const struct waiting *waiting = take_request(&table->histories);
+        if (waiting)
+                log_read_for_history(waiting);
+}
+
+void dispatch_write_pages(struct connection_table *table)
+{
+        serve_pages(table);
+        serve_histories(table);
+}
+
+bool dispatch_has_pages_due(const struct connection_table *table)
+{
+        if (!TAILQ_EMPTY(&table->pages))
+                return true;
+        return !TAILQ_EMPTY(&table->histories) && !log_read_is_busy(table);
 }
