@@ -3,7 +3,7 @@
  * A request passes through these files:
  *
  *   connection.c       accepts the client, and answers its hello
- *   host.c             finds the client's user and host
+ *   identify.c         finds the client's user; holder_check.c corrects what the client says about its host
  *   flow.c             reads requests, round-robin among users (fair.c) and within each user's limits (share.c)
  *   dispatch.c         passes each request to the replica or the store, and keeps it until the answer comes
  *   dispatch_pages.c   queues long answers, and writes them round-robin among users

@@ -22,6 +22,9 @@
 #include "dlockd/clients/dispatch_waiting.h"
 #include "dlockd/clients/fair.h"
 #include "dlockd/clients/flow.h"
+#include "dlockd/clients/holder_check.h"
+#include "dlockd/clients/host.h"
+#include "dlockd/clients/identify.h"
 #include "dlockd/clients/name_desk.h"
 #include "dlockd/clients/rules.h"
 #include "dlockd/clients/unread.h"
@@ -127,9 +130,8 @@ struct connection_table {
         bool stopped;
         /* Identifies this host in the principals of local users, such as "1a2b3c4d". It is "" without a machine id. */
         char host_tag[PRINCIPAL_TAG_BYTES];
-        char host_name[LIMIT_HOST_BYTES + 1];
-        uint64_t host_name_until; /* host_name is a cache, and valid until then */
-        struct bytes holder;      /* the encoded holder of the request that is being dispatched */
+        struct host_name_cache host_name;
+        struct bytes holder; /* the encoded holder of the request that is being dispatched */
         struct spares spare_waiting;
 };
 
@@ -170,23 +172,6 @@ bool share_is_over_half(const struct connection *connection, size_t count, size_
  * *ret_user gets the name of the struct user with the most connections, or "" if there is none. This search includes
  * root and remote hosts, so the name may belong to another user than the percentage. */
 size_t share_percent_used(struct connection_table *table, const char **ret_user);
-
-/* --- host.c --- */
-
-/* Finds the tag that marks the principals of this host's users. It comes from the machine id, so it stays the same when
- * the host is renamed. Hosts with the same machine id have the same tag. */
-void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
-/* Asks the kernel who the client is. Sets connection->principal, and also uid and asker for a local client, or address
- * for a remote one. */
-void host_find_user(struct connection *connection);
-/* Returns true if the client's socket has the name that "dlockctl relay" gives its own socket. */
-bool host_is_relay(const struct connection *connection);
-/* The client's principal, in a form that all members understand. */
-struct principal connection_principal(const struct connection *connection);
-/* The "holder" in a request describes the client for people, for example by its host and unit. If the client is local,
- * this function writes this host's name there. host.c explains the exceptions for guests and relays. The new holder is
- * in table->holder, and is valid until the next request. */
-void host_rewrite_holder(struct connection *connection, struct wire_request *request);
 
 /* --- dispatch.c --- */
 

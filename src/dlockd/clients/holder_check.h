@@ -1,0 +1,12 @@
+/* holder_check.h - corrects what a client says about itself.
+ *
+ * A request carries a "holder" (struct holder), which describes the client for people, for example by its host and its
+ * unit. A local client could use it to pose as a user of another host. So the node writes its own host there. */
+#pragma once
+
+struct connection;
+struct wire_request;
+
+/* Replaces request->holder. The new holder is in a buffer that all connections share, so it is valid only until the
+ * node takes the next request. */
+void holder_check_rewrite(struct connection *connection, struct wire_request *request);

@@ -1,0 +1,24 @@
+/* identify.h - finds out which user a client is.
+ *
+ * The node does not believe what a client says about its user. It asks the kernel who is at the other end of the
+ * socket. The result is a text, the "principal":
+ *
+ *   uid:1000@web1.1a2b3c4d   a local user; the last part is the "tag", which normally comes from the machine id
+ *   uid:1000                 the same, if the host has no machine id, or the cluster is below LEVEL_USERS
+ *   tcp@10.0.0.7             a client on another host
+ *   tcp                      the same, if the cluster is below LEVEL_HOSTS
+ *
+ * The level of a cluster says which features all its members know. A "guest" is a member that is not trusted. */
+#pragma once
+
+#include "format/principal.h"
+
+struct connection;
+
+/* Sets connection->principal, and also uid and asker for a local client, or address for a remote one. */
+void identify_client(struct connection *connection);
+/* Returns true if the client's socket has the name that "dlockctl relay" gives its own socket. */
+bool identify_is_relay(const struct connection *connection);
+/* Returns the client's principal, in a form that all members understand. Call it for each request, because the client
+ * may have connected before an upgrade, or before this node was a member. */
+struct principal connection_principal(const struct connection *connection);
