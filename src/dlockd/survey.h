@@ -2,7 +2,15 @@
  *
  * A rescue is "dlockctl restore" or "dlockctl recover", and creates a new cluster. It must not create a second cluster
  * while the old one still has a majority (SAFETY.md B1). The operator should also learn if another member has a newer
- * log than the log from which the new cluster would be made. */
+ * log than the log from which the new cluster would be made. The output looks like this:
+ *
+ *   runs=follower-1 on web2     one line for each member that has answered: "runs", "works" or "succeeded"
+ *   newer=follower-1 on web2    the member with the newest log, if that is newer than the rescued one
+ *   silent=follower-2 on web3   the members on other hosts that have not answered
+ *   has_trusted_key=1           the rescued member is no guest, and the cluster knows its public key
+ *   members=3
+ *   guests_and_witnesses=0
+ *   enough_voters=1             the voters that have answered, together with the rescued one, are a majority */
 #pragma once
 
 #include "replica/replica.h"
