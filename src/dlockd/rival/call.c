@@ -81,6 +81,13 @@ bool call_tick(struct call *call, uint64_t now)
         return true;
 }
 
+enum call_state call_get_state(const struct call *call)
+{
+        if (!call->is_open)
+                return CALL_IDLE;
+        return call->only_tells ? CALL_TELLING : CALL_ASKING;
+}
+
 void call_done(struct call *call)
 {
         call->hub = peer_hub_free(call->hub);

@@ -13,6 +13,12 @@
 #include "net/tls.h"
 #include "peer/hub.h"
 
+enum call_state {
+        CALL_IDLE,
+        CALL_ASKING,  /* it waits for the other node's cluster and key */
+        CALL_TELLING, /* it has named the caller's cluster, and expects no answer */
+};
+
 /* Zero it before its first use. */
 struct call {
         struct peer_hub *hub;
@@ -41,5 +47,6 @@ void call_start(struct call *call, const struct caller *caller, const char *addr
 /* Advances the connection. Invoke this function several times a second. It returns true exactly once, when the
  * connection has a result or has timed out. */
 bool call_tick(struct call *call, uint64_t now);
+enum call_state call_get_state(const struct call *call);
 /* Closes the connection, and frees the hub. */
 void call_done(struct call *call);

@@ -48,6 +48,7 @@ static bool has_answered_as_twin(const struct daemon *daemon, const struct watch
         return has_old_key && lineage_replaces(call->cluster, daemon->identity.cluster);
 }
 
+/* These are the first three rows of the table in rescued.h. In the fourth, no twin is recorded. */
 static bool loses_against_twin(const struct daemon *daemon, struct id128 twin_cluster)
 {
         const bool has_higher_id = memcmp(&daemon->identity.cluster, &twin_cluster, sizeof(twin_cluster)) > 0;
@@ -135,7 +136,7 @@ static bool is_address_of_member(const struct daemon *daemon, const char *addres
 
 static bool is_time_to_ask(const struct daemon *daemon, const struct watched_voter *voter)
 {
-        if (voter->call.is_open || daemon->now < voter->call.started_at + CALL_AGAIN_MS)
+        if (call_get_state(&voter->call) != CALL_IDLE || daemon->now < voter->call.started_at + CALL_AGAIN_MS)
                 return false;
 
         /* The address may belong to a member of this cluster by now. That member may have been stopped on purpose, and
@@ -143,12 +144,23 @@ static bool is_time_to_ask(const struct daemon *daemon, const struct watched_vot
         return !is_address_of_member(daemon, voter->address);
 }
 
+/* The call to a voter goes from idle to asking, then to telling if the voter is a rival, and back to idle. */
 static void watch_voter(struct daemon *daemon, struct watched_voter *voter)
 {
-        const bool has_call_ended = call_tick(&voter->call, daemon->now);
+        switch (call_get_state(&voter->call)) {
+        case CALL_IDLE:
+                break;
+        case CALL_ASKING: {
+                const bool has_ended = call_tick(&voter->call, daemon->now);
 
-        if (has_call_ended && !voter->call.only_tells)
-                take_answer(daemon, voter);
+                if (has_ended)
+                        take_answer(daemon, voter);
+                break;
+        }
+        case CALL_TELLING:
+                (void)call_tick(&voter->call, daemon->now);
+                break;
+        }
 
         /* Once other nodes have joined this cluster, it no longer ends in favour of a twin. */
         if (replica_members(daemon->replica)->count > 1)

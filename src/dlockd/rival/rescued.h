@@ -7,7 +7,17 @@
  *
  * Two operators may also recover two voters at the same time. Each new cluster then replaces the other, and they are
  * "twins". A rescued cluster grants no lock until the old leases have expired. Twins use that wait to settle which one
- * ends, so that only one of them grants locks (SAFETY.md B7). */
+ * ends, so that only one of them grants locks (SAFETY.md B7):
+ *
+ *   this cluster's id   its wait                      this node
+ *   the lower one       goes on                       ends at once
+ *   the higher one      lasts for more than 500 ms    stays, and expects the twin to end
+ *   the higher one      is in its last 500 ms         ends, because the twin is still there
+ *   either              was over when they met        stays; so does a node that others have joined
+ *
+ * Suppose that A has the lower id and waits until second 60, and B waits until second 90. If they meet at second 40, A
+ * ends. B's next call gets no answer, so B forgets A. If they meet at second 70, A already grants locks, and stays. B
+ * then still sees A at second 89.5, and ends. */
 #pragma once
 
 #include "dlockd/rival/call.h"
