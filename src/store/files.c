@@ -1,14 +1,6 @@
-/* files.c - notices when another program deletes, replaces or overwrites the files of a running node (SAFETY.md P13).
- *
- * That happens, for example, when somebody restores a file backup of the host. SQLite would not notice. It would go on
- * writing to files that no longer have a name, and the next start would lack changes that this node has acknowledged.
- * So the node checks the database, its WAL and its -shm file every second. It ends if it finds such a change.
- *
- * A deleted or replaced file is easy to see, because its path no longer leads to the same inode. A file that was
- * overwritten in place keeps its inode. Its ctime changes, but the node's own checkpoints change the ctime too. A new
- * ctime of the database file is therefore only a reason to look at the content. The writer thread then reads the index
- * of the base snapshot, which the node itself never lowers. If that index has fallen, the file was overwritten with an
- * older copy. */
+/* files.c - compares the files of the database with what the node has seen before. */
+#include "store/files.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -54,7 +46,8 @@ static bool read_base_of_file(const struct store *store, uint64_t *index)
         _cleanup_(bytes_done) struct bytes configuration = { 0 };
         struct database database = { 0 };
         struct row_meta meta;
-        int rc = database_open_look(&database, store->path, false);
+        const bool with_wal = false;
+        int rc = database_open_look(&database, store->path, with_wal);
 
         if (rc == SQLITE_OK)
                 rc = row_read_meta(&database, &meta, &configuration);
@@ -64,7 +57,6 @@ static bool read_base_of_file(const struct store *store, uint64_t *index)
         return rc != SQLITE_NOTADB && rc != SQLITE_ERROR;
 }
 
-/* Records the inodes of the three files, and the index of the base snapshot. The later checks compare with these. */
 void files_remember(struct store *store)
 {
         for (enum store_file file = 0; file < STORE_FILE_COUNT; file++)
@@ -72,59 +64,111 @@ void files_remember(struct store *store)
         (void)read_base_of_file(store, &store->files.base_index);
 }
 
-/* Returns false, and fails the store, if a file was deleted or replaced. If the database file has the same inode but a
- * new ctime, the function sets files->looks_due. That counter makes the next calls of store_check_files ask the writer
- * thread to run files_check_content. */
+/* --- the names --- */
+
+enum file_change {
+        FILE_UNCHANGED, /* or stat has failed for a reason that says nothing about the file */
+        FILE_WRITTEN,   /* it has the same inode, but a new ctime */
+        FILE_REPLACED,
+        FILE_DELETED,
+};
+
+/* For FILE_WRITTEN, *ret_ctime gets the new ctime. */
+static enum file_change find_change(const struct store *store, enum store_file file, struct timespec *ret_ctime)
+{
+        const struct stat *known = &store->files.known[file];
+        struct stat found;
+        const int r = stat_file(store, file, &found);
+
+        if (r == -ENOENT || r == -ENOTDIR)
+                return FILE_DELETED;
+        if (r < 0)
+                return FILE_UNCHANGED;
+        if (found.st_ino != known->st_ino || found.st_dev != known->st_dev)
+                return FILE_REPLACED;
+        if (found.st_ctim.tv_sec == known->st_ctim.tv_sec && found.st_ctim.tv_nsec == known->st_ctim.tv_nsec)
+                return FILE_UNCHANGED;
+        *ret_ctime = found.st_ctim;
+        return FILE_WRITTEN;
+}
+
+/* If only the WAL or the -shm file is gone, this process can still read it through its open descriptor. A last
+ * checkpoint can then save its changes in the database file. But that file must not have been overwritten, because the
+ * checkpoint would mix this node's pages into another database. */
+static void fail_for_deletion(struct store *store, enum store_file file)
+{
+        const bool may_be_overwritten = store->files.looks_due > 0;
+        const bool is_first_failure = fail_for_file(store, file, "deleted or moved");
+
+        if (is_first_failure)
+                store->files.may_save_wal = file != STORE_FILE_DATABASE && !may_be_overwritten;
+}
+
 bool files_check_names(struct store *store)
 {
         struct files *files = &store->files;
 
-        /* st_nlink is 0 if files_remember has not seen the file. */
-        for (enum store_file file = 0; file < STORE_FILE_COUNT && files->known[file].st_nlink > 0; file++) {
-                struct stat *known = &files->known[file], found;
-                int r = stat_file(store, file, &found);
+        for (enum store_file file = 0; file < STORE_FILE_COUNT; file++) {
+                struct timespec new_ctime = {};
 
-                if (r == -ENOENT || r == -ENOTDIR) {
-                        /* If only the WAL or the -shm file is gone, this process can still read it through its open
-                         * descriptor. A last checkpoint can then save its changes in the database file. But that is not
-                         * allowed while looks_due is above 0. The database file may then have been overwritten, and the
-                         * checkpoint would mix this node's pages into another database. */
-                        if (fail_for_file(store, file, "deleted or moved"))
-                                files->may_save_wal = file != STORE_FILE_DATABASE && files->looks_due == 0;
-                        return false;
-                }
-                if (r < 0)
-                        continue;
-                if (found.st_ino != known->st_ino || found.st_dev != known->st_dev) {
+                if (files->known[file].st_nlink == 0) /* files_remember has not seen it */
+                        break;
+
+                switch (find_change(store, file, &new_ctime)) {
+                case FILE_UNCHANGED:
+                        break;
+                case FILE_WRITTEN:
+                        files->known[file].st_ctim = new_ctime;
+                        if (file == STORE_FILE_DATABASE)
+                                files->looks_due = LOOKS_AFTER_CHANGE;
+                        break;
+                case FILE_REPLACED:
                         (void)fail_for_file(store, file, "replaced");
                         return false;
+                case FILE_DELETED:
+                        fail_for_deletion(store, file);
+                        return false;
                 }
-                if (file == STORE_FILE_DATABASE &&
-                    (found.st_ctim.tv_sec != known->st_ctim.tv_sec || found.st_ctim.tv_nsec != known->st_ctim.tv_nsec))
-                        files->looks_due = LOOKS_AFTER_CHANGE;
-                known->st_ctim = found.st_ctim;
         }
         return true;
 }
 
-/* Fails the store, and returns SQLITE_ABORT, if the database was overwritten with an older copy, or with something that
- * is not a node's database. read_base_of_file is not called during a checkpoint, because the checkpoint is writing to
- * the file. */
+/* --- the content --- */
+
+/* Returns false if the database file alone has become older, or is no longer a database. Records its index for the next
+ * check. */
+static bool check_without_wal(struct store *store)
+{
+        uint64_t in_file = store->files.base_index;
+
+        /* The file cannot be judged while a checkpoint writes to it. */
+        if (store->checkpoint_state == CHECKPOINT_RUNNING)
+                return true;
+        if (!read_base_of_file(store, &in_file))
+                return false;
+
+        const bool is_older = in_file < store->files.base_index;
+        store->files.base_index = in_file;
+        return !is_older;
+}
+
+/* Returns false if the database has become older as SQLite sees it. The WAL and the -shm file may have been overwritten
+ * too. */
+static bool check_with_wal(struct writer *writer)
+{
+        struct row_bounds bounds;
+
+        if (row_read_bounds(&writer->database, &bounds) != SQLITE_OK)
+                return true;
+        return bounds.base >= writer->base_index;
+}
+
 int files_check_content(struct store *store)
 {
-        struct writer *writer = &store->writer;
-        uint64_t in_file = store->files.base_index;
-        struct row_bounds bounds;
-        bool is_older = false;
+        const bool is_sound_without_wal = check_without_wal(store);
+        const bool is_sound_with_wal = check_with_wal(&store->writer);
 
-        if (store->checkpoint_state != CHECKPOINT_RUNNING)
-                is_older = !read_base_of_file(store, &in_file) || in_file < store->files.base_index;
-        store->files.base_index = in_file;
-        /* Also check the database as SQLite sees it, because the WAL and the -shm file may have been overwritten
-         * too. */
-        if (row_read_bounds(&writer->database, &bounds) == SQLITE_OK && bounds.base < writer->base_index)
-                is_older = true;
-        if (!is_older)
+        if (is_sound_without_wal && is_sound_with_wal)
                 return SQLITE_OK;
         (void)fail_for_file(store, STORE_FILE_DATABASE, "overwritten");
         return SQLITE_ABORT;
