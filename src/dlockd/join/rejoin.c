@@ -29,32 +29,46 @@ static bool may_ask(const struct daemon *daemon, const char *text)
 {
         struct address address;
 
-        return text && address_parse(text, 0, &address) &&
-               (!address_is_local(&address) || address_is_local(&daemon->config.peers));
+        if (!text || !address_parse(text, 0, &address))
+                return false;
+        return !address_is_local(&address) || address_is_local(&daemon->config.peers);
 }
 
-/* Chooses a linked voter for the file, and writes it to *voter. Returns true if the file should get that content. If
- * this node is the only member, the result is true and *voter stays empty, which deletes the file.
- *
- * Returns false if the file should stay as it is. That is so if no suitable voter is linked now. It is also so if this
- * node is a guest, or if the cluster is too old to accept a code that a node makes for its successor. */
-static bool find_voter(const struct daemon *daemon, struct rejoin_voter *voter)
+/* Returns what the file should contain now. */
+static struct rejoin_voter choose_voter(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *members = raft_configuration(raft);
         const struct raft_member *self = raft_configuration_find(members, raft_id(raft));
+        const struct rejoin_voter *unchanged = &daemon->rejoin.voter;
 
+        /* A guest may not invite its successor, and a cluster of older versions accepts no such code. */
         if (!self || self->guest || members->level < LEVEL_1_4)
-                return false;
-        for (const struct raft_member *each = members->members; each < members->members + members->count; each++)
-                if (each->standing == RAFT_VOTER && raft_is_linked(raft, each->id) &&
-                    may_ask(daemon, replica_address(daemon->replica, each->id))) {
-                        voter->key = each->key;
-                        text_add(voter->address, sizeof(voter->address), "%s",
-                                 replica_address(daemon->replica, each->id));
-                        return true;
-                }
-        return members->count == 1;
+                return *unchanged;
+
+        for (size_t i = 0; i < members->count; i++) {
+                const struct raft_member *member = &members->members[i];
+
+                if (member->standing != RAFT_VOTER || !raft_is_linked(raft, member->id))
+                        continue;
+                const char *address = replica_address(daemon->replica, member->id);
+                if (!may_ask(daemon, address))
+                        continue;
+
+                struct rejoin_voter voter = { .key = member->key };
+                text_add(voter.address, sizeof(voter.address), "%s", address);
+                return voter;
+        }
+
+        /* A lone node has nobody to ask. Otherwise no voter is linked right now, and the last one is the best guess. */
+        if (members->count == 1)
+                return (struct rejoin_voter){};
+        return *unchanged;
+}
+
+static bool is_known(const struct rejoin_voter *voter)
+{
+        return voter->address[0] != '\0';
 }
 
 void rejoin_forget(const char *directory)
@@ -68,29 +82,43 @@ static void *write_file(void *context)
 {
         const struct rejoin *rejoin = context;
 
-        if (*rejoin->voter.address)
+        if (is_known(&rejoin->voter))
                 (void)file_replace(rejoin->directory, REJOIN_FILE, &rejoin->voter, sizeof(rejoin->voter), 0600);
         else
                 rejoin_forget(rejoin->directory);
         return NULL;
 }
 
+/* Notes the end of the thread, without waiting for it. */
+static void poll_writer(struct rejoin *rejoin)
+{
+        if (!rejoin->is_writing)
+                return;
+        if (pthread_tryjoin_np(rejoin->writer, NULL) == 0)
+                rejoin->is_writing = false;
+}
+
 void rejoin_tick(struct daemon *daemon)
 {
         struct rejoin *rejoin = &daemon->rejoin;
-        struct rejoin_voter voter = { .address = "" };
 
-        /* pthread_tryjoin_np does not wait. It returns 0 if the thread has ended. */
-        rejoin->is_writing = rejoin->is_writing && pthread_tryjoin_np(rejoin->writer, NULL) != 0;
-        if (rejoin->is_writing || !find_voter(daemon, &voter) || memcmp(&voter, &rejoin->voter, sizeof(voter)) == 0) {
+        poll_writer(rejoin);
+        if (rejoin->is_writing) {
+                rejoin->unchanged_at = daemon->now;
+                return;
+        }
+
+        const struct rejoin_voter voter = choose_voter(daemon);
+        if (memcmp(&voter, &rejoin->voter, sizeof(voter)) == 0) {
                 rejoin->unchanged_at = daemon->now;
                 return;
         }
         /* If the file names no voter yet, write it at once. Otherwise wait for SETTLE_MS first. */
-        if (*rejoin->voter.address && daemon->now - rejoin->unchanged_at < SETTLE_MS)
+        if (is_known(&rejoin->voter) && daemon->now - rejoin->unchanged_at < SETTLE_MS)
                 return;
         rejoin->voter = voter;
-        rejoin->is_writing = pthread_create(&rejoin->writer, NULL, write_file, rejoin) == 0;
+        if (pthread_create(&rejoin->writer, NULL, write_file, rejoin) == 0)
+                rejoin->is_writing = true;
 }
 
 void rejoin_done(struct rejoin *rejoin)
@@ -99,28 +127,34 @@ void rejoin_done(struct rejoin *rejoin)
                 (void)pthread_join(rejoin->writer, NULL);
 }
 
-/* The advice is "dlockctl join" with a successor code if a voter is known and the file node.key is readable. That
- * command needs the file. There may be no such file, because systemd can pass the key as a credential, which only the
- * node itself can read. In all other cases the advice is "dlockctl invite". */
-void rejoin_add_advice(const struct daemon *daemon, char error[ERROR_BYTES])
+/* Appends the command "dlockctl join" with a code for the successor. Returns false if no such command would work. */
+static bool advise_join(const struct daemon *daemon, char error[ERROR_BYTES])
 {
         const struct rejoin_voter *voter = &daemon->rejoin.voter;
         char letters[INVITE_CODE_TEXT_BYTES];
         struct address address;
         struct tls_key *key;
 
-        if (address_parse(voter->address, 0, &address) && address_is_plain(&address) &&
-            tls_key_load(PATH_IN(daemon->config.directory, "node.key"), &key) >= 0) {
-                const struct invite_code code = invite_code_of_successor(&voter->key, tls_key_digest(key));
+        if (!address_parse(voter->address, 0, &address) || !address_is_plain(&address))
+                return false;
+        /* The command needs this file. There may be none, because systemd can pass the key as a credential, which only
+         * the node itself can read. */
+        if (tls_key_load(PATH_IN(daemon->config.directory, "node.key"), &key) < 0)
+                return false;
 
-                text_add(error, ERROR_BYTES, ": replace this node with \"dlockctl join %s %s\" on this host",
-                         address.port == INI_PORT_PEERS ? address.host : voter->address,
-                         invite_code_format(&code, letters));
-                (void)tls_key_free(key);
-        } else {
+        const struct invite_code code = invite_code_of_successor(&voter->key, tls_key_digest(key));
+        const char *short_address = address.port == INI_PORT_PEERS ? address.host : voter->address;
+        text_add(error, ERROR_BYTES, ": replace this node with \"dlockctl join %s %s\" on this host", short_address,
+                 invite_code_format(&code, letters));
+        (void)tls_key_free(key);
+        return true;
+}
+
+void rejoin_add_advice(const struct daemon *daemon, char error[ERROR_BYTES])
+{
+        if (!advise_join(daemon, error))
                 text_add(error, ERROR_BYTES, ": replace this node with \"dlockctl invite %s\" on another host",
                          daemon->config.name);
-        }
         text_add(error, ERROR_BYTES,
                  "; without a majority, run \"dlockctl recover\" on the best node, "
                  "or restore a backup with \"dlockctl restore\"");

@@ -30,7 +30,7 @@ struct rejoin {
          * SETTLE_MS, so that this write does not delay an election (see rejoin.c). */
         uint64_t unchanged_at;
         pthread_t writer;
-        bool is_writing;
+        bool is_writing; /* the thread reads "voter" and "directory", so they must not change */
 };
 
 /* Reads the file from the node's state directory, if it exists. */
