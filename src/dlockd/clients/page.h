@@ -12,8 +12,6 @@ void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struc
 /* event NULL: the log could not be read. */
 void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct store_event *event);
 void page_write_members(const struct daemon *daemon, struct bytes *out, uint64_t tag);
-/* The text of WIRE_LINKS: how this node is connected to each member. */
-void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
 /* The whole answer to a question that is answered by a text. */
 void page_write_text(const struct daemon *daemon, struct bytes *out, uint64_t tag, const char *text, size_t size);
 /* "leader", "candidate", "follower", "learner", "joining" or "removed". */
