@@ -31,6 +31,7 @@
 #include "dlockd/daemon.h"
 #include "dlockd/join/joined.h"
 #include "dlockd/join/neighbour.h"
+#include "dlockd/join/peer_port.h"
 #include "dlockd/join/state_dir.h"
 #include "dlockd/join/with_code.h"
 
@@ -409,7 +410,7 @@ static void take_address_from_others(const struct join *join, const struct edit 
                 /* For an answer without an address, joined_address gives the default address on loopback. */
                 other.peers = joined_address(&(struct with_code_answer){ .address = "" }, other.number, loopback);
                 if (other.number != edit->number && neighbour_settings(join, other.number, &config, error) >= 0 &&
-                    neighbour_listens_at(&config, &address) && edit_has_file(&other))
+                    peer_port_is_configured(&config, &address) && edit_has_file(&other))
                         (void)edit_write(&other, error);
         }
 }

@@ -10,7 +10,6 @@
 
 #include "base/path.h"
 #include "format/lineage.h"
-#include "net/listen.h"
 
 char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES])
 {
@@ -35,7 +34,9 @@ int neighbour_settings(const struct join *join, unsigned number, struct config *
  * needed here. The callback returns NULL to go on, or else its reason to stop. */
 static const char *keep_identity_and_stop(void *context, const struct store_content *content)
 {
-        *(struct neighbour *)context = (struct neighbour){ .has_identity = true, .identity = content->identity };
+        struct neighbour *found = context;
+
+        *found = (struct neighbour){ .has_identity = true, .identity = content->identity };
         return "it was only looked at";
 }
 
@@ -53,6 +54,8 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
                 return NEIGHBOUR_RUNS;
         if (r < 0)
                 return r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
+
+        /* The load always ends early, so has_identity says whether it has worked. */
         r = store_load(store, &loader, &content, ret_found->error);
         (void)store_close(store);
         if (!ret_found->has_identity)
@@ -103,17 +106,25 @@ static bool may_take(const struct join *join, struct id128 cluster, unsigned num
         return lacks_data(kind) || (kind == NEIGHBOUR_MEMBER && neighbour_gives_way(&found, cluster));
 }
 
+static void mark_as_taken(uint8_t followers[FOLLOWERS_BYTES], unsigned number)
+{
+        const unsigned bit = number - 1;
+
+        followers[bit / 8] |= (uint8_t)(1u << (bit % 8));
+}
+
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES])
 {
         struct config config;
         bool has_free_number = false;
 
         memset(ret_followers, 0, FOLLOWERS_BYTES);
-        for (unsigned number = 1; number <= 8 * FOLLOWERS_BYTES; number++)
-                if (number > CONFIG_INSTANCE_MAX || !may_take(join, cluster, number, &config))
-                        ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
-                else
+        for (unsigned number = 1; number <= 8 * FOLLOWERS_BYTES; number++) {
+                if (number <= CONFIG_INSTANCE_MAX && may_take(join, cluster, number, &config))
                         has_free_number = true;
+                else
+                        mark_as_taken(ret_followers, number);
+        }
         /* All numbers seem to be in use if the settings give all followers the same directory. The cluster would then
          * refuse the join, and the message would not show the cause. So report all numbers as available. The cluster
          * then proposes a name for the node, and state_dir_check says what is wrong with the directory. */
@@ -121,9 +132,16 @@ void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t 
                 memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
 
+/* Returns true if a node that joins with this code replaces the neighbour with this kind of database and this key. */
+static bool is_replaced_by(const struct invite_code *code, enum neighbour_kind kind, const struct tls_key *key)
+{
+        if (invite_code_is_for_successor(code->secret))
+                return invite_code_replaces(code->secret, tls_key_digest(key));
+        return lacks_data(kind);
+}
+
 struct tls_key *neighbour_former_key(const struct join *join, const struct invite_code *code)
 {
-        bool is_successor_code = invite_code_is_for_successor(code->secret);
         struct neighbour found;
         struct config config;
         struct tls_key *key;
@@ -133,7 +151,7 @@ struct tls_key *neighbour_former_key(const struct join *join, const struct invit
 
                 if (tls_key_load(PATH_IN(config.directory, "node.key"), &key) < 0)
                         continue;
-                if (is_successor_code ? invite_code_replaces(code->secret, tls_key_digest(key)) : lacks_data(kind))
+                if (is_replaced_by(code, kind, key))
                         return key;
                 (void)tls_key_free(key);
         }
@@ -156,30 +174,6 @@ unsigned neighbour_number_for(const struct join *join, struct id128 cluster, con
         return lowest;
 }
 
-bool neighbour_listens_at(const struct config *config, const struct address *address)
-{
-        return config->peers.port == address->port &&
-               (address_is_any(&config->peers) || strcmp(config->peers.host, address->host) == 0);
-}
-
-/* Finds the node of this host whose settings make it listen for other nodes at this address. It tries dlock-leader, and
- * each follower that has an ini file of its own. Returns false if none matches. */
-static bool find_config(const char *config_directory, const struct address *address, struct config *ret_config)
-{
-        char ini[CONFIG_PATH_BYTES], error[ERROR_BYTES];
-
-        for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
-                (void)snprintf(ini, sizeof(ini), "%s/follower-%u.ini", config_directory, number);
-                if (number > 0 && access(ini, F_OK) < 0)
-                        continue;
-                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config,
-                                error) >= 0 &&
-                    neighbour_listens_at(ret_config, address))
-                        return true;
-        }
-        return false;
-}
-
 char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES])
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
@@ -188,29 +182,4 @@ char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN
         (void)snprintf(text, DAEMON_REOPEN_BYTES, "systemctl disable --now %s.socket %s.socket %s.service", unit,
                        daemon_unit(config, "-peer", peer), unit);
         return text;
-}
-
-bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
-                        char problem[ERROR_BYTES])
-{
-        char text[LIMIT_ADDRESS_BYTES + 16], command[DAEMON_REOPEN_BYTES];
-        struct listen_sockets sockets = { 0 };
-        int r = listen_bind(address, &sockets);
-
-        listen_close(&sockets);
-        if (r != -EADDRINUSE)
-                return false;
-        if (find_config(config_directory, address, ret_config)) {
-                (void)snprintf(problem, ERROR_BYTES,
-                               "%.64s of this host already listens on %.100s; "
-                               "run \"%.160s\", or set another [listen] peers in its file in %.60s",
-                               ret_config->name, address_format(address, text),
-                               neighbour_end_command(ret_config, command), config_directory);
-        } else {
-                ret_config->name[0] = 0;
-                (void)snprintf(problem, ERROR_BYTES,
-                               "another process of this host already listens on %.200s; \"ss -ltnp\" names it",
-                               address_format(address, text));
-        }
-        return true;
 }

@@ -65,14 +65,6 @@ struct tls_key *neighbour_former_key(const struct join *join, const struct invit
  * settings already have this name. A stopped member may have that number, if it gives way. The second choice is the
  * lowest number that has no member. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
-/* Returns true if these settings make a node listen for other nodes at this address. A wildcard such as 0.0.0.0 matches
- * every address with the same port. */
-bool neighbour_listens_at(const struct config *config, const struct address *address);
-/* Returns true if some process already listens at this address. The buffer "problem" then gets a message with advice.
- * If a node of this host has the address in its settings, *ret_config gets those settings. Otherwise the name in
- * ret_config is empty. */
-bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
-                        char problem[ERROR_BYTES]);
 /* Writes the command that stops and disables the node with these settings into "text", and returns "text". A node that
  * was only stopped would start again at the next boot. */
 char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES]);

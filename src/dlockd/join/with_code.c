@@ -27,6 +27,7 @@
 #include "dlockd/join/code_request.h"
 #include "dlockd/join/joining.h"
 #include "dlockd/join/neighbour.h"
+#include "dlockd/join/peer_port.h"
 #include "net/loop.h"
 
 /* How long to keep trying. PATIENCE_MS applies once a node has answered, because the cluster may need time to elect a
@@ -182,7 +183,7 @@ static bool choose_own_address(struct exchange *exchange, const char *local_host
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
         if (exchange->options->only_asks || proof->is_local || address_is_local(&address))
                 return true;
-        if (neighbour_is_there(exchange->options->join->config_directory, &address, &answer->neighbour,
+        if (peer_port_is_taken(exchange->options->join->config_directory, &address, &answer->neighbour,
                                answer->problem)) {
                 end_exchange(exchange, WITH_CODE_ADDRESS_IN_USE);
                 return false;
