@@ -10,6 +10,7 @@
 #include "base/path.h"
 #include "base/text.h"
 #include "config/settings.h"
+#include "format/line.h"
 
 const char *joined_role(const struct node_message *reply)
 {
@@ -42,36 +43,55 @@ const char *joined_address(const struct with_code_answer *answer, unsigned numbe
         return text;
 }
 
+static void put_line(struct bytes *lines, const char *key, const char *value)
+{
+        line_put(lines, key);
+        line_put(lines, "=");
+        line_put(lines, value);
+        line_put(lines, "\n");
+}
+
 int joined_write(const char *directory, const struct digest *code, unsigned number,
                  const struct with_code_answer *answer)
 {
-        char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES],
-                local[LIMIT_ADDRESS_BYTES + 16];
+        char hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES], address[LIMIT_ADDRESS_BYTES + 16];
+        _cleanup_(bytes_done) struct bytes lines = {};
         struct node_message reply = answer->reply;
 
+        /* The answer keeps the configuration in a buffer of its own. */
         reply.configuration = answer->members.data;
         reply.configuration_size = answer->members.size;
         const int r = joined_write_members(directory, &reply);
-        const int size = snprintf(lines, sizeof(lines),
-                                  "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n",
-                                  digest_format(code, hex), answer->reply.name, number, joined_role(&answer->reply),
-                                  joined_address(answer, number, local), answer->member, answer->join,
-                                  id128_format(answer->reply.cluster, cluster));
-        return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
+        if (r != 0)
+                return r;
+
+        put_line(&lines, "code", digest_format(code, hex));
+        put_line(&lines, "name", reply.name);
+        line_printf(&lines, "number=%u\n", number);
+        put_line(&lines, "role", joined_role(&reply));
+        put_line(&lines, "address", joined_address(answer, number, address));
+        put_line(&lines, "member", answer->member);
+        put_line(&lines, "join", answer->join);
+        put_line(&lines, "cluster", id128_format(reply.cluster, cluster));
+        return file_replace(directory, "joined", lines.data, lines.size, 0600);
 }
 
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES])
 {
         _cleanup_fclose_ FILE *file = file_open_untrusted(PATH_IN(directory, "joined"));
         char line[JOINED_LINE_BYTES];
-        size_t size = strlen(key);
 
-        while (file && fgets(line, sizeof(line), file))
-                if (strncmp(line, key, size) == 0 && line[size] == '=') {
-                        (void)snprintf(value, JOINED_LINE_BYTES, "%.*s", (int)strcspn(line + size + 1, "\r\n"),
-                                       line + size + 1);
+        if (!file)
+                return false;
+        while (fgets(line, sizeof(line), file)) {
+                line[strcspn(line, "\r\n")] = '\0';
+
+                const char *after_key = text_after(line, key);
+                if (after_key && after_key[0] == '=') {
+                        (void)snprintf(value, JOINED_LINE_BYTES, "%s", after_key + 1);
                         return true;
                 }
+        }
         return false;
 }
 
@@ -80,34 +100,46 @@ bool joined_read(const char *directory, const struct digest *code, unsigned *ret
         char value[JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES];
         uint64_t number;
 
-        if (!joined_get(directory, "code", value) || strcmp(value, digest_format(code, hex)) != 0 ||
-            !joined_get(directory, "number", value) || !parse_u64(value, &number) || number > CONFIG_INSTANCE_MAX)
+        if (!joined_get(directory, "code", value) || strcmp(value, digest_format(code, hex)) != 0)
+                return false;
+        if (!joined_get(directory, "number", value))
+                return false;
+        if (!parse_u64(value, &number) || number > CONFIG_INSTANCE_MAX)
                 return false;
         *ret_number = (unsigned)number;
         return true;
 }
 
+/* When "dlockctl leave" or a similar command retires a node, it renames the node's state directory. The new name
+ * contains ".before-", as in ".before-leave". */
+static bool is_retired(const char *path_below_parent)
+{
+        return strstr(path_below_parent, ".before-") != NULL;
+}
+
+/* For "/var/lib/dlock/leader", it may find "/var/lib/dlock/follower-1/joined", and then returns its directory. */
 bool joined_beside(const char *directory, char ret_found[JOINED_DIRECTORY_BYTES])
 {
-        const char *end = strrchr(directory, '/');
+        const char *last_slash = strrchr(directory, '/');
+        _cleanup_(globfree) glob_t files = { 0 };
         char pattern[CONFIG_PATH_BYTES];
-        glob_t found = { 0 };
-        bool is_there = false;
 
-        (void)snprintf(pattern, sizeof(pattern), "%.*s/*/joined", end ? (int)(end - directory) : 0, directory);
-        if (end)
-                (void)glob(pattern, 0, NULL, &found);
-        for (size_t i = 0; i < found.gl_pathc && !is_there; i++) {
-                const char *path = found.gl_pathv[i];
+        if (!last_slash)
+                return false;
+        const int parent_size = (int)(last_slash - directory);
+        (void)snprintf(pattern, sizeof(pattern), "%.*s/*/joined", parent_size, directory);
+        (void)glob(pattern, 0, NULL, &files);
 
-                (void)snprintf(ret_found, JOINED_DIRECTORY_BYTES, "%.*s", (int)(strlen(path) - strlen("/joined")),
-                               path);
-                /* When "dlockctl leave" or a similar command retires a node, it renames the node's state directory. The
-                 * new name contains ".before-", as in ".before-leave". Skip these directories. */
-                is_there = !strstr(path + (end - directory), ".before-");
+        for (size_t i = 0; i < files.gl_pathc; i++) {
+                const char *path = files.gl_pathv[i];
+                const int directory_size = (int)(strlen(path) - strlen("/joined"));
+
+                if (is_retired(path + parent_size))
+                        continue;
+                (void)snprintf(ret_found, JOINED_DIRECTORY_BYTES, "%.*s", directory_size, path);
+                return true;
         }
-        globfree(&found);
-        return is_there;
+        return false;
 }
 
 int joined_print(const char *directory, FILE *file)
@@ -128,8 +160,11 @@ bool joined_members(const char *directory, struct voucher *ret_voucher, uint64_t
         _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, "members"), "re");
         uint8_t index[8];
 
-        if (!file || fread(ret_voucher, sizeof(*ret_voucher), 1, file) != 1 ||
-            fread(index, sizeof(index), 1, file) != 1)
+        if (!file)
+                return false;
+        if (fread(ret_voucher, sizeof(*ret_voucher), 1, file) != 1)
+                return false;
+        if (fread(index, sizeof(index), 1, file) != 1)
                 return false;
         *ret_index = bytes_load_u64(index);
         size_t size = fread(bytes_reserve(ret_body, LIMIT_ENTRY_BYTES), 1, LIMIT_ENTRY_BYTES, file);
