@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -22,7 +23,16 @@
 /* The files of an earlier node are moved to a directory with this word in its name. */
 #define KEPT "before-join"
 
-#define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
+/* Prints the message, and returns EXIT_FAILURE. */
+_printf_(1, 2) static int fail(const char *format, ...)
+{
+        va_list arguments;
+
+        va_start(arguments, format);
+        vwarnx(format, arguments);
+        va_end(arguments);
+        return EXIT_FAILURE;
+}
 
 int state_dir_find(const struct join *join, unsigned number, struct place *ret_place)
 {
@@ -107,40 +117,70 @@ bool state_dir_can_be_renamed(const struct place *place)
         if (!place->is_usual)
                 return false;
         /* If statx fails, the directory normally does not exist yet, and a rename can create it. */
-        return statx(AT_FDCWD, place->config.directory, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) < 0 ||
-               (S_ISDIR(status.stx_mode) && !(status.stx_attributes & STATX_ATTR_MOUNT_ROOT));
+        if (statx(AT_FDCWD, place->config.directory, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) < 0)
+                return true;
+
+        const bool is_mount_point = status.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+        return S_ISDIR(status.stx_mode) && !is_mount_point;
+}
+
+/* Returns 0 or -errno. */
+static int rename_keeping_earlier(const char *from, const char *to)
+{
+        char kept[RETIRE_STATE_PATH_BYTES];
+
+        retire_state_name(to, ".", KEPT, kept);
+        if (rename(from, to) == 0)
+                return 0;
+        if (errno != ENOTEMPTY && errno != EEXIST)
+                return -errno;
+
+        /* Both errors mean that the target has files. Move it aside, and try again. */
+        if (rename(to, kept) < 0)
+                return -errno;
+        warnx("kept the earlier state directory as %s", kept);
+        if (rename(from, to) < 0)
+                return -errno;
+        return 0;
 }
 
 int state_dir_rename(const struct place *place, const char *unfinished)
 {
-        const char *path = place->config.directory;
-        char kept[RETIRE_STATE_PATH_BYTES];
+        const int r = rename_keeping_earlier(unfinished, place->config.directory);
 
-        retire_state_name(path, ".", KEPT, kept);
-        int r = rename(unfinished, path);
-        /* ENOTEMPTY and EEXIST both mean that the state directory has files. Move it aside, and try again. */
-        if (r < 0 && (errno == ENOTEMPTY || errno == EEXIST) && rename(path, kept) == 0) {
-                warnx("kept the earlier state directory as %s", kept);
-                r = rename(unfinished, path);
+        if (r < 0)
+                return fail("cannot rename %s to %s: %s", unfinished, place->config.directory, strerror(-r));
+        return EXIT_SUCCESS;
+}
+
+/* For "/srv/dlock/node", it creates "/srv" and "/srv/dlock". A failure shows when the directory itself is created. */
+static void make_parents(const char *directory)
+{
+        char parent[CONFIG_PATH_BYTES];
+
+        for (const char *slash = strchr(directory + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+                if (slash[1] == '\0')
+                        break;
+                (void)snprintf(parent, sizeof(parent), "%.*s", (int)(slash - directory), directory);
+                /* The chmod undoes the umask, so that the node's user can enter the parent. */
+                if (mkdir(parent, 0755) == 0)
+                        (void)chmod(parent, 0755);
         }
-        return r < 0 ? fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno)) : EXIT_SUCCESS;
 }
 
 int state_dir_make(const struct place *place, const struct passwd *user)
 {
         const char *directory = place->config.directory;
-        char path[CONFIG_PATH_BYTES];
 
-        /* Create the missing parents. The chmod undoes the umask, so that the node's user can enter them. */
-        for (const char *end = strchr(directory + 1, '/'); end && end[1]; end = strchr(end + 1, '/')) {
-                (void)snprintf(path, sizeof(path), "%.*s", (int)(end - directory), directory);
-                if (mkdir(path, 0755) == 0)
-                        (void)chmod(path, 0755);
-        }
+        make_parents(directory);
         const bool is_new = mkdir(directory, 0700) == 0;
         if (!is_new && errno != EEXIST)
                 return fail("cannot create %s: %s", directory, strerror(errno));
-        if (user && (is_new || place->is_usual) && lchown(directory, user->pw_uid, user->pw_gid) < 0)
+
+        const bool may_change_owner = is_new || place->is_usual;
+        if (!user || !may_change_owner)
+                return EXIT_SUCCESS;
+        if (lchown(directory, user->pw_uid, user->pw_gid) < 0)
                 return fail("cannot give %s to the user %s: %s", directory, user->pw_name, strerror(errno));
         return EXIT_SUCCESS;
 }
@@ -157,19 +197,34 @@ static int keep_earlier_files(const char *directory)
         return EXIT_SUCCESS;
 }
 
+/* Returns 0 or -errno. */
+static int read_to_end(FILE *file, struct bytes *content)
+{
+        while (!feof(file)) {
+                const size_t size = fread(bytes_reserve(content, BUFSIZ), 1, BUFSIZ, file);
+
+                if (ferror(file))
+                        return -errno;
+                content->size += size;
+        }
+        return 0;
+}
+
 static int copy_file(const char *from, const char *to, const char *name)
 {
         const char *path = PATH_IN(from, name);
         _cleanup_fclose_ FILE *file = fopen(path, "re");
         _cleanup_(bytes_done) struct bytes content = { 0 };
 
-        while (file && !feof(file) && !ferror(file)) {
-                size_t size = fread(bytes_reserve(&content, BUFSIZ), 1, BUFSIZ, file);
+        if (!file)
+                return fail("cannot copy %s to %s: %s", path, to, strerror(errno));
 
-                content.size += size;
-        }
-        const int r = !file || ferror(file) ? -errno : file_replace(to, name, content.data, content.size, 0600);
-        return r < 0 ? fail("cannot copy %s to %s: %s", path, to, strerror(-r)) : EXIT_SUCCESS;
+        int r = read_to_end(file, &content);
+        if (r == 0)
+                r = file_replace(to, name, content.data, content.size, 0600);
+        if (r < 0)
+                return fail("cannot copy %s to %s: %s", path, to, strerror(-r));
+        return EXIT_SUCCESS;
 }
 
 int state_dir_fill(const struct place *place, const char *unfinished)

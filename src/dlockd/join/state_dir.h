@@ -4,6 +4,9 @@
  * the state directory. Where that is not possible, its files are copied. The files of an earlier node are never
  * deleted.
  *
+ * The order is: state_dir_find, state_dir_check, the admission by the cluster, and then either state_dir_rename, or
+ * state_dir_make and state_dir_fill. A "neighbour" is a node that this host already has.
+ *
  * The functions that return int return an exit status. After a failure, they have printed the reason on stderr. */
 #pragma once
 
