@@ -16,24 +16,35 @@
  * node receives a snapshot. */
 #define LASTING_MS 60000
 
+#define KEY_BYTES (LIMIT_NODE_NAME_BYTES + 16)
 #define TEXT_BYTES sizeof(((struct trouble *)NULL)->text)
 
-/* Reports a trouble, or ends it if the parameter "text" is empty. The trouble is listed when it has lasted for
- * after_ms. "command" is what a person should run to learn more.
- *
- * "topic" names the check. A host can have several nodes, so the trouble's key also has the node's name, as in
- * "log/follower-1". */
-static void report(const struct daemon *daemon, const char *topic, uint64_t after_ms, const char *command,
-                   const char *text)
+/* A host can have several nodes, so the key of a trouble has the node's name, as in "log/follower-1". */
+static const char *make_key(const struct daemon *daemon, const char *topic, char key[KEY_BYTES])
 {
-        char key[LIMIT_NODE_NAME_BYTES + 16] = "";
+        key[0] = '\0';
+        return text_add(key, KEY_BYTES, "%s/%s", topic, daemon->config.name);
+}
 
-        (void)text_add(key, sizeof(key), "%s/%s", topic, daemon->config.name);
-        if (*text)
-                trouble_report((struct trouble_report){ .key = key, .command = command, .after_ms = after_ms }, "%s %s",
-                               daemon->config.name, text);
-        else
-                trouble_end(key);
+/* The trouble is listed when it has lasted for after_ms. "command" is what a person should run to learn more. */
+static void report_fault(const struct daemon *daemon, const char *topic, uint64_t after_ms, const char *command,
+                         const char *text)
+{
+        char key[KEY_BYTES];
+        const struct trouble_report report = {
+                .key = make_key(daemon, topic, key),
+                .command = command,
+                .after_ms = after_ms,
+        };
+
+        trouble_report(report, "%s %s", daemon->config.name, text);
+}
+
+static void end_fault(const struct daemon *daemon, const char *topic)
+{
+        char key[KEY_BYTES];
+
+        trouble_end(make_key(daemon, topic, key));
 }
 
 /* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80%
@@ -47,37 +58,55 @@ static void check_connections(const struct daemon *daemon)
         const char *user;
         size_t percent = connection_percent_used(daemon->connections, &user);
 
-        if (percent >= LIMIT_NEAR_PERCENT)
-                (void)text_add(text, sizeof(text), "%s clients away, because it has too many connections%s%.*s",
-                               percent >= 100 ? "turns" : "will soon turn", *user ? ", most of them from " : "",
-                               (int)principal_user_size(user), user);
-        /* From 80% to just below 90%, report() is not called. So the trouble neither begins nor ends there. */
-        if (*text || percent < LIMIT_WELL_PERCENT)
-                report(daemon, "connections", FULL_MS, "ss -xtp", text);
+        if (percent >= LIMIT_NEAR_PERCENT) {
+                (void)text_add(text, sizeof(text), "%s clients away, because it has too many connections",
+                               percent >= 100 ? "turns" : "will soon turn");
+                if (user[0] != '\0')
+                        (void)text_add(text, sizeof(text), ", most of them from %.*s", (int)principal_user_size(user),
+                                       user);
+                report_fault(daemon, "connections", FULL_MS, "ss -xtp", text);
+        } else if (percent < LIMIT_WELL_PERCENT) {
+                end_fault(daemon, "connections");
+        }
+}
+
+static bool is_behind(const struct daemon *daemon, uint64_t goal_index)
+{
+        if (replica_applied(daemon->replica) >= goal_index || daemon_is_removed(daemon))
+                return false;
+        /* A damaged table and a hung disk have their own reports. */
+        if (replica_damage(daemon->replica) != DAMAGE_NONE)
+                return false;
+        return !progress_is_disk_hung(daemon, raft_id(replica_raft(daemon->replica)));
+}
+
+/* Returns a ping that tests whether packets of 1500 bytes, the usual MTU, reach the leader. */
+static const char *advise_ping(const struct daemon *daemon, char buffer[TROUBLE_COMMAND_BYTES])
+{
+        const char *leader = peer_hub_host(daemon->hub, daemon->likely_leader);
+        const bool is_ipv6 = strchr(leader, ':') != NULL;
+        const int header_bytes = is_ipv6 ? 48 : 28;
+
+        if (leader[0] == '\0')
+                return "dlockctl members"; /* the leader's address is not known */
+        buffer[0] = '\0';
+        return text_add(buffer, TROUBLE_COMMAND_BYTES, "ping -c 3 -M do -s %d %s", 1500 - header_bytes, leader);
 }
 
 /* Reports a node that does not catch up. A node can answer heartbeats and still get no entries, for example if the
- * network drops large packets. A hung disk and a damaged table are left out here, because they have their own
- * reports. */
-static void check_log(const struct daemon *daemon)
+ * network drops large packets. */
+static void check_log(struct health *health, const struct daemon *daemon)
 {
-        /* "goal" stays fixed until this node has applied it, and then moves to the newest commit. So a busy node that
-         * always lags a little keeps reaching its goal, and is not reported. */
-        static uint64_t goal; /* a committed index, which this node must apply in time */
-        bool is_behind = replica_applied(daemon->replica) < goal && !daemon_is_removed(daemon) &&
-                         replica_damage(daemon->replica) == DAMAGE_NONE &&
-                         !progress_is_disk_hung(daemon, raft_id(replica_raft(daemon->replica)));
-        const char *leader = peer_hub_host(daemon->hub, daemon->likely_leader);
-        char command[TROUBLE_COMMAND_BYTES] = "";
+        char command[TROUBLE_COMMAND_BYTES];
 
-        /* The advised ping tests whether packets of 1500 bytes, the usual MTU, get through. Its headers take 48 bytes
-         * with IPv6, and 28 bytes with IPv4. The rest is the size after -s. */
-        (void)text_add(command, sizeof(command), "ping -c 3 -M do -s %d %s", strchr(leader, ':') ? 1452 : 1472, leader);
-        if (!is_behind)
-                goal = replica_heard_commit(daemon->replica);
-        report(daemon, "log", LASTING_MS, *leader ? command : "dlockctl members",
-               is_behind ? "does not catch up with its leader, so its clients get no lock: check the MTU of its network"
-                         : "");
+        if (is_behind(daemon, health->goal_index)) {
+                report_fault(daemon, "log", LASTING_MS, advise_ping(daemon, command),
+                             "does not catch up with its leader, so its clients get no lock: "
+                             "check the MTU of its network");
+                return;
+        }
+        health->goal_index = replica_heard_commit(daemon->replica);
+        end_fault(daemon, "log");
 }
 
 /* Reports a node that listens on an address that its host does not have. systemd binds the socket to such an address
@@ -90,15 +119,18 @@ static void check_address(const struct daemon *daemon)
         const struct address *peers = &daemon->config.peers;
         char text[TEXT_BYTES] = "";
 
-        if (!daemon->config.has_advertise && listen_lacks_address(peers))
-                (void)text_add(text, sizeof(text),
-                               "cannot be reached at %s, because the host does not have that address", peers->host);
-        report(daemon, "address", LASTING_MS, "dlockctl status", text);
+        if (daemon->config.has_advertise || !listen_lacks_address(peers)) {
+                end_fault(daemon, "address");
+                return;
+        }
+        (void)text_add(text, sizeof(text), "cannot be reached at %s, because the host does not have that address",
+                       peers->host);
+        report_fault(daemon, "address", LASTING_MS, "dlockctl status", text);
 }
 
-void health_check(const struct daemon *daemon)
+void health_check(struct health *health, const struct daemon *daemon)
 {
         check_connections(daemon);
-        check_log(daemon);
+        check_log(health, daemon);
         check_address(daemon);
 }

@@ -8,7 +8,16 @@
  * these faults itself, as troubles of its host. */
 #pragma once
 
-#include "dlockd/daemon.h"
+#include <stdint.h>
+
+struct daemon;
+
+/* Zero it before its first use. */
+struct health {
+        /* A committed index of the log, which this node must apply in time. It stays fixed until the node has applied
+         * it, and then moves to the newest commit. So a busy node that always lags a little is not reported. */
+        uint64_t goal_index;
+};
 
 /* Runs all checks, and begins or ends their reports. Call it once a second. */
-void health_check(const struct daemon *daemon);
+void health_check(struct health *health, const struct daemon *daemon);
