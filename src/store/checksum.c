@@ -17,6 +17,13 @@
 #define DIGEST_AT (sizeof("dlock backup 12345678 sha256 ") - 1)
 #define LINE_BYTES (DIGEST_AT + SHA256_DIGEST_STRING_LENGTH)
 
+/* What the header and the size of a file say about it. */
+struct layout {
+        uint8_t header[HEADER_BYTES];
+        off_t pages_bytes; /* the size of the database without the checksum line */
+        bool has_checksum;
+};
+
 /* Reads a big-endian number of "size" bytes from the header. */
 static uint32_t number_at(const uint8_t header[HEADER_BYTES], size_t offset, size_t size)
 {
@@ -36,35 +43,49 @@ static int read_at(int fd, void *data, size_t size, off_t offset)
         return (size_t)n == size ? 0 : -EIO;
 }
 
-/* Computes the checksum line for the first size bytes of the file. */
-static int make_line(int fd, off_t size, char line[LINE_BYTES + 1])
+static int hash_pages(int fd, off_t pages_bytes, char ret_digest[SHA256_DIGEST_STRING_LENGTH])
 {
-        char digest[SHA256_DIGEST_STRING_LENGTH];
         uint8_t data[16384];
         SHA2_CTX context;
-        int r = 0;
 
         SHA256Init(&context);
-        for (off_t at = 0; r == 0 && at < size; at += (off_t)sizeof(data)) {
-                size_t piece = (size_t)MIN(size - at, (off_t)sizeof(data));
+        for (off_t at = 0; at < pages_bytes; at += (off_t)sizeof(data)) {
+                const size_t piece = (size_t)MIN(pages_bytes - at, (off_t)sizeof(data));
+                const int r = read_at(fd, data, piece, at);
 
-                r = read_at(fd, data, piece, at);
-                SHA256Update(&context, data, r == 0 ? piece : 0);
+                if (r != 0)
+                        return r;
+                SHA256Update(&context, data, piece);
         }
-        if (r == 0)
-                r = read_at(fd, data, HEADER_BYTES, 0);
-        if (r == 0)
-                (void)snprintf(line, LINE_BYTES + 1, "dlock backup %08" PRIx32 " sha256 %s\n",
-                               number_at(data, HEADER_CHANGE_COUNTER, 4), SHA256End(&context, digest));
-        return r;
+        (void)SHA256End(&context, ret_digest);
+        return 0;
+}
+
+/* Computes the checksum line for the file as it is now. */
+static int make_line(int fd, off_t pages_bytes, char line[LINE_BYTES + 1])
+{
+        char digest[SHA256_DIGEST_STRING_LENGTH];
+        uint8_t header[HEADER_BYTES];
+        int r = hash_pages(fd, pages_bytes, digest);
+
+        if (r != 0)
+                return r;
+        r = read_at(fd, header, sizeof(header), 0);
+        if (r != 0)
+                return r;
+        (void)snprintf(line, LINE_BYTES + 1, "dlock backup %08" PRIx32 " sha256 %s\n",
+                       number_at(header, HEADER_CHANGE_COUNTER, 4), digest);
+        return 0;
 }
 
 int checksum_append(int fd)
 {
-        off_t size = lseek(fd, 0, SEEK_END);
+        const off_t size = lseek(fd, 0, SEEK_END);
         char line[LINE_BYTES + 1];
-        int r = size < 0 ? -errno : make_line(fd, size, line);
 
+        if (size < 0)
+                return -errno;
+        const int r = make_line(fd, size, line);
         if (r < 0)
                 return r;
         errno = ENOSPC; /* a short write sets no errno, and means that the disk is full */
@@ -76,20 +97,21 @@ int checksum_append(int fd)
 static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
 {
         /* SQLite raises both copies of the change counter. Random damage would not give both the same value. */
-        uint32_t counter = number_at(header, HEADER_CHANGE_COUNTER, 4);
-        /* Both lines have the counter as eight hex digits, so memcmp orders them like numbers. */
-        bool has_counter_risen =
-                strncmp(found, "dlock backup ", strlen("dlock backup ")) == 0 && memcmp(found, wanted, DIGEST_AT) < 0;
+        if (number_at(header, HEADER_CHANGE_COUNTER, 4) != number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4))
+                return false;
+        if (strncmp(found, "dlock backup ", strlen("dlock backup ")) != 0)
+                return false;
+        /* The counter must have risen, as from 00000009 to 0000000a. memcmp orders eight hex digits like numbers. */
+        if (memcmp(found, wanted, DIGEST_AT) >= 0)
+                return false;
         /* With equal digests, only the line itself would be damaged. */
-        bool has_other_digest = memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
-
-        return counter == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) && has_counter_risen && has_other_digest;
+        return memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
 }
 
-/* Reads and checks the header. *ret_size gets the total size of the database's pages. The errors are those of
- * checksum_look. */
-static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size, bool *ret_has_checksum)
+/* The errors are those of checksum_look. *layout must be zeroed, because the file may be shorter than a header. */
+static int read_layout(int fd, struct layout *layout)
 {
+        uint8_t *header = layout->header;
         struct stat status;
 
         if (fstat(fd, &status) < 0 || pread(fd, header, HEADER_BYTES, 0) < 0)
@@ -98,40 +120,44 @@ static int read_header(int fd, uint8_t header[HEADER_BYTES], off_t *ret_size, bo
                 return -EMEDIUMTYPE;
         if (number_at(header, HEADER_APPLICATION_ID, 4) != STORE_BACKUP_APPLICATION_ID)
                 return -ENOMSG;
-        *ret_size = (off_t)number_at(header, HEADER_PAGES, 4) * number_at(header, HEADER_PAGE_BYTES, 2);
-        if (*ret_size < HEADER_BYTES ||
-            (status.st_size != *ret_size && status.st_size != *ret_size + (off_t)LINE_BYTES))
+
+        layout->pages_bytes = (off_t)number_at(header, HEADER_PAGES, 4) * number_at(header, HEADER_PAGE_BYTES, 2);
+        if (layout->pages_bytes < HEADER_BYTES)
                 return -EBADMSG;
-        *ret_has_checksum = status.st_size != *ret_size;
+
+        const off_t extra_bytes = status.st_size - layout->pages_bytes;
+        if (extra_bytes != 0 && extra_bytes != (off_t)LINE_BYTES)
+                return -EBADMSG;
+        layout->has_checksum = extra_bytes != 0;
         return 0;
 }
 
 int checksum_look(int fd)
 {
-        return read_header(fd, (uint8_t[HEADER_BYTES]){ 0 }, &(off_t){ 0 }, &(bool){ false });
+        struct layout layout = {};
+
+        return read_layout(fd, &layout);
 }
 
 int checksum_take(int fd, enum store_checksum *ret_checksum)
 {
         char found[LINE_BYTES], wanted[LINE_BYTES + 1];
-        uint8_t header[HEADER_BYTES] = { 0 };
-        off_t size = 0;
-        bool has_checksum = false;
-        int r = read_header(fd, header, &size, &has_checksum);
+        struct layout layout = {};
+        int r = read_layout(fd, &layout);
 
         *ret_checksum = STORE_CHECKSUM_NONE;
-        if (r < 0 || !has_checksum)
+        if (r < 0 || !layout.has_checksum)
                 return r;
-        r = read_at(fd, found, sizeof(found), size);
+        r = read_at(fd, found, sizeof(found), layout.pages_bytes);
         if (r == 0)
-                r = make_line(fd, size, wanted);
+                r = make_line(fd, layout.pages_bytes, wanted);
         if (r < 0)
                 return r;
         if (memcmp(found, wanted, LINE_BYTES) == 0)
                 *ret_checksum = STORE_CHECKSUM_RIGHT;
-        else if (was_edited(header, found, wanted))
+        else if (was_edited(layout.header, found, wanted))
                 *ret_checksum = STORE_CHECKSUM_EDITED;
         else
                 return -EBADMSG;
-        return ftruncate(fd, size) < 0 ? -errno : 0;
+        return ftruncate(fd, layout.pages_bytes) < 0 ? -errno : 0;
 }
