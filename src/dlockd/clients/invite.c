@@ -22,6 +22,13 @@ static const struct raft_member *own_member(const struct daemon *daemon)
         return raft_configuration_find(raft_configuration(raft), raft_id(raft));
 }
 
+static bool is_outward_ipv4(const struct ifaddrs *interface)
+{
+        if (!interface->ifa_addr || interface->ifa_addr->sa_family != AF_INET)
+                return false;
+        return (interface->ifa_flags & IFF_UP) && !(interface->ifa_flags & IFF_LOOPBACK);
+}
+
 /* Finds an address of this host that other hosts may be able to reach. It serves only as an example in a message. */
 static const char *example_address(char buffer[INET_ADDRSTRLEN])
 {
@@ -29,26 +36,28 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
 
         (void)strcpy(buffer, "10.0.0.1");
         (void)getifaddrs(&all); /* a failure leaves the list empty */
-        for (const struct ifaddrs *one = all; one; one = one->ifa_next)
-                if (one->ifa_addr && one->ifa_addr->sa_family == AF_INET && (one->ifa_flags & IFF_UP) &&
-                    !(one->ifa_flags & IFF_LOOPBACK)) {
-                        (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)one->ifa_addr)->sin_addr,
-                                        buffer, INET_ADDRSTRLEN);
-                        break;
-                }
+        for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
+                if (!is_outward_ipv4(one))
+                        continue;
+                const struct sockaddr_in *ipv4 = (const void *)one->ifa_addr;
+                (void)inet_ntop(AF_INET, &ipv4->sin_addr, buffer, INET_ADDRSTRLEN);
+                break;
+        }
         freeifaddrs(all);
         return buffer;
 }
 
-/* An invite can name a member that the new node will replace. Returns true if that member is the preferred leader, the
- * node that runs as dlock-leader. If no member has this name, the function returns true only for "leader", which is the
- * default name of that node. */
-static bool is_for_leader(const struct daemon *daemon, const char *name)
+/* Returns true if the new node would replace the preferred leader, which is the node that runs as dlock-leader. */
+static bool replaces_leader(const struct daemon *daemon, const struct wire_request *request)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
-        const struct raft_member *member = raft_configuration_find_name(members, name);
 
-        return member ? member->preferred : strcmp(name, "leader") == 0;
+        if (request->is_stem)
+                return false;
+        const struct raft_member *member = raft_configuration_find_name(members, request->node);
+        if (member)
+                return member->preferred;
+        return strcmp(request->node, "leader") == 0; /* the default name of that node */
 }
 
 /* Other hosts cannot connect to a loopback address, or to a wildcard such as 0.0.0.0. */
@@ -59,44 +68,52 @@ static bool is_reachable(const char *text)
         return address_parse(text, 0, &address) && !address_is_local(&address) && !address_is_any(&address);
 }
 
-const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
-                           char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause)
+static const char *explain_unreachable(const struct daemon *daemon, char words[LIMIT_REASON_BYTES + 1])
 {
         const struct config *config = &daemon->config;
-        const struct raft_member *self = own_member(daemon);
         char example[INET_ADDRSTRLEN], file[24] = "leader.ini";
 
-        *ret_cause = DLOCK_CAUSE_INVALID;
-        if (config->is_dev)
-                return "this node runs with --dev, so no other node can join it";
-        if (!self) {
-                *ret_cause = DLOCK_CAUSE_NOT_READY;
-                return "this node is not a member of a cluster yet";
-        }
-        /* Only a follower can be configured as a witness, so a witness cannot replace dlock-leader.
-         *
-         * request->node is normally the name of the member to replace, or "". But if is_stem is set, no member is
-         * replaced. request->node is then the prefix for the names of the new nodes: "web" gives web-1, web-2 and so
-         * on. */
-        if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))
-                return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
-                       "and invite the witness without a name";
-        if (!is_reachable(daemon->address)) {
-                if (config->role == CONFIG_FOLLOWER)
-                        (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
-                (void)snprintf(words, LIMIT_REASON_BYTES + 1,
-                               "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: "
-                               "\"dlockctl help invite\" shows how",
-                               config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
-                               example_address(example), daemon->config_directory, file);
-                return words;
-        }
+        if (config->role == CONFIG_FOLLOWER)
+                (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
+        /* Long values are cut, so that the advice at the end still fits. */
+        (void)snprintf(words, LIMIT_REASON_BYTES + 1,
+                       "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: "
+                       "\"dlockctl help invite\" shows how",
+                       config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
+                       example_address(example), daemon->config_directory, file);
+        return words;
+}
+
+static struct invite_problem invalid(const char *message)
+{
+        return (struct invite_problem){ .message = message, .cause = DLOCK_CAUSE_INVALID };
+}
+
+static struct invite_problem not_ready(const char *message)
+{
+        return (struct invite_problem){ .message = message, .cause = DLOCK_CAUSE_NOT_READY };
+}
+
+struct invite_problem invite_check(const struct daemon *daemon, const struct wire_request *request,
+                                   char words[LIMIT_REASON_BYTES + 1])
+{
+        const struct raft_member *self = own_member(daemon);
+
+        if (daemon->config.is_dev)
+                return invalid("this node runs with --dev, so no other node can join it");
+        if (!self)
+                return not_ready("this node is not a member of a cluster yet");
+        /* Only a follower can be configured as a witness. */
+        if (request->witness && replaces_leader(daemon, request))
+                return invalid(
+                        "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
+                        "and invite the witness without a name");
+        if (!is_reachable(daemon->address))
+                return invalid(explain_unreachable(daemon, words));
         /* invite_make puts the hash of this node's key into the code, and takes it from the configuration. */
-        if (digest_is_null(&self->key)) {
-                *ret_cause = DLOCK_CAUSE_NOT_READY;
-                return "the cluster does not know the key of this node yet: try again in a moment";
-        }
-        return NULL;
+        if (digest_is_null(&self->key))
+                return not_ready("the cluster does not know the key of this node yet: try again in a moment");
+        return (struct invite_problem){ .message = NULL };
 }
 
 void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
@@ -148,14 +165,20 @@ unsigned invite_count_of(const struct daemon *daemon, uint64_t node)
         return count;
 }
 
+static const char *name_role(const struct raft_invite *invite)
+{
+        if (invite->guest)
+                return "guest";
+        return invite->witness ? "witness" : "voter";
+}
+
 /* Writes one line of the list. Its fields are: the invite's id, the role of the new nodes, the number of uses left, the
  * milliseconds left, the name for the new nodes, and who made the invite. A missing value is "-". */
 static void write_open_invite(const struct raft_invite *invite, uint64_t now_ms, struct bytes *text)
 {
-        const char *role = invite->witness ? "witness" : "voter";
         char id[RAFT_INVITE_ID_BYTES];
 
-        line_printf(text, "%s %s %u %" PRIu64, raft_invite_id(&invite->secret, id), invite->guest ? "guest" : role,
+        line_printf(text, "%s %s %u %" PRIu64, raft_invite_id(&invite->secret, id), name_role(invite),
                     (unsigned)invite->uses, invite->until_cluster_ms - now_ms);
         if (*invite->stem)
                 line_printf(text, " %s-*", invite->stem);

@@ -2,18 +2,26 @@
  *
  * A code has two parts. The first is the beginning of the hash of this node's public key, by which the joining host
  * recognizes this node. The second is a random secret. Only the operator gets the code. The cluster stores an invite,
- * which has the hash of the secret, and says how often and how long the code may be used. */
+ * which has the hash of the secret, and says how often and how long the code may be used.
+ *
+ * In a request, "node" is the name of a member that the new node will replace, or "". But with is_stem, it is the
+ * prefix for the names of new nodes: "web" gives web-1, web-2 and so on. "limit" is the number of uses. A new node is a
+ * voter, a "witness" that votes but serves no clients, or a "guest" that serves clients but is not trusted. */
 #pragma once
 
 #include "dlockd/daemon.h"
 #include "format/invite_code.h"
 #include "wire/wire.h"
 
-/* Checks whether this node can make the requested invite, and whether other hosts can join through this node. Returns
- * NULL if both are true. Otherwise it returns a message for the operator, and sets *ret_cause to a DLOCK_CAUSE_ value.
- * The message is either a constant or in the buffer "words". */
-const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
-                           char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause);
+struct invite_problem {
+        const char *message; /* for the operator; NULL if there is no problem */
+        uint8_t cause;       /* enum dlock_cause */
+};
+
+/* Checks whether this node can make the requested invite, and whether other hosts can join through this node. The
+ * message is either a constant or in the buffer "words". Call it before invite_make. */
+struct invite_problem invite_check(const struct daemon *daemon, const struct wire_request *request,
+                                   char words[LIMIT_REASON_BYTES + 1]);
 /* Makes a code with a new secret, and the matching invite. The caller sends the invite to the leader, which stores
  * it. */
 void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
