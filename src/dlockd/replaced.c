@@ -32,16 +32,55 @@ static bool find_other(const struct replaced *replaced, unsigned number, struct 
 
 /* --- the child process, which stays root --- */
 
-/* Runs systemctl with the arguments up to the first NULL. Returns true if it succeeds. */
-static bool systemctl(const char *verb, const char *first, const char *second, const char *third, const char *fourth)
+/* The systemd units of one node. */
+struct node_units {
+        char client_socket[DAEMON_UNIT_BYTES + 16];
+        char peer_socket[DAEMON_UNIT_BYTES + 16];
+        char service[DAEMON_UNIT_BYTES + 16];
+};
+
+static struct node_units name_units(const struct config *config)
 {
-        const char *given = getenv("DLOCK_SYSTEMCTL"), *program = given ? given : "systemctl";
-        const char *words[] = { program, "--quiet", verb, first, second, third, fourth, NULL };
+        char name[DAEMON_UNIT_BYTES];
+        struct node_units units;
+
+        (void)snprintf(units.client_socket, sizeof(units.client_socket), "%s.socket", daemon_unit(config, "", name));
+        (void)snprintf(units.peer_socket, sizeof(units.peer_socket), "%s.socket", daemon_unit(config, "-peer", name));
+        (void)snprintf(units.service, sizeof(units.service), "%s.service", daemon_unit(config, "", name));
+        return units;
+}
+
+static const char *find_systemctl(void)
+{
+        const char *program = getenv("DLOCK_SYSTEMCTL");
+
+        return program ? program : "systemctl";
+}
+
+/* Returns true if the command succeeds. */
+static bool run_command(const char *const words[])
+{
         int status;
         pid_t pid;
 
-        return posix_spawnp(&pid, program, NULL, NULL, (char *const *)words, environ) == 0 &&
-               waitpid(pid, &status, 0) == pid && status == 0;
+        if (posix_spawnp(&pid, words[0], NULL, NULL, (char *const *)words, environ) != 0)
+                return false;
+        if (waitpid(pid, &status, 0) != pid)
+                return false;
+        return status == 0;
+}
+
+static bool is_any_enabled(const struct node_units *units)
+{
+        return run_command((const char *[]){ find_systemctl(), "--quiet", "is-enabled", units->client_socket,
+                                             units->peer_socket, units->service, NULL });
+}
+
+/* The sockets are stopped before the service, because a connection would otherwise start the service again. */
+static bool disable_units(const struct node_units *units)
+{
+        return run_command((const char *[]){ find_systemctl(), "--quiet", "disable", "--now", units->client_socket,
+                                             units->peer_socket, units->service, NULL });
 }
 
 /* Moves the state directory of a disabled node to another name, and prints the result. The path could lead to the
@@ -60,26 +99,24 @@ static void move_away(const struct replaced *replaced, const struct config *conf
                 warnx("%s is disabled, but %s cannot be moved away: %s", unit, config->directory, strerror(-r));
 }
 
-/* Disables a node, and moves its state directory away. The sockets are stopped before the service, because a connection
- * would otherwise start the service again. */
+/* Disables a node, and moves its state directory away. */
 static void end_node(const struct replaced *replaced, const struct config *config)
 {
-        char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES], units[3][DAEMON_UNIT_BYTES + 16];
+        const struct node_units units = name_units(config);
         const char *database = PATH_IN(config->directory, "dlock.db");
+        char unit[DAEMON_UNIT_BYTES];
 
-        (void)snprintf(units[0], sizeof(units[0]), "%s.socket", daemon_unit(config, "", unit));
-        (void)snprintf(units[1], sizeof(units[1]), "%s.socket", daemon_unit(config, "-peer", peer));
-        (void)snprintf(units[2], sizeof(units[2]), "%s.service", unit);
+        (void)daemon_unit(config, "", unit);
         /* Skip a node that has no database and is not enabled. Most hosts have settings for dlock-leader, but have
          * never run it. */
-        if (access(database, F_OK) < 0 && !systemctl("is-enabled", units[0], units[1], units[2], NULL))
+        if (access(database, F_OK) < 0 && !is_any_enabled(&units))
                 return;
-        if (systemctl("disable", "--now", units[0], units[1], units[2]))
+        if (disable_units(&units))
                 move_away(replaced, config, unit);
         else
                 warnx("cannot disable %s, which could start another cluster: run \"systemctl disable --now %s %s %s\","
                       " and move %s away",
-                      unit, units[0], units[1], units[2], config->directory);
+                      unit, units.client_socket, units.peer_socket, units.service, config->directory);
 }
 
 /* The main loop of the child. Each byte from the socket is the number of a node to disable. The loop ends when the main
@@ -95,7 +132,7 @@ static int serve_requests(const struct replaced *replaced, int fd)
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-int replaced_begin(struct replaced *replaced)
+int replaced_start_child(struct replaced *replaced)
 {
         int fds[2];
 
@@ -124,13 +161,15 @@ static bool find_cluster(const struct replaced *replaced, unsigned number, struc
         return find_other(replaced, number, ret_config) && store_read_cluster(ret_config->directory, ret_cluster) == 0;
 }
 
-void replaced_tell(const struct replaced *replaced, struct id128 cluster)
+void replaced_print_plan(const struct replaced *replaced, struct id128 cluster)
 {
         char unit[DAEMON_UNIT_BYTES];
         struct config config;
         struct id128 found;
 
-        for (unsigned number = 0; replaced->child != 0 && number <= CONFIG_INSTANCE_MAX; number++)
+        if (replaced->child == 0)
+                return;
+        for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++)
                 if (find_cluster(replaced, number, &config, &found) && id128_equal(found, cluster))
                         (void)printf("Ends:     %s, another node of the old cluster on this host\n",
                                      daemon_unit(&config, "", unit));
@@ -148,13 +187,15 @@ static void warn_of_other_cluster(const struct config *config)
                 daemon_unit(config, "", unit), neighbour_end_command(config, command));
 }
 
-void replaced_end(struct replaced *replaced, struct id128 cluster)
+void replaced_disable_nodes(struct replaced *replaced, struct id128 cluster)
 {
         struct config config;
         struct id128 found;
 
         (void)fflush(stdout);
-        for (uint8_t number = 0; replaced->child != 0 && number <= CONFIG_INSTANCE_MAX; number++) {
+        if (replaced->child == 0)
+                return;
+        for (uint8_t number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
                 if (!find_cluster(replaced, number, &config, &found))
                         continue;
                 /* Number 0 is dlock-leader, which could create a cluster if it is in none. A follower that is in no
@@ -164,10 +205,10 @@ void replaced_end(struct replaced *replaced, struct id128 cluster)
                 else if (!id128_is_null(found))
                         warn_of_other_cluster(&config);
         }
-        replaced_done(replaced);
+        replaced_stop_child(replaced);
 }
 
-void replaced_done(struct replaced *replaced)
+void replaced_stop_child(struct replaced *replaced)
 {
         if (replaced->child == 0)
                 return;

@@ -20,13 +20,13 @@ struct replaced {
 };
 
 /* Starts the child. Call it before any thread is started. Returns 0 or -errno. */
-int replaced_begin(struct replaced *replaced);
+int replaced_start_child(struct replaced *replaced);
 /* Prints a line for each of this host's other nodes that belongs to the given cluster. It changes nothing. */
-void replaced_tell(const struct replaced *replaced, struct id128 cluster);
+void replaced_print_plan(const struct replaced *replaced, struct id128 cluster);
 /* Disables this host's nodes of the given cluster, which is the old one, and renames their directories. It also
  * disables a dlock-leader that is in no cluster, because that node would create one. It prints a line for each node
  * that it disables. If it fails to disable a node, it says what to do by hand. Nodes of other clusters only get a
- * warning. */
-void replaced_end(struct replaced *replaced, struct id128 cluster);
+ * warning. At the end, it stops the child. */
+void replaced_disable_nodes(struct replaced *replaced, struct id128 cluster);
 /* Tells the child to exit, and waits for it. It does nothing if there is no child. */
-void replaced_done(struct replaced *replaced);
+void replaced_stop_child(struct replaced *replaced);
