@@ -23,27 +23,44 @@ static const char *make_key(const struct daemon *daemon, char key[KEY_BYTES])
         return key;
 }
 
-void salvage_report(struct daemon *daemon, bool needs_restart)
+void salvage_ask_for_restart(struct daemon *daemon)
 {
         char key[KEY_BYTES], unit[DAEMON_UNIT_BYTES], command[TROUBLE_COMMAND_BYTES];
-        struct trouble_report report = { .key = make_key(daemon, key), .command = "journalctl -k -p warning" };
+        const struct trouble_report report = {
+                .key = make_key(daemon, key),
+                .command = trouble_command("systemctl restart", daemon_unit(&daemon->config, "", unit), command),
+        };
 
-        daemon->salvage_shown_until = needs_restart ? 0 : daemon->now + LIMIT_REPAIR_SHOWN_MS;
-        if (needs_restart)
-                report.command = trouble_command("systemctl restart", daemon_unit(&daemon->config, "", unit), command);
-        trouble_report(report, "the database of %s %s: check the disk", daemon->config.name,
-                       needs_restart ? "has damaged history, which a restart drops"
-                                     : "was damaged, and has lost history, but no lock");
+        daemon->salvage.shown_until_ms = 0; /* this report has the same key, and must not expire */
+        trouble_report(report, "the database of %s has damaged history, which a restart drops: check the disk",
+                       daemon->config.name);
+}
+
+static void report_lost_history(struct daemon *daemon)
+{
+        char key[KEY_BYTES];
+        const struct trouble_report report = { .key = make_key(daemon, key), .command = "journalctl -k -p warning" };
+
+        daemon->salvage.shown_until_ms = daemon->now + LIMIT_REPAIR_SHOWN_MS;
+        trouble_report(report, "the database of %s was damaged, and has lost history, but no lock: check the disk",
+                       daemon->config.name);
 }
 
 void salvage_tick(struct daemon *daemon)
 {
         char key[KEY_BYTES];
 
-        if (daemon->salvage_shown_until == 0 || daemon->now < daemon->salvage_shown_until)
+        if (daemon->salvage.shown_until_ms == 0 || daemon->now < daemon->salvage.shown_until_ms)
                 return;
-        daemon->salvage_shown_until = 0;
+        daemon->salvage.shown_until_ms = 0;
         trouble_end(make_key(daemon, key));
+}
+
+static void discard_copy(struct daemon *daemon)
+{
+        char ignored[ERROR_BYTES];
+
+        (void)store_restore_close(TAKE_POINTER(daemon->store), /* in_place= */ false, ignored);
 }
 
 /* Copies the sound rows to a new file, and tries to load that file. Only if it loads does it replace the damaged file.
@@ -52,8 +69,8 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
                             char error[ERROR_BYTES])
 {
         const struct config *config = &daemon->config;
-        int r = store_salvage_open(config->directory, config->name, daemon_describe, false, &daemon->store, error);
-        char ignored[ERROR_BYTES];
+        int r = store_salvage_open(config->directory, config->name, daemon_describe, /* rescues= */ false,
+                                   &daemon->store, error);
 
         if (r < 0)
                 return r;
@@ -62,34 +79,33 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
         else
                 r = store_keep_copy(daemon->store, basename(kept), error);
         if (r < 0) {
-                (void)store_restore_close(TAKE_POINTER(daemon->store), false, ignored);
+                discard_copy(daemon);
                 return r;
         }
         /* copy_check_start must not take the new file for a copy that a person has put back (join/copy_check.h). */
         copy_check_pass_on_trust(config->directory);
-        return store_restore_close(TAKE_POINTER(daemon->store), true, error);
+        return store_restore_close(TAKE_POINTER(daemon->store), /* in_place= */ true, error);
 }
 
 int salvage_database(struct daemon *daemon, char error[ERROR_BYTES])
 {
-        static bool has_tried;
         const struct config *config = &daemon->config;
         struct store_content content;
-        char why[ERROR_BYTES], kept[RETIRE_STATE_PATH_BYTES];
+        char salvage_error[ERROR_BYTES], kept[RETIRE_STATE_PATH_BYTES];
 
         daemon->store = store_close(daemon->store);
         /* If the salvage fails, the node waits for a person to repair the database. Meanwhile it tries to open the
          * database again and again, and calls this function after each failure. Only the first call makes a copy. */
-        if (has_tried)
+        if (daemon->salvage.has_tried)
                 return -EBADMSG;
-        has_tried = true;
+        daemon->salvage.has_tried = true;
         retire_state_name(config->directory, "/", "dlock.db.damaged", kept);
-        const int r = replace_database(daemon, &content, kept, why);
+        const int r = replace_database(daemon, &content, kept, salvage_error);
         /* If the salvage has failed, the caller should report the original damage. So it always gets -EBADMSG, and the
          * buffer "error" still has the message that the caller passed in. Any other reason for the failure, such as a
          * full disk, would be lost that way, and is therefore logged here. */
         if (r < 0 && r != -EBADMSG)
-                diag_warning("%s", why);
+                diag_warning("%s", salvage_error);
         if (r < 0)
                 return -EBADMSG;
         diag_warning(
@@ -97,6 +113,6 @@ int salvage_database(struct daemon *daemon, char error[ERROR_BYTES])
                 "its history now begins at entry %" PRIu64
                 ", and no lock is lost: check the disk; the old file is kept as %s",
                 config->directory, content.log_first, basename(kept));
-        salvage_report(daemon, false);
+        report_lost_history(daemon);
         return store_open(config->directory, config->name, daemon_describe, &daemon->store, error);
 }

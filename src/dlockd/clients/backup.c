@@ -105,7 +105,7 @@ static void was_made(struct daemon *daemon, struct backup *backup, const struct 
                 return;
         diag_warning("%s/dlock.db is damaged, so the backup lacks old history, but no lock: check the disk, and restart this node",
                      daemon->config.directory);
-        salvage_report(daemon, true);
+        salvage_ask_for_restart(daemon);
 }
 
 bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event, const char *why, struct wire_piece *ret_piece)
