@@ -40,7 +40,10 @@ static bool has_stalled(const struct daemon *daemon, const struct stall *stall)
  * if the number has changed, or if should_rise is false because there is no work to do. */
 static void update_stall(struct stall *stall, uint64_t number, bool should_rise, uint64_t step_ms)
 {
-        stall->lasted_ms = should_rise && number == stall->seen ? stall->lasted_ms + step_ms : 0;
+        if (should_rise && number == stall->seen)
+                stall->lasted_ms += step_ms;
+        else
+                stall->lasted_ms = 0;
         stall->seen = number;
 }
 
@@ -105,6 +108,18 @@ bool progress_can_commit(const struct daemon *daemon)
         return !do_hung_disks_take_majority(daemon);
 }
 
+static void add_hung_disk(const struct daemon *daemon, const struct raft_member *member, char *text, size_t size)
+{
+        const char *host = replica_host_name(daemon->replica, member->id);
+
+        if (text[0] != '\0')
+                (void)text_add(text, size, ", and ");
+        if (host[0] != '\0')
+                (void)text_add(text, size, "the disk of %s on %s hangs", member->name, host);
+        else
+                (void)text_add(text, size, "the disk of %s hangs", member->name);
+}
+
 /* Logs each change of the set of hung disks. A host whose disk hangs may be unable to write its journal. So each node
  * logs the disks of all voters, and not only its own. */
 static void report_hung_disks(struct daemon *daemon)
@@ -115,13 +130,10 @@ static void report_hung_disks(struct daemon *daemon)
 
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
+                const bool is_of_interest = member->id == raft_id(raft) || member->standing == RAFT_VOTER;
 
-                if ((member->id != raft_id(raft) && member->standing != RAFT_VOTER) ||
-                    !progress_is_disk_hung(daemon, member->id))
-                        continue;
-                const char *host = replica_host_name(daemon->replica, member->id);
-                (void)text_add(hung, sizeof(hung), "%sthe disk of %s%s%s hangs", *hung ? ", and " : "", member->name,
-                               *host ? " on " : "", host);
+                if (is_of_interest && progress_is_disk_hung(daemon, member->id))
+                        add_hung_disk(daemon, member, hung, sizeof(hung));
         }
         if (strcmp(hung, daemon->progress.logged) == 0)
                 return;
@@ -133,19 +145,23 @@ static void report_hung_disks(struct daemon *daemon)
                 diag_notice("no connected node has a hung disk any more");
 }
 
+static bool is_active_voter(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        return !daemon->stopping && raft_configuration_votes(raft_configuration(raft), raft_id(raft));
+}
+
 /* Measures how long the current write has lasted, and makes an idle voter test its disk. */
 static void check_disk(struct daemon *daemon, uint64_t step_ms)
 {
-        const struct raft *raft = replica_raft(daemon->replica);
         struct node_progress *progress = &daemon->progress;
         uint64_t last_write = store_durable_token(daemon->store);
         bool is_writing = store_is_writing(daemon->store);
+        const bool is_first_tick = progress->probe_at == 0;
+        const bool is_tested_by_writes = is_writing || last_write != progress->disk.seen;
 
-        /* Postpone the test if real writes are testing the disk anyway: one is running, or one has finished since the
-         * last tick. Also postpone it if this node is stopping or has no vote. At the first tick, probe_at is still 0,
-         * and gets its first value here. */
-        if (is_writing || last_write != progress->disk.seen || daemon->stopping ||
-            !raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || progress->probe_at == 0)
+        if (is_first_tick || is_tested_by_writes || !is_active_voter(daemon))
                 progress->probe_at = daemon->now + PROBE_MS;
         if (daemon->now >= progress->probe_at)
                 store_probe(daemon->store);
@@ -159,9 +175,10 @@ static void check_log(struct daemon *daemon, uint64_t step_ms)
         struct stall *log = &daemon->progress.log;
         uint64_t applied = replica_applied(daemon->replica);
         bool had_stalled = has_stalled(daemon, log);
+        const bool should_rise = applied < replica_newest_index(daemon->replica);
+        const uint64_t led_ms = raft_has_quorum(replica_raft(daemon->replica)) ? step_ms : 0;
 
-        update_stall(log, applied, applied < replica_newest_index(daemon->replica),
-                     raft_has_quorum(replica_raft(daemon->replica)) ? step_ms : 0);
+        update_stall(log, applied, should_rise, led_ms);
         if (has_stalled(daemon, log) && !had_stalled)
                 diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
                                "there is a leader, but no change has been completed here for %" PRIu64
