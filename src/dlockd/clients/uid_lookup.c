@@ -115,18 +115,33 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
         return NULL;
 }
 
-/* Adds a user to the cache. If the cache is full, the new user replaces the one with the oldest result. A user whose
- * lookup is still running is never replaced. */
-static struct cached_user *add_user(struct uid_lookup *names, uid_t uid)
+/* Returns the user with the oldest result, among those whose lookup is not running. The cache must be full. */
+static struct cached_user *find_oldest_user(struct uid_lookup *names)
 {
-        bool is_full = names->count >= USERS_MAX;
-        struct cached_user *place = is_full ? NULL : &names->users[names->count++];
+        struct cached_user *oldest = NULL;
 
         static_assert(THREADS_MAX < USERS_MAX, "some user has no lookup");
-        for (struct cached_user *known = names->users; is_full && known < names->users + USERS_MAX; known++)
-                if (!known->is_running && (!place || known->found_at_ms < place->found_at_ms))
-                        place = known;
-        assert(place);
+        for (size_t i = 0; i < USERS_MAX; i++) {
+                struct cached_user *user = &names->users[i];
+
+                if (user->is_running)
+                        continue;
+                if (!oldest || user->found_at_ms < oldest->found_at_ms)
+                        oldest = user;
+        }
+        assert(oldest);
+        return oldest;
+}
+
+/* If the cache is full, the new user replaces the oldest one. */
+static struct cached_user *add_user(struct uid_lookup *names, uid_t uid)
+{
+        struct cached_user *place;
+
+        if (names->count < USERS_MAX)
+                place = &names->users[names->count++];
+        else
+                place = find_oldest_user(names);
         *place = (struct cached_user){ .uid = uid };
         return place;
 }
@@ -164,8 +179,13 @@ bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct c
 {
         if (uid_lookup_recall(names, uid, now, ret_name))
                 return true;
+        if (names->threads >= THREADS_MAX)
+                return false;
+
         struct cached_user *known = find_user(names, uid);
-        if (names->threads < THREADS_MAX && (!known || !known->is_running))
-                begin_lookup(names, known ? known : add_user(names, uid));
+        if (!known)
+                known = add_user(names, uid);
+        if (!known->is_running)
+                begin_lookup(names, known);
         return false;
 }
