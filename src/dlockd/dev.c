@@ -82,31 +82,48 @@ static int make_scratch(char ret_scratch[PATH_MAX], struct address *address)
         return 0;
 }
 
-/* Creates the state directory, and chooses the socket's path. It creates a temporary directory if the user named no
- * directory, or if the socket cannot be in the named one. The parameter "scratch" then gets the path of the temporary
- * directory. */
-static int make_directories(const char *directory, char scratch[PATH_MAX], struct config *config)
+static int make_state_directory(const char *parent, struct config *config)
+{
+        const int size = snprintf(config->directory, sizeof(config->directory), "%s" STATE, parent);
+
+        if (size >= (int)sizeof(config->directory))
+                return refuse_directory(config->directory, -ENAMETOOLONG);
+        const int r = file_make_directory(config->directory, 0700);
+        if (r < 0)
+                return refuse_directory(config->directory, r);
+        return 0;
+}
+
+/* The socket is in the named directory too, if its path allows that, and otherwise in a temporary one. */
+static int use_named_directory(const char *directory, char scratch[PATH_MAX], struct config *config)
 {
         struct address *address = &config->clients.items[0];
         char real_directory[PATH_MAX];
-        int r = 0;
+        int r = file_make_directory(directory, 0755);
 
-        if (directory) {
-                r = file_make_directory(directory, 0755);
-                if (r < 0)
-                        return refuse_directory(directory, r);
-                if (!realpath(directory, real_directory))
-                        return refuse_directory(directory, -errno);
-        }
-        if (!directory || !place_socket(real_directory, address))
+        if (r < 0)
+                return refuse_directory(directory, r);
+        if (!realpath(directory, real_directory))
+                return refuse_directory(directory, -errno);
+        if (!place_socket(real_directory, address)) {
                 r = make_scratch(scratch, address);
+                if (r < 0)
+                        return r;
+        }
+        return make_state_directory(real_directory, config);
+}
+
+/* Creates the state directory, and chooses the socket's path. If that needs a temporary directory, "scratch" gets its
+ * path, and the caller removes it, also after a failure. */
+static int make_directories(const char *directory, char scratch[PATH_MAX], struct config *config)
+{
+        if (directory)
+                return use_named_directory(directory, scratch, config);
+
+        const int r = make_scratch(scratch, &config->clients.items[0]);
         if (r < 0)
                 return r;
-        if (snprintf(config->directory, sizeof(config->directory), "%s" STATE, directory ? real_directory : scratch) >=
-            (int)sizeof(config->directory))
-                return refuse_directory(config->directory, -ENAMETOOLONG);
-        r = file_make_directory(config->directory, 0700);
-        return r < 0 ? refuse_directory(config->directory, r) : 0;
+        return make_state_directory(scratch, config);
 }
 
 static int serve(const struct config *config)
