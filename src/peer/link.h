@@ -94,4 +94,4 @@ void hub_close_link(struct peer_link *link, const char *reason);
 struct peer_link *hub_find_link(struct peer_hub *hub, uint64_t cookie);
 /* Returns the link that carries the messages to a member, or NULL if none is up. That is the first in the list among
  * those with the best encryption. */
-struct peer_link *hub_link_to(struct peer_hub *hub, uint64_t node);
+struct peer_link *hub_link_to(const struct peer_hub *hub, uint64_t node);

@@ -9,14 +9,21 @@
 /* The links of a removed node stay up for this time, because it may wait for an answer, such as to its removal. */
 #define REMOVED_LINGER_MS 700
 
-/* The search begins at the last match: callers ask for the same member again, or for the next one. */
-struct member *hub_find_member(struct peer_hub *hub, uint64_t node)
+/* Callers ask for the same member again, or for the next one. So the search begins at the last match, hub->found_at.
+ * That field is only a cache: no result depends on it, and it may be updated in a const hub. */
+struct member *hub_find_member(const struct peer_hub *hub, uint64_t node)
 {
-        for (size_t i = 0; i < hub->member_count; i++, hub->found_at++) {
-                if (hub->found_at >= hub->member_count)
-                        hub->found_at = 0;
-                if (hub->members[hub->found_at].node == node)
-                        return &hub->members[hub->found_at];
+        struct peer_hub *caching_hub = (struct peer_hub *)hub;
+        size_t position = hub->found_at;
+
+        for (size_t tried = 0; tried < hub->member_count; tried++) {
+                if (position >= hub->member_count)
+                        position = 0;
+                if (hub->members[position].node == node) {
+                        caching_hub->found_at = position;
+                        return &caching_hub->members[position];
+                }
+                position++;
         }
         return NULL;
 }
@@ -160,32 +167,32 @@ void peer_hub_members_end(struct peer_hub *hub)
         }
 }
 
-/* --- questions of the daemon; they cast const away only because a search moves hub->found_at --- */
+/* --- questions of the daemon --- */
 
 const char *peer_hub_address(const struct peer_hub *hub, uint64_t node)
 {
-        const struct peer_link *link = hub_link_to((struct peer_hub *)hub, node);
+        const struct peer_link *link = hub_link_to(hub, node);
 
         return link ? link->hello.address : "";
 }
 
 const char *peer_hub_host(const struct peer_hub *hub, uint64_t node)
 {
-        const struct member *member = hub_find_member((struct peer_hub *)hub, node);
+        const struct member *member = hub_find_member(hub, node);
 
         return member ? member->host : "";
 }
 
 bool peer_hub_is_linked(const struct peer_hub *hub, uint64_t node)
 {
-        const struct member *member = hub_find_member((struct peer_hub *)hub, node);
+        const struct member *member = hub_find_member(hub, node);
 
         return member && member->links_up > 0;
 }
 
 enum peer_link_kind peer_hub_link_kind(const struct peer_hub *hub, uint64_t node)
 {
-        const struct peer_link *link = hub_link_to((struct peer_hub *)hub, node);
+        const struct peer_link *link = hub_link_to(hub, node);
 
         if (!link)
                 return PEER_LINK_NONE;
@@ -196,7 +203,7 @@ enum peer_link_kind peer_hub_link_kind(const struct peer_hub *hub, uint64_t node
 
 const char *peer_hub_version(const struct peer_hub *hub, uint64_t node)
 {
-        const struct peer_link *link = hub_link_to((struct peer_hub *)hub, node);
+        const struct peer_link *link = hub_link_to(hub, node);
 
         if (!link)
                 return NULL;
@@ -205,7 +212,7 @@ const char *peer_hub_version(const struct peer_hub *hub, uint64_t node)
 
 bool peer_hub_is_removed_by(const struct peer_hub *hub, uint64_t node)
 {
-        const struct member *member = hub_find_member((struct peer_hub *)hub, node);
+        const struct member *member = hub_find_member(hub, node);
 
         return member && member->refusals.has_removed_us;
 }

@@ -41,7 +41,7 @@ struct member {
 /* The returned pointers are valid until the next peer_hub_members_end, which moves members within the array. */
 
 /* Returns NULL if the node is neither a member nor a recent one. */
-struct member *hub_find_member(struct peer_hub *hub, uint64_t node);
+struct member *hub_find_member(const struct peer_hub *hub, uint64_t node);
 /* Returns NULL if the link belongs to no known member. */
 struct member *hub_member_of(const struct peer_link *link);
 /* Returns NULL if the list is full. */
