@@ -36,5 +36,5 @@ void files_remember(struct store *store);
  * ctime. */
 bool files_check_names(struct store *store);
 /* Fails the store, and returns SQLITE_ABORT, if the database was overwritten with an older copy, or with something that
- * is not a node's database. Otherwise returns SQLITE_OK. Call it in the writer thread. */
+ * is not a node's database. Otherwise returns SQLITE_OK. Call it inside the writer's transaction. */
 int files_check_content(struct store *store);

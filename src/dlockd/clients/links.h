@@ -11,8 +11,10 @@
  *    6  the voters that it cannot reach      15  whether its writes finish
  *    7  the name of its host                 16  the troubles that its host reports
  *
- * Field 17 is the time from reach_apart_ms (replica/reach.h), and field 18 is the feature level of the cluster. A node
- * knows its own state directly. Other members send theirs as "news", from certain feature levels on. */
+ * Field 17 says for how many milliseconds it has been unable to reach a voter of field 6, or one that is not listed yet
+ * because the gap is new. Field 18 is the feature level of the cluster.
+ *
+ * A node knows its own state directly. Other members send theirs as "news", from certain feature levels on. */
 #pragma once
 
 #include "dlockd/daemon.h"
