@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +25,15 @@
 #include "store/backup.h"
 
 /* Prints the reason, and yields an exit status. Each function here that returns an int returns such a status. */
-#define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
+_printf_(1, 2) static int fail(const char *format, ...)
+{
+        va_list arguments;
+
+        va_start(arguments, format);
+        vwarnx(format, arguments);
+        va_end(arguments);
+        return EXIT_FAILURE;
+}
 
 /* "This code" is the invite code on standard input. */
 enum standing {
@@ -46,8 +55,7 @@ static const char *const standing_words[] = {
         [STANDING_REPLACED] = "replaced", [STANDING_MOVED] = "moved",     [STANDING_MEMBER] = "member",
 };
 
-/* What is known about the node that is examined. Each step of member_query_run fills one group, and changes no other.
- */
+/* The node that is examined. Each step of member_query_run fills one group of fields, and changes no other. */
 struct node {
         /* From standard input. */
         struct invite_code code;
@@ -69,6 +77,9 @@ struct node {
         /* From the cluster, which is asked only if the node has a key. */
         struct with_code question;
         struct with_code_answer answer; /* answer.reply.join is the cluster's verdict on the key */
+
+        /* From the member's address, which is dialled only if the key is that of a member. */
+        bool has_original; /* another host has answered there with the same key */
 };
 
 /* --- its files --- */
@@ -86,7 +97,9 @@ static int read_settings(const struct join *options, unsigned number, struct con
 
         if (neighbour_settings(options, number, config, error) >= 0)
                 return EXIT_SUCCESS;
-        return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
+        if (has_file(config->directory, "dlock.db"))
+                return fail("%s", error);
+        return EXIT_SUCCESS;
 }
 
 /* Reads the node's key and database. The process first switches from root to the user who owns the directory, because
@@ -111,7 +124,9 @@ static int drop_root_and_read_files(struct node *node)
         node->has_database = has_file(node->config.directory, "dlock.db");
         node->has_joined = has_file(node->config.directory, "joined");
         node->has_used_code = joined_read(node->config.directory, &node->secret, &number);
-        return user ? join_become_user(user->pw_uid, user->pw_gid) : EXIT_SUCCESS;
+        if (!user)
+                return EXIT_SUCCESS;
+        return join_become_user(user->pw_uid, user->pw_gid);
 }
 
 /* --- what the cluster says --- */
@@ -131,6 +146,16 @@ static int query_cluster(const struct join *options, struct node *node)
         if (!address_parse(options->address, INI_PORT_PEERS, &node->question.address))
                 return fail("invalid address %s", options->address);
         return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static bool has_key_of_member(const struct node *node)
+{
+        if (!node->key)
+                return false;
+        /* Both replies mean that the key belongs to a member. JOIN_COPY adds that the question did not have the id of
+         * that member's database (its incarnation). This does not prove a copy. For example, the database of a running
+         * node cannot be read, so the question cannot have the right id. */
+        return node->answer.reply.join == JOIN_WELCOME || node->answer.reply.join == JOIN_COPY;
 }
 
 static bool has_open_invite_for_name(const struct with_code_answer *answer, const struct digest *secret)
@@ -191,13 +216,17 @@ static struct address address_of_original(const struct node *node)
 }
 
 /* Uses the network, and may take some seconds. */
-static bool is_copy(const struct node *node)
+static bool search_for_original(const struct node *node)
 {
         const struct address address = address_of_original(node);
 
         /* Ask only at an IP address that this host does not have. At any other, this very node might answer. */
-        return listen_lacks_address(&address) && ask_for_original(node, &address);
+        if (!listen_lacks_address(&address))
+                return false;
+        return ask_for_original(node, &address);
 }
+
+/* --- the standing --- */
 
 /* Looks at the local IP address of the connection that query_cluster has made. */
 static bool is_cluster_on_this_host(const struct node *node)
@@ -232,7 +261,7 @@ static enum standing judge_stopped_member(const struct node *node)
 
 static enum standing judge_member(const struct node *node)
 {
-        if (is_copy(node))
+        if (node->has_original)
                 return STANDING_COPY;
         if (!node->runs)
                 return judge_stopped_member(node);
@@ -246,10 +275,7 @@ static enum standing judge_standing(const struct node *node)
                 return node->has_database ? STANDING_KEYLESS : STANDING_NONE;
         if (node->answer.reply.join == JOIN_REVOKED)
                 return STANDING_REMOVED;
-        /* Both replies mean that the key belongs to a member. JOIN_COPY adds that the question did not have the id of
-         * that member's database (its incarnation). This does not prove a copy. For example, the database of a running
-         * node cannot be read, so the question cannot have the right id. */
-        if (node->answer.reply.join == JOIN_WELCOME || node->answer.reply.join == JOIN_COPY)
+        if (has_key_of_member(node))
                 return judge_member(node);
         return STANDING_UNKNOWN;
 }
@@ -310,6 +336,8 @@ int member_query_run(const struct join *options, unsigned number)
                 r = drop_root_and_read_files(&node);
         if (r == EXIT_SUCCESS && node.key)
                 r = query_cluster(options, &node);
+        if (r == EXIT_SUCCESS && has_key_of_member(&node))
+                node.has_original = search_for_original(&node);
         if (r == EXIT_SUCCESS)
                 print_node(&node, judge_standing(&node));
         bytes_done(&node.answer.members);
