@@ -75,17 +75,11 @@ static int copy_rows(struct salvage *salvage, struct database *target, const str
 
 /* --- the file --- */
 
-/* Creates all tables and columns in the target, and gives it the schema version of the source. */
-static int begin_target(struct salvage *salvage, struct database *target, const char *path)
+/* Creates all tables and columns, and leaves a transaction open. */
+static int create_schema(struct database *target, int version)
 {
-        _cleanup_(table_copy_done) struct table_copy version = { 0 }; /* it only reads, and so has no "insert" */
-        int rc = database_open_copy(target, path);
+        int rc = sqlite3_exec(target->handle, "PRAGMA page_size = " TEXT_OF(DATABASE_PAGE_BYTES), NULL, NULL, NULL);
 
-        if (sqlite3_prepare_v2(salvage->source.handle, "PRAGMA user_version", -1, &version.row, NULL) != SQLITE_OK ||
-            sqlite3_step(version.row) != SQLITE_ROW)
-                return SQLITE_CORRUPT;
-        if (rc == SQLITE_OK)
-                rc = sqlite3_exec(target->handle, "PRAGMA page_size = " TEXT_OF(DATABASE_PAGE_BYTES), NULL, NULL, NULL);
         if (rc == SQLITE_OK)
                 rc = schema_upgrade(target, 0);
         if (rc == SQLITE_OK)
@@ -94,7 +88,35 @@ static int begin_target(struct salvage *salvage, struct database *target, const 
                 rc = schema_add_history(target);
         if (rc == SQLITE_OK)
                 rc = schema_add_checksums(target);
-        return rc == SQLITE_OK ? schema_set_version(target, sqlite3_column_int(version.row, 0)) : rc;
+        if (rc == SQLITE_OK)
+                rc = schema_set_version(target, version);
+        return rc;
+}
+
+static bool read_schema_version(struct database *source, int *ret_version)
+{
+        sqlite3_stmt *statement;
+
+        if (sqlite3_prepare_v2(source->handle, "PRAGMA user_version", -1, &statement, NULL) != SQLITE_OK)
+                return false;
+        const bool has_row = sqlite3_step(statement) == SQLITE_ROW;
+        if (has_row)
+                *ret_version = sqlite3_column_int(statement, 0);
+        (void)sqlite3_finalize(statement);
+        return has_row;
+}
+
+/* Opens the target, and gives it the schema version of the source. Damage is reported before any other failure. */
+static int begin_target(struct salvage *salvage, struct database *target, const char *path)
+{
+        const int rc = database_open_copy(target, path);
+        int version = 0;
+
+        if (!read_schema_version(&salvage->source, &version))
+                return SQLITE_CORRUPT;
+        if (rc != SQLITE_OK)
+                return rc;
+        return create_schema(target, version);
 }
 
 static int fill_target(struct salvage *salvage, struct database *target, const char *path)
