@@ -38,7 +38,16 @@ static void wait_for_next_check(struct standby_thread *standby)
         (void)pthread_cond_timedwait(&standby->wake, &standby->mutex, &at);
 }
 
-/* If the main thread is still at the same work as at the previous check, this thread runs the loop in its place. */
+/* Returns true if the main thread is still at the same work as at the previous check. */
+static bool is_main_stuck(const struct standby_thread *standby, uint64_t previous_number)
+{
+        if (!standby->is_main_busy || standby->work_number != previous_number)
+                return false;
+        return !standby->wants_loop_back;
+}
+
+/* The thread releases the mutex only while it waits. If work begins at 3 ms, the check at 10 ms notes its number. The
+ * check at 20 ms finds the same number, and runs the loop until the work ends. */
 static void *run_thread(void *argument)
 {
         struct standby_thread *standby = argument;
@@ -47,9 +56,13 @@ static void *run_thread(void *argument)
 
         (void)pthread_mutex_lock(&standby->mutex);
         while (!standby->must_end) {
-                while (standby->is_main_busy && standby->work_number == previous_number && !standby->wants_loop_back)
+                while (is_main_stuck(standby, previous_number))
                         standby->step(standby->context);
-                idle_checks = standby->work_number == previous_number ? idle_checks + 1 : 0;
+
+                if (standby->work_number == previous_number)
+                        idle_checks++;
+                else
+                        idle_checks = 0;
                 previous_number = standby->work_number;
                 standby->is_asleep = idle_checks > IDLE_CHECKS_MAX;
                 if (standby->is_asleep)
