@@ -12,7 +12,7 @@
  * These files write the answers:
  *
  *   outcome.c   to changes             watch.c                 to watches
- *   page.c      to checks and lists    status.c and links.c    about the node and its cluster
+ *   page.c      to checks and lists    status.c, ../links.c    about the node and its cluster
  *   history.c   from the log           backup.c and invite.c   to operators
  *
  * departed.c gives up the waits and holds of a process that has died. rules.c answers requests about rules. For that,

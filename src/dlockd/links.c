@@ -1,5 +1,5 @@
 /* links.c - writes the fields that links.h lists. Each field but the first begins with its space. */
-#include "dlockd/clients/links.h"
+#include "dlockd/links.h"
 
 #include <inttypes.h>
 
