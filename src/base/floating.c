@@ -1,4 +1,3 @@
-/* floating.c - parses and formats IP addresses that move between hosts, and finds the interface for one. */
 #include "base/floating.h"
 
 #include <arpa/inet.h>
@@ -11,35 +10,88 @@
 #include "base/parse.h"
 #include "base/text.h"
 
+/* The first byte of an IPv4 address tells its kind. All from IPV4_MULTICAST on are multicast or reserved. */
+#define IPV4_LOOPBACK 127
+#define IPV4_MULTICAST 224
+
+static unsigned count_all_bits(const struct floating *floating)
+{
+        return floating->size * 8;
+}
+
+/* --- parsing --- */
+
 static bool can_move(const struct floating *floating)
 {
+        const unsigned char first_byte = floating->bytes[0];
         struct in6_addr ipv6;
 
-        /* In IPv4, 127 begins loopback addresses, and those from 224 on are multicast or reserved. */
+        if (first_byte == 0) /* as in 0.0.0.0 and ::1 */
+                return false;
         if (floating->family == AF_INET)
-                return floating->bytes[0] != 0 && floating->bytes[0] != 127 && floating->bytes[0] < 224;
+                return first_byte != IPV4_LOOPBACK && first_byte < IPV4_MULTICAST;
         memcpy(&ipv6, floating->bytes, sizeof(ipv6));
-        return floating->bytes[0] != 0 && !IN6_IS_ADDR_LINKLOCAL(&ipv6) && !IN6_IS_ADDR_MULTICAST(&ipv6);
+        return !IN6_IS_ADDR_LINKLOCAL(&ipv6) && !IN6_IS_ADDR_MULTICAST(&ipv6);
+}
+
+/* Reads the part of the text before the slash. */
+static bool parse_address(const char *text, struct floating *floating)
+{
+        const bool is_ipv6 = strchr(text, ':') != NULL;
+        const size_t length = strcspn(text, "/");
+
+        if (length >= sizeof(floating->text))
+                return false;
+        *floating = (struct floating){ .family = is_ipv6 ? AF_INET6 : AF_INET, .size = is_ipv6 ? 16 : 4 };
+        memcpy(floating->text, text, length);
+        return inet_pton(floating->family, floating->text, floating->bytes) == 1;
+}
+
+/* Reads the part after the slash, if there is one. */
+static bool parse_network_bits(const char *text, struct floating *floating)
+{
+        const char *slash = strchr(text, '/');
+        uint64_t bits = count_all_bits(floating);
+
+        if (slash && !parse_u64(slash + 1, &bits))
+                return false;
+        floating->network_bits = (unsigned)bits;
+        return bits <= count_all_bits(floating);
 }
 
 const char *floating_parse(const char *text, struct floating *ret_floating)
 {
-        bool is_ipv6 = strchr(text, ':');
-        struct floating floating = { .family = is_ipv6 ? AF_INET6 : AF_INET, .size = is_ipv6 ? 16 : 4 };
-        size_t length = strcspn(text, "/");
-        uint64_t all_bits = is_ipv6 ? 128 : 32, bits = all_bits;
+        struct floating floating;
 
-        if (length < sizeof(floating.text))
-                memcpy(floating.text, text, length);
-        if (inet_pton(floating.family, floating.text, floating.bytes) != 1 ||
-            (text[length] && !parse_u64(text + length + 1, &bits)) || bits > all_bits)
+        if (!parse_address(text, &floating) || !parse_network_bits(text, &floating))
                 return "expected an IP address, such as 192.0.2.10, 192.0.2.10/24 or 2001:db8::10";
         if (!can_move(&floating))
                 return "expected a unicast address that is not loopback or link-local";
-        floating.network_bits = (unsigned)bits;
         *ret_floating = floating;
         return NULL;
 }
+
+size_t floating_parse_all(const char *text, struct floating ret_all[FLOATING_MAX])
+{
+        char word[INET6_ADDRSTRLEN + 8]; /* with room for "/128" */
+        size_t count = 0;
+
+        while (count < FLOATING_MAX) {
+                text += strspn(text, " ");
+                const size_t length = strcspn(text, " ");
+                if (length == 0)
+                        break;
+                (void)snprintf(word, sizeof(word), "%.*s", (int)length, text);
+                text += length;
+
+                const char *problem = floating_parse(word, &ret_all[count]);
+                if (!problem)
+                        count++;
+        }
+        return count;
+}
+
+/* --- finding the interface --- */
 
 static const unsigned char *bytes_of(const struct sockaddr *address, int family)
 {
@@ -54,87 +106,129 @@ bool floating_is(const struct floating *floating, const struct sockaddr *address
                memcmp(bytes_of(address, floating->family), floating->bytes, floating->size) == 0;
 }
 
-/* Counts the leading bits that "a" shares with the address. Both are of the family of "floating". */
-static unsigned count_common_bits(const unsigned char *a, const struct sockaddr *address,
-                                  const struct floating *floating)
+/* Bit 0 is the highest bit of the first byte. */
+static bool get_bit(const unsigned char *bytes, unsigned bit)
 {
-        const unsigned char *b = bytes_of(address, floating->family);
-        unsigned bits = 0;
-
-        while (bits < floating->size * 8 && ((a[bits / 8] ^ b[bits / 8]) & (0x80 >> bits % 8)) == 0)
-                bits++;
-        return bits;
+        return (bytes[bit / 8] & (0x80U >> (bit % 8))) != 0;
 }
 
-/* True for the broadcast address of the interface's network, and for the first and last address in it. IPv6 reserves no
- * such addresses, and neither does a network of two addresses (RFC 3021). */
-static bool is_broadcast(const struct floating *floating, const struct ifaddrs *one, unsigned common, unsigned prefix)
-{
-        uint32_t address, host_mask;
+/* How an address of this host compares with the floating one. For example, 192.0.2.7/24 has 24 network bits, and its
+ * first 28 bits are those of 192.0.2.10. */
+struct match {
+        unsigned network_bits;
+        unsigned common_bits;
+};
 
-        if (floating->family != AF_INET || prefix > 30 || common < prefix)
+static struct match compare_with(const struct floating *floating, const struct ifaddrs *local)
+{
+        const unsigned char *address = bytes_of(local->ifa_addr, floating->family);
+        const unsigned char *netmask = bytes_of(local->ifa_netmask, floating->family);
+        const unsigned all_bits = count_all_bits(floating);
+        unsigned network = 0, common = 0;
+
+        while (network < all_bits && get_bit(netmask, network))
+                network++;
+        while (common < all_bits && get_bit(address, common) == get_bit(floating->bytes, common))
+                common++;
+        return (struct match){ .network_bits = network, .common_bits = common };
+}
+
+/* Returns true for the broadcast address of the interface's network, and for the first and last address in it. */
+static bool is_broadcast(const struct floating *floating, const struct ifaddrs *local, struct match match)
+{
+        uint32_t address;
+
+        /* IPv6 reserves no such addresses, and neither does a network of only two (RFC 3021). */
+        if (floating->family != AF_INET || match.network_bits > 30)
                 return false;
-        if ((one->ifa_flags & IFF_BROADCAST) && one->ifa_broadaddr && floating_is(floating, one->ifa_broadaddr))
+        if (match.common_bits < match.network_bits)
+                return false;
+        if ((local->ifa_flags & IFF_BROADCAST) && local->ifa_broadaddr && floating_is(floating, local->ifa_broadaddr))
                 return true;
         memcpy(&address, floating->bytes, sizeof(address));
-        host_mask = UINT32_MAX >> prefix;
-        return (ntohl(address) & host_mask) == 0 || (ntohl(address) & host_mask) == host_mask;
+
+        const uint32_t host_mask = UINT32_MAX >> match.network_bits;
+        const uint32_t host_part = ntohl(address) & host_mask;
+
+        return host_part == 0 || host_part == host_mask;
+}
+
+/* The examples are addresses of an interface, for the floating address 192.0.2.10. */
+enum fit {
+        FIT_OTHER_NETWORK, /* 198.51.100.7/24 */
+        FIT_SAME_NETWORK,  /* 192.0.2.7/24, or 192.0.2.10/32, as dlock adds it */
+        FIT_OWN_ADDRESS,   /* 192.0.2.10/24, which somebody else must have added */
+};
+
+static enum fit judge_fit(const struct floating *floating, struct match match)
+{
+        const unsigned all_bits = count_all_bits(floating);
+
+        if (match.common_bits == all_bits && match.network_bits < all_bits)
+                return FIT_OWN_ADDRESS;
+        /* The user may have named a larger network than that of the interface. */
+        if (match.common_bits >= MIN(match.network_bits, floating->network_bits))
+                return FIT_SAME_NETWORK;
+        return FIT_OTHER_NETWORK;
+}
+
+/* Among the interfaces in the same network, the first with the most common bits wins. */
+static const char *choose_interface(struct floating *floating, const struct ifaddrs *all)
+{
+        const struct ifaddrs *best = NULL;
+        unsigned best_bits = 0;
+
+        floating->is_here = false;
+        floating->is_broadcast = false;
+        for (const struct ifaddrs *local = all; local; local = local->ifa_next) {
+                if (!local->ifa_addr || local->ifa_addr->sa_family != floating->family)
+                        continue;
+                if (floating_is(floating, local->ifa_addr))
+                        floating->is_here = true;
+                if (local->ifa_flags & IFF_LOOPBACK)
+                        continue;
+
+                const struct match match = compare_with(floating, local);
+                const enum fit fit = judge_fit(floating, match);
+                const bool is_closer = !best || match.common_bits > best_bits;
+
+                if (is_broadcast(floating, local, match))
+                        floating->is_broadcast = true;
+                if (fit == FIT_OWN_ADDRESS)
+                        return "this host has it as an address of its own";
+                if (fit == FIT_SAME_NETWORK && is_closer) {
+                        best = local;
+                        best_bits = match.common_bits;
+                        floating->interface = if_nametoindex(best->ifa_name);
+                        floating->has_carrier = (best->ifa_flags & IFF_RUNNING) != 0;
+                }
+        }
+        return best ? NULL : "no interface of this host is in its network";
 }
 
 const char *floating_find(struct floating *floating)
 {
-        const char *problem = "no interface of this host is in its network";
-        unsigned all_bits = floating->size * 8, best_bits = 0;
-        unsigned char ones[16];
         struct ifaddrs *all;
 
         if (getifaddrs(&all) < 0)
                 return strerror(errno);
-        memset(ones, 0xff, sizeof(ones));
-        floating->is_here = floating->is_broadcast = false;
-        for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
-                if (!one->ifa_addr || one->ifa_addr->sa_family != floating->family)
-                        continue;
-                unsigned common = count_common_bits(floating->bytes, one->ifa_addr, floating);
-                unsigned prefix = count_common_bits(ones, one->ifa_netmask, floating);
 
-                floating->is_here = floating->is_here || common == all_bits;
-                if (one->ifa_flags & IFF_LOOPBACK)
-                        continue;
-                floating->is_broadcast = floating->is_broadcast || is_broadcast(floating, one, common, prefix);
-                /* This interface has the very address, with a network such as /24. dlock-address adds an address
-                 * as a /32 or /128, so somebody else has added this one. */
-                if (common == all_bits && prefix < all_bits) {
-                        problem = "this host has it as an address of its own";
-                        break;
-                }
-                /* Among the interfaces in its network, the one with the most similar address wins. */
-                bool has_interface = problem == NULL;
-                if (common < MIN(prefix, floating->network_bits) || (has_interface && common <= best_bits))
-                        continue;
-                problem = NULL;
-                best_bits = common;
-                floating->interface = if_nametoindex(one->ifa_name);
-                floating->has_carrier = one->ifa_flags & IFF_RUNNING;
-        }
+        const char *problem = choose_interface(floating, all);
+
         freeifaddrs(all);
         return problem;
 }
 
-size_t floating_parse_all(const char *text, struct floating ret_all[FLOATING_MAX])
+/* --- formatting --- */
+
+/* Hosts compare their texts, so all versions of dlock must compute the same number. */
+static uint32_t compute_checksum(const char *text)
 {
-        char word[INET6_ADDRSTRLEN + 8];
-        size_t count = 0;
+        uint32_t checksum = 0;
 
-        for (text += strspn(text, " "); *text && count < FLOATING_MAX; text += strspn(text, " ")) {
-                size_t size = strcspn(text, " ");
-
-                (void)snprintf(word, sizeof(word), "%.*s", (int)size, text);
-                if (floating_parse(word, &ret_all[count]) == NULL)
-                        count++;
-                text += size;
-        }
-        return count;
+        for (size_t i = 0; text[i] != '\0'; i++)
+                checksum = checksum * 65599 + (unsigned char)text[i];
+        return checksum;
 }
 
 static int compare_texts(const void *one, const void *two)
@@ -145,7 +239,6 @@ static int compare_texts(const void *one, const void *two)
 void floating_format_all(const struct floating *all, size_t count, char *text, size_t size)
 {
         char names[FLOATING_MAX][INET6_ADDRSTRLEN], list[sizeof(names)] = "";
-        uint32_t checksum = 0;
 
         for (size_t i = 0; i < count; i++)
                 (void)inet_ntop(all[i].family, all[i].bytes, names[i], sizeof(names[i]));
@@ -157,7 +250,7 @@ void floating_format_all(const struct floating *all, size_t count, char *text, s
                 return;
         }
         /* The list is too long, so cut it. A checksum still tells different lists apart. */
-        for (const char *at = list; *at; at++)
-                checksum = checksum * 65599 + (unsigned char)*at;
-        (void)snprintf(text, size, "%.*s... (%08x)", (int)(size - sizeof("... (12345678)")), list, checksum);
+        const int kept_length = (int)(size - sizeof("... (12345678)"));
+
+        (void)snprintf(text, size, "%.*s... (%08x)", kept_length, list, compute_checksum(list));
 }
