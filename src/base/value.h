@@ -1,7 +1,11 @@
 /* value.h - a named value with a kind and a range: an ini key, an option, or a field of a JSON body.
  *
- * A table of such rows describes the members of one struct, the target. The owner of the table finds the row, and words
- * the message about a wrong value. */
+ * A table of such rows describes the members of one struct, the target. For example:
+ *
+ *     { .name = "ttl", .kind = VALUE_DURATION, VALUE_IN(struct options, ttl_ms), .min = 1000, .max = 60000 }
+ *
+ * With this row, value_parse() takes "30s", and sets ttl_ms to 30000. It refuses "2h". The owner of the table then
+ * words a message, for which value_describe() supplies "a duration from 1s to 60s". */
 #pragma once
 
 #include <stdbool.h>
@@ -34,7 +38,7 @@ struct value {
 #define VALUE_IN(type, member) .offset = offsetof(type, member), .size = sizeof(((type *)NULL)->member)
 #define VALUE_EXPECTED_BYTES 256
 
-/* Both set the member. False: the value is not accepted. */
+/* Both set the member. They return false if the value is not accepted. */
 bool value_parse(const struct value *value, const char *text, void *target);
 bool value_set(const struct value *value, uint64_t number, void *target);
 /* Writes a flag, number, duration, word or text as value_parse reads it. */
