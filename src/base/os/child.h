@@ -1,4 +1,6 @@
-/* child.h - starts another program. */
+/* child.h - starts another program and waits for it, if wanted with a time limit.
+ *
+ * "words" are the program and its arguments, and end with NULL. No shell reads them. */
 #pragma once
 
 #include <sys/types.h>
