@@ -18,21 +18,24 @@
 /* Enough for all members or servers. Beyond it, the least recently used name is forgotten. */
 #define NAMES_MAX 512
 
-/* Shared with its thread. Whoever is done with it last frees it. */
+/* One call of getaddrinfo(3) in a thread. */
 struct lookup {
-        atomic_bool was_released; /* by the thread when it has finished, or by the resolver when it gives up */
+        /* It begins with two owners, the thread and the resolver. The last one to let go frees it. */
+        atomic_int owners;
         struct address address;
+        /* The resolver reads these two only after the thread has let go. */
         struct resolved found;
-        int error; /* of getaddrinfo(3) */
+        int error; /* 0, or an EAI_ code */
 };
 
+/* What the resolver remembers of one host and port. */
 struct resolver_name {
         TAILQ_ENTRY(resolver_name) link; /* the most recently used comes first */
         struct address address;
-        struct resolved known; /* by the last lookup that found something */
-        struct lookup *lookup; /* under way; NULL: none */
-        int error;             /* of the last lookup */
-        uint64_t ended_ms;     /* 0: none has ended */
+        struct resolved known;   /* the result of the last lookup that has succeeded */
+        struct lookup *lookup;   /* NULL unless one is under way */
+        int error;               /* of the last lookup that has ended */
+        uint64_t fresh_until_ms; /* resolver_find() begins no lookup before this time */
 };
 
 socklen_t resolved_size(const struct sockaddr_storage *item)
@@ -40,6 +43,9 @@ socklen_t resolved_size(const struct sockaddr_storage *item)
         return item->ss_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
 }
 
+/* --- one lookup --- */
+
+/* Returns 0 or an EAI_ code. It waits for a name server, unless the flags have AI_NUMERICHOST. */
 static int look_up(const struct address *address, int flags, struct resolved *ret_found)
 {
         const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | flags };
@@ -60,7 +66,9 @@ static int look_up(const struct address *address, int flags, struct resolved *re
 
 static void release_lookup(struct lookup *lookup)
 {
-        if (atomic_exchange(&lookup->was_released, true))
+        const int owners_before = atomic_fetch_sub(&lookup->owners, 1);
+
+        if (owners_before == 1)
                 free(lookup);
 }
 
@@ -68,12 +76,12 @@ static void *run_lookup(void *context)
 {
         struct lookup *lookup = context;
 
-        lookup->error = look_up(&lookup->address, 0, &lookup->found);
+        lookup->error = look_up(&lookup->address, /* flags= */ 0, &lookup->found);
         release_lookup(lookup);
         return NULL;
 }
 
-/* The thread takes no signals: they are for the program that uses this. */
+/* Returns 0 or a positive errno. The thread blocks all signals, because they are meant for the main program. */
 static int start_thread(struct lookup *lookup)
 {
         pthread_attr_t attributes;
@@ -92,30 +100,51 @@ static int start_thread(struct lookup *lookup)
         return r;
 }
 
-static void begin_lookup(struct resolver_name *name, uint64_t now)
+/* Returns NULL if memory or threads run out. */
+static struct lookup *new_lookup(const struct address *address)
 {
         struct lookup *lookup = calloc(1, sizeof(*lookup));
 
-        if (lookup)
-                lookup->address = name->address;
-        if (lookup && start_thread(lookup) == 0) {
-                name->lookup = lookup;
-                return;
+        if (!lookup)
+                return NULL;
+        atomic_init(&lookup->owners, 2);
+        lookup->address = *address;
+        if (start_thread(lookup) != 0) {
+                free(lookup);
+                return NULL;
         }
-        free(lookup);
-        name->error = EAI_MEMORY;
-        name->ended_ms = now;
+        return lookup;
 }
 
-static void take_result(struct resolver_name *name, uint64_t now)
+static bool has_thread_finished(struct lookup *lookup)
 {
-        if (!name->lookup || !atomic_load(&name->lookup->was_released))
+        return atomic_load(&lookup->owners) == 1;
+}
+
+/* --- the names --- */
+
+static void record_outcome(struct resolver_name *name, int error, uint64_t now_ms)
+{
+        name->error = error;
+        name->fresh_until_ms = now_ms + FRESH_MS;
+}
+
+static void begin_lookup(struct resolver_name *name, uint64_t now_ms)
+{
+        name->lookup = new_lookup(&name->address);
+        if (!name->lookup)
+                record_outcome(name, EAI_MEMORY, now_ms);
+}
+
+static void take_result(struct resolver_name *name, uint64_t now_ms)
+{
+        if (!name->lookup || !has_thread_finished(name->lookup))
                 return;
-        name->error = name->lookup->error;
-        name->ended_ms = now;
+        record_outcome(name, name->lookup->error, now_ms);
         if (name->error == 0)
                 name->known = name->lookup->found;
-        release_lookup(TAKE_POINTER(name->lookup));
+        release_lookup(name->lookup);
+        name->lookup = NULL;
 }
 
 static void forget_name(struct resolver *resolver, struct resolver_name *name)
@@ -127,26 +156,41 @@ static void forget_name(struct resolver *resolver, struct resolver_name *name)
         free(name);
 }
 
-static struct resolver_name *find_or_add_name(struct resolver *resolver, const struct address *address)
+static struct resolver_name *find_name(const struct resolver *resolver, const struct address *address)
 {
         struct resolver_name *name;
 
-        if (resolver->count == 0)
-                TAILQ_INIT(&resolver->names);
         TAILQ_FOREACH(name, &resolver->names, link)
                 if (name->address.port == address->port && strcmp(name->address.host, address->host) == 0)
-                        break;
-        if (name) {
-                TAILQ_REMOVE(&resolver->names, name, link);
-        } else {
-                if (resolver->count == NAMES_MAX)
-                        forget_name(resolver, TAILQ_LAST(&resolver->names, resolver_names));
-                name = calloc(1, sizeof(*name));
-                if (!name)
-                        return NULL;
-                name->address = *address;
-                resolver->count++;
-        }
+                        return name;
+        return NULL;
+}
+
+static struct resolver_name *add_name(struct resolver *resolver, const struct address *address)
+{
+        if (resolver->count == 0)
+                TAILQ_INIT(&resolver->names); /* a new resolver is all zero */
+        if (resolver->count == NAMES_MAX)
+                forget_name(resolver, TAILQ_LAST(&resolver->names, resolver_names));
+
+        struct resolver_name *name = calloc(1, sizeof(*name));
+
+        if (!name)
+                return NULL;
+        name->address = *address;
+        TAILQ_INSERT_HEAD(&resolver->names, name, link);
+        resolver->count++;
+        return name;
+}
+
+/* Moves the name to the front of the list, or adds it there. Returns NULL if memory runs out. */
+static struct resolver_name *use_name(struct resolver *resolver, const struct address *address)
+{
+        struct resolver_name *name = find_name(resolver, address);
+
+        if (!name)
+                return add_name(resolver, address);
+        TAILQ_REMOVE(&resolver->names, name, link);
         TAILQ_INSERT_HEAD(&resolver->names, name, link);
         return name;
 }
@@ -154,18 +198,19 @@ static struct resolver_name *find_or_add_name(struct resolver *resolver, const s
 int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found,
                   const char **ret_problem)
 {
-        uint64_t now = clock_monotonic_ms();
+        uint64_t now_ms = clock_monotonic_ms();
 
+        /* An address such as 192.0.2.1 needs no name server. */
         if (look_up(address, AI_NUMERICHOST, ret_found) == 0)
                 return 0;
-        struct resolver_name *name = find_or_add_name(resolver, address);
+        struct resolver_name *name = use_name(resolver, address);
         if (!name) {
                 *ret_problem = gai_strerror(EAI_MEMORY);
                 return -ENXIO;
         }
-        take_result(name, now);
-        if (!name->lookup && (name->ended_ms == 0 || now - name->ended_ms >= FRESH_MS))
-                begin_lookup(name, now);
+        take_result(name, now_ms);
+        if (!name->lookup && now_ms >= name->fresh_until_ms)
+                begin_lookup(name, now_ms);
         if (name->known.count > 0) {
                 *ret_found = name->known;
                 return 0;
@@ -178,14 +223,16 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
 
 void resolver_prepare(struct resolver *resolver, const struct address *address)
 {
-        uint64_t now = clock_monotonic_ms();
-        struct resolver_name *name = address_is_numeric(address) ? NULL : find_or_add_name(resolver, address);
+        uint64_t now_ms = clock_monotonic_ms();
 
+        if (address_is_numeric(address))
+                return;
+        struct resolver_name *name = use_name(resolver, address);
         if (!name)
                 return;
-        take_result(name, now);
+        take_result(name, now_ms);
         if (name->known.count == 0 && !name->lookup)
-                begin_lookup(name, now);
+                begin_lookup(name, now_ms);
 }
 
 void resolver_done(struct resolver *resolver)
