@@ -1,4 +1,3 @@
-/* retire_state.c - moves the files of a node aside, into a directory whose name has the reason and the time. */
 #include "base/os/retire_state.h"
 
 #include <dirent.h>
@@ -40,51 +39,66 @@ void retire_state_name(const char *directory, const char *separator, const char 
         }
 }
 
-/* Root may do this in a directory of the nodes' user, so no link in it is followed. */
+/* Makes the subdirectory, and moves the node's files into it. */
+static int move_files_into(int directory_fd, const char *subdirectory)
+{
+        if (mkdirat(directory_fd, subdirectory, 0700) < 0)
+                return -errno;
+
+        _cleanup_close_ int target_fd =
+                openat(directory_fd, subdirectory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+        if (target_fd < 0)
+                return -errno;
+        for (size_t i = 0; i < ARRAY_SIZE(node_files); i++)
+                if (renameat(directory_fd, node_files[i], target_fd, node_files[i]) < 0 && errno != ENOENT)
+                        return -errno;
+        /* The new directory can be removed only if it is empty, which means that there was nothing to move. */
+        if (unlinkat(directory_fd, subdirectory, AT_REMOVEDIR) == 0)
+                return -ENOENT;
+        if (fsync(target_fd) < 0 || fsync(directory_fd) < 0)
+                return -errno;
+        return 0;
+}
+
 int retire_state_files(const char *directory, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES])
 {
-        _cleanup_close_ int from = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-        if (from < 0)
+        if (directory_fd < 0)
                 return -errno;
+        /* Root may do this in a directory of the nodes' user, who must not be able to lead it elsewhere by a link. */
         if (file_is_planted_link(directory))
                 return -ELOOP;
         retire_state_name(directory, "/", why, ret_kept);
-        const char *kept = strrchr(ret_kept, '/') + 1;
-        if (mkdirat(from, kept, 0700) < 0)
-                return -errno;
-        _cleanup_close_ int to = openat(from, kept, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        if (to < 0)
-                return -errno;
-        for (size_t i = 0; i < ARRAY_SIZE(node_files); i++)
-                if (renameat(from, node_files[i], to, node_files[i]) < 0 && errno != ENOENT)
-                        return -errno;
-        /* The new directory can be removed only if it is empty, which means that there was nothing to move. */
-        if (unlinkat(from, kept, AT_REMOVEDIR) == 0)
-                return -ENOENT;
-        return fsync(to) < 0 || fsync(from) < 0 ? -errno : 0;
+        return move_files_into(directory_fd, strrchr(ret_kept, '/') + 1);
 }
 
-/* Unfinished files and kept databases begin with the same names. */
+/* Only the beginning is compared, so that "members.new" and "dlock.db.damaged-TIME" count too. */
 static bool is_node_file(const char *name)
 {
         for (size_t i = 0; i < ARRAY_SIZE(node_files); i++)
                 if (text_after(name, node_files[i]))
                         return true;
-        return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+        return false;
 }
 
 static bool has_only_node_files(const char *directory)
 {
         DIR *stream = opendir(directory);
-        const struct dirent *entry;
+        bool has_other_file = false;
 
         if (!stream)
                 return false;
-        while ((entry = readdir(stream)) && is_node_file(entry->d_name))
-                continue;
+        while (!has_other_file) {
+                const struct dirent *entry = readdir(stream);
+
+                if (!entry)
+                        break;
+                has_other_file = !is_node_file(entry->d_name) && !TEXT_IS_ONE_OF(entry->d_name, ".", "..");
+        }
         (void)closedir(stream);
-        return !entry;
+        return !has_other_file;
 }
 
 static bool is_same_file(const char *first, const char *second)

@@ -1,7 +1,12 @@
 /* retire_state.h - moves the state of a former node aside, and deletes nothing.
  *
- * The settings may name any directory, so other files and other nodes may be in it. They stay where they are.
- * The functions return 0 or -errno, and -ENOENT if there is nothing to move. ret_kept: where the state is now. */
+ * The new name has the reason ("why") and the time. If the node has its directory for itself, that is renamed. But the
+ * settings may name any directory, so other files may be in it. They stay, and only the node's files move:
+ *
+ *     /srv/a            ->  /srv/a.removed-20270101T120000Z
+ *     /srv/a/dlock.db   ->  /srv/a/removed-20270101T120000Z/dlock.db
+ *
+ * The functions return 0 or -errno, and -ENOENT if there is nothing to move. ret_kept gets the new directory. */
 #pragma once
 
 #define RETIRE_STATE_PATH_BYTES 640
