@@ -1,22 +1,25 @@
-/* watch.c - dlockctl watch: lists the held locks, and then prints each change. watch_exec.c handles --exec. */
-#include <fnmatch.h>
+/* watch.c - dlockctl watch: lists the held locks, and then prints each change. watch_exec.c handles --exec.
+ *
+ * The parser fills struct watch_options by option_table, and calls check_line() and then command_watch(). follow()
+ * has the loop that reads the changes from the cluster. */
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "dlockctl/options.h"
 #include "watch.h"
+#include "watch_unit.h"
+
+#define LOCK_COLUMN_WIDTH 32
 
 static void print_change(const struct dlock_change *change)
 {
-        PHRASE_SCOPE;
+        PHRASE_SCOPE; /* frees the temporary strings on return */
         char mode[24];
 
         (void)printf("%10" PRIu64 "  %s  %-9s ", change->index, words_time(change->wall_ms),
                      dlock_change_name(change->kind));
-        tool_print_column(change->lock, 32);
+        tool_print_column(change->lock, LOCK_COLUMN_WIDTH);
         tool_say("  %s  token %" PRIu64 "%s%s%s", change->owner, change->token, tool_mode(change->slots, mode),
-                 *change->note ? "  " : "", change->note);
+                 change->note[0] != '\0' ? "  " : "", change->note);
 }
 
 /* follow() calls this for each change. Returns true if it counts for --count. */
@@ -41,33 +44,22 @@ static int command_watch(struct tool *tool, char **operands)
                 return watch_exec(tool, operands[0]);
         if (options->state)
                 return tool_fail(EXIT_USAGE, "--state works only with --exec");
-        tool_leave_directory();
+        tool_leave_directory(); /* a long watch must not keep a file system busy */
         return follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .tell = report_change });
 }
 
-/* The unit dlock-watch@ runs this command with --state, and takes PREFIX= and COMMAND= from a file in
- * /etc/dlock/watch.d. If somebody ends such a line with a comment, systemd takes the comment as a part of the value.
- * After a closing quote, systemd also drops the space before "#". This warns of such a comment. */
+/* Returns OPTIONS_GO_ON, or the exit status after a message. */
 static int check_line(struct command_line *line)
 {
         const struct watch_options *options = line->options;
-        const char *prefix = line->count > 0 ? line->operands[0] : "", *exec = options->exec ?: "";
-        /* These match "#note", then "db #note" or "db/#note", and then "db# note". None matches "db#5". */
-        const bool prefix_has_comment = *prefix == '#' || fnmatch("*[[:blank:]/]#*", prefix, 0) == 0 ||
-                                        fnmatch("*#[[:blank:]]*", prefix, 0) == 0;
-        /* This matches "reload# note". The shell itself understands "reload # note", "## note" and "$# ". */
-        const bool exec_has_comment = fnmatch("*[![:space:]$#]#[[:blank:]]*", exec, 0) == 0;
-        /* A prefix such as "issue #5" may be meant, so it gets only the warning. Further operands cannot be meant,
-         * because the command takes only one. */
-        const bool is_surely_comment = prefix_has_comment && (line->count > 1 || strstr(prefix, "# "));
-        /* A person may give --state too. Only the unit, which sets COMMAND, is refused for a comment. */
-        const bool is_run_by_unit = options->state && getenv("COMMAND");
 
-        if (options->state && (prefix_has_comment || exec_has_comment))
-                tool_warn("\"%s\" seems to end with a comment: in /etc/dlock/watch.d, a comment needs its own line",
-                          prefix_has_comment ? prefix : exec);
-        if (is_run_by_unit && is_surely_comment)
-                return EXIT_USAGE;
+        /* The systemd unit dlock-watch@ always gives --state, and its settings are easily mistyped. */
+        if (options->state) {
+                const int code = watch_unit_check_comments(line, options->exec);
+
+                if (code != OPTIONS_GO_ON)
+                        return code;
+        }
         if (options->exec && line->count > 1)
                 return tool_fail(EXIT_USAGE,
                                  "too many arguments for watch: expected quotes around the command of "
@@ -75,25 +67,65 @@ static int check_line(struct command_line *line)
         return OPTIONS_GO_ON;
 }
 
-#define IN(member) VALUE_IN(struct watch_options, member)
 static const struct command_option option_table[] = {
-        OPTION({ "after", VALUE_NUMBER, IN(limits.after_index), AFTER_RANGE }, "INDEX",
-               "print only changes after this index: the number before a line, or \"after\" of --json"),
-        OPTION({ "count", VALUE_NUMBER, IN(limits.count), COUNT_RANGE }, "N", "exit after N changes"),
-        OPTION({ "for", VALUE_DURATION, IN(limits.for_ms), FOR_RANGE }, "TIME", "exit after TIME (up to 366d)"),
-        OPTION({ "exec", VALUE_POINTER, IN(exec), .expected = "a shell command" }, "COMMAND",
-               "instead of printing, run this shell command for each change, one at a time. Its "
-               "environment has DLOCK_CHANGE, DLOCK_NAME, DLOCK_OWNER, DLOCK_TOKEN, DLOCK_HOST, DLOCK_NOTE and"
-               " others: see dlockctl(1)",
-               .complete = complete_program),
-        OPTION({ "state", VALUE_POINTER, IN(state), .expected = "the path of a file" }, "FILE",
-               "with --exec: remember in FILE which changes are done, and continue after them at the next start",
-               .complete = complete_files),
+        {
+                .value = { .name = "after",
+                           .kind = VALUE_NUMBER,
+                           VALUE_IN(struct watch_options, limits.after_index),
+                           AFTER_RANGE },
+                .word = "INDEX",
+                .help = "print only changes after this index: the number before a line, or \"after\" of --json",
+        },
+        {
+                .value = { .name = "count",
+                           .kind = VALUE_NUMBER,
+                           VALUE_IN(struct watch_options, limits.count),
+                           COUNT_RANGE },
+                .word = "N",
+                .help = "exit after N changes",
+        },
+        {
+                .value = { .name = "for",
+                           .kind = VALUE_DURATION,
+                           VALUE_IN(struct watch_options, limits.for_ms),
+                           FOR_RANGE },
+                .word = "TIME",
+                .help = "exit after TIME (up to 366d)",
+        },
+        {
+                .value = { .name = "exec",
+                           .kind = VALUE_POINTER,
+                           VALUE_IN(struct watch_options, exec),
+                           .expected = "a shell command" },
+                .word = "COMMAND",
+                .help = "instead of printing, run this shell command for each change, one at a time. Its "
+                        "environment has DLOCK_CHANGE, DLOCK_NAME, DLOCK_OWNER, DLOCK_TOKEN, DLOCK_HOST, DLOCK_NOTE and"
+                        " others: see dlockctl(1)",
+                .complete = complete_program,
+        },
+        {
+                .value = { .name = "state",
+                           .kind = VALUE_POINTER,
+                           VALUE_IN(struct watch_options, state),
+                           .expected = "the path of a file" },
+                .word = "FILE",
+                .help = "with --exec: remember in FILE which changes are done, and continue after them at the next "
+                        "start",
+                .complete = complete_files,
+        },
 };
 
 const struct command watch_command = {
-        COMMAND("watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", command_watch, .opens = true,
-                .complete = { complete_locks }, .check = check_line, .keeps_sigpipe = true, .has_paths = true),
+        .name = "watch",
+        .operands = "[PREFIX]",
+        .operands_max = 1,
+        .summary = "Report changes of locks as they happen",
+        .check = check_line,
+        .run = command_watch,
+        .complete = { complete_locks },
+        .opens = true,         /* tool->dlock is open when command_watch() begins */
+        .keeps_sigpipe = true, /* the command of --exec inherits it */
+        .has_paths = true,     /* --exec and --state need the working directory */
         COMMAND_OPTIONS(option_table, struct watch_options, .limits.for_ms = -1),
         .about = "Prints the locks that are held, then a line for each change: granted, released,\n"
                  "expired (the lease has run out), closed (the client ended its session) or\n"

@@ -7,8 +7,8 @@
 #include "follow.h"
 
 struct watch_options {
-        struct follow_limits limits;
-        const char *exec, *state;
+        struct follow_limits limits; /* --after, --count and --for; for_ms is -1 without that option */
+        const char *exec, *state;    /* NULL if not given */
 };
 
 /* False for the rows of the list of held locks, and for the marks around that list. They arrive as changes too. */
