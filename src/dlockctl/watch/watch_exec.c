@@ -48,8 +48,10 @@ static void set_environment(const struct dlock_change *change)
         set_number("DLOCK_TOKEN", change->token);
         if (change->slots == DLOCK_SHARED)
                 tool_setenv("DLOCK_SLOTS", "shared");
+        else if (change->token == 0) /* the change is about no holder */
+                tool_setenv("DLOCK_SLOTS", "");
         else
-                set_number("DLOCK_SLOTS", change->token == 0 ? 0 : MAX(change->slots, 1U));
+                set_number("DLOCK_SLOTS", MAX(change->slots, 1U)); /* the library gives 0 for an exclusive lock */
         tool_setenv("DLOCK_HOST", change->host);
         tool_setenv("DLOCK_UNIT", change->unit);
         set_number("DLOCK_PID", change->pid);
@@ -68,28 +70,31 @@ static int run_shell(const struct hook *hook, int *ret_status)
                 .argv = argv, .mask = &hook->mask, .group = getpgrp(), .cgroup = "", .output = STDOUT_FILENO
         };
         pid_t pid;
-        int r = spawn(&plan, &pid);
+        const int r = spawn(&plan, &pid);
 
-        while (r == 0 && waitpid(pid, ret_status, 0) < 0)
-                r = errno == EINTR ? 0 : -errno;
-        return r;
+        if (r < 0)
+                return r;
+        while (waitpid(pid, ret_status, 0) < 0)
+                if (errno != EINTR)
+                        return -errno;
+        return 0;
 }
 
 /* If the host lacks memory or processes, the shell cannot start, so this tries again. Returns false if SIGINT or
  * SIGTERM ends the watch first. */
 static bool run_with_retries(const struct hook *hook, int *ret_status)
 {
-        int r = run_shell(hook, ret_status);
+        for (unsigned failures = 0;; failures++) {
+                const int r = run_shell(hook, ret_status);
 
-        for (unsigned failures = 0; r < 0; failures++) {
+                if (r == 0)
+                        return true;
                 if (follow_must_end())
                         return false;
                 if (failures == 0)
                         tool_warn("cannot run the command: %s; trying again", strerror(-r));
                 (void)poll(NULL, 0, RETRY_MS);
-                r = run_shell(hook, ret_status);
         }
-        return true;
 }
 
 /* Returns true if the change is done, even by a command that failed. But if a signal is ending this program, that may
@@ -130,7 +135,10 @@ static bool handle_change(_unused_ const struct tool *tool, const struct dlock_c
         hook->must_tell_loss = false;
         if (hook->state && watch_state_skip(hook->state, change))
                 return false;
-        if (run_hook(hook, change) && hook->state)
+
+        const bool is_done = run_hook(hook, change);
+
+        if (is_done && hook->state)
                 watch_state_done(hook->state, change);
         return IS_REAL_CHANGE(change);
 }
