@@ -19,13 +19,6 @@
 /* Nodes hear from their leader several times a second. */
 #define NO_LEADER_MS 1000
 
-/* The looks during one request. */
-struct looks {
-        bool are_wanted;
-        uint64_t next_at_ms;
-        size_t lock_index; /* a request can be for several locks, and the last look was at this one */
-};
-
 bool waiting_is_watched(const struct tool *tool)
 {
         return !tool->quiet && isatty(STDERR_FILENO);
@@ -50,117 +43,128 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
                 return;
         if (dlock_ask(tool->dlock, &request, &answer) < 0 || answer.count == 0)
                 return;
-        USER_TEXT_LEND(tool->dlock);
+        USER_TEXT_LEND(tool->dlock); /* describing the holder may need further requests on this connection */
         lease_tell_holder(lock, answer.rows, /* slots= */ 0, text, sizeof(text));
         tool_warn("%s", text);
 }
 
-static struct looks plan_looks(const struct waiting *waiting)
+static struct waiting_looks plan_looks(const struct waiting *waiting)
 {
         /* A script is told only of two mistakes: a run waits for the script's own lock, or --slots differs from that of
          * the holders. */
         const bool may_be_mistake = waiting->queues && (waiting->is_run || waiting->terms->slots > 1);
 
         if (waiting->tells_at_once)
-                return (struct looks){ .are_wanted = true, .next_at_ms = 0 };
+                return (struct waiting_looks){ .are_wanted = true, .next_at_ms = 0 };
         if (waiting_is_watched(waiting->tool) || may_be_mistake)
-                return (struct looks){ .are_wanted = true, .next_at_ms = clock_boottime_ms() + SILENT_MS };
-        return (struct looks){ .are_wanted = false };
+                return (struct waiting_looks){ .are_wanted = true, .next_at_ms = clock_boottime_ms() + SILENT_MS };
+        return (struct waiting_looks){ .are_wanted = false };
 }
 
 /* Asks about the lock with this index, if there is one, and does not wait for the answer. */
-static void send_look(const struct waiting *waiting, struct looks *looks, size_t index)
+static void send_look(struct waiting *waiting, size_t index)
 {
         const char *lock = terms_lock_of(waiting->terms, waiting->lock, index);
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = SILENT_MS };
 
-        looks->lock_index = index;
+        waiting->looks.lock_index = index;
         if (lock && dlock_submit(waiting->dlock, &request) >= 0)
                 (void)dlock_process(waiting->dlock);
 }
 
-static void handle_look(struct waiting *waiting, struct looks *looks, const struct dlock_answer *shown)
+static void handle_look(struct waiting *waiting, const struct dlock_answer *shown)
 {
         switch (wait_reason_explain(waiting, shown)) {
         case LOOK_AGAIN_LATER:
                 break;
         case LOOK_AT_NEXT_LOCK:
-                send_look(waiting, looks, looks->lock_index + 1);
+                send_look(waiting, waiting->looks.lock_index + 1);
                 break;
         case LOOK_NO_MORE:
-                looks->are_wanted = false;
+                waiting->looks.are_wanted = false;
                 break;
         }
 }
 
 /* If the library knows what delays the request, this prints that. Otherwise it asks a node from time to time. */
-static void look_for_reason(struct waiting *waiting, struct looks *looks, uint64_t now_ms)
+static void look_for_reason(struct waiting *waiting, uint64_t now_ms)
 {
         const char *known_reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
 
         if (known_reason[0] != '\0')
                 wait_reason_print(waiting, known_reason);
-        if (!looks->are_wanted || now_ms < looks->next_at_ms)
+        if (!waiting->looks.are_wanted || now_ms < waiting->looks.next_at_ms)
                 return;
-        looks->next_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? SHOW_MS : SHOW_MS_NO_TERMINAL);
+        waiting->looks.next_at_ms = now_ms + (waiting_is_watched(waiting->tool) ? SHOW_MS : SHOW_MS_NO_TERMINAL);
         if (known_reason[0] == '\0')
-                send_look(waiting, looks, 0);
+                send_look(waiting, /* index= */ 0);
 }
 
 /* Returns the time until the library has work or the next look is due. -1 means no limit. */
-static int find_timeout_ms(const struct waiting *waiting, const struct looks *looks, uint64_t now_ms)
+static int find_timeout_ms(const struct waiting *waiting, uint64_t now_ms)
 {
         int library_ms = dlock_get_timeout(waiting->dlock);
-        uint64_t look_ms = looks->next_at_ms - now_ms;
+        uint64_t look_ms = waiting->looks.next_at_ms - now_ms;
 
-        if (!looks->are_wanted)
+        if (!waiting->looks.are_wanted)
                 return library_ms;
         return library_ms >= 0 && (uint64_t)library_ms < look_ms ? library_ms : (int)look_ms;
 }
 
 /* Takes the answers that have arrived, up to that of the request itself. Returns true if that is now in *ret_answer. */
-static bool read_answers(struct waiting *waiting, struct looks *looks, struct dlock_answer *ret_answer)
+static bool read_answers(struct waiting *waiting, struct dlock_answer *ret_answer)
 {
         while (dlock_next(waiting->dlock, ret_answer) > 0) {
                 if (ret_answer->id == waiting->id)
                         return true;
-                if (looks->are_wanted && ret_answer->operation == DLOCK_OP_SHOW)
-                        handle_look(waiting, looks, ret_answer);
+                if (waiting->looks.are_wanted && ret_answer->operation == DLOCK_OP_SHOW)
+                        handle_look(waiting, ret_answer);
         }
         return false;
 }
 
-int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)
+int waiting_send(struct waiting *waiting, const struct dlock_request *request)
 {
-        struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
         const int64_t id = dlock_submit(waiting->dlock, request);
 
         waiting->id = (uint64_t)id;
         /* DLOCK_OP_PREEMPT is the request that acquires a lock. */
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
+        waiting->looks = plan_looks(waiting);
+        return id < 0 ? (int)id : 0;
+}
 
-        struct looks looks = plan_looks(waiting);
+struct waiting_progress waiting_advance(struct waiting *waiting, struct dlock_answer *ret_answer)
+{
+        const int r = dlock_process(waiting->dlock);
 
-        if (id < 0)
-                return (int)id;
-        for (;;) {
-                int r = dlock_process(waiting->dlock);
+        if (r < 0)
+                return (struct waiting_progress){ .is_over = true, .error = r };
+        if (read_answers(waiting, ret_answer))
+                return (struct waiting_progress){ .is_over = true };
 
-                if (r < 0)
-                        return r;
-                if (read_answers(waiting, &looks, ret_answer))
-                        return 0;
+        const uint64_t now_ms = clock_boottime_ms();
 
-                const uint64_t now_ms = clock_boottime_ms();
+        look_for_reason(waiting, now_ms);
+        return (struct waiting_progress){ .sleep_ms = find_timeout_ms(waiting, now_ms) };
+}
 
-                look_for_reason(waiting, &looks, now_ms);
+int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
+        int r = waiting_send(waiting, request);
+
+        while (r >= 0) {
+                const struct waiting_progress progress = waiting_advance(waiting, ret_answer);
+
+                if (progress.is_over)
+                        return progress.error;
                 if (waiting->pause)
-                        r = waiting->pause(waiting, find_timeout_ms(waiting, &looks, now_ms));
+                        r = waiting->pause(waiting, progress.sleep_ms);
                 else
-                        (void)poll(&ready, 1, find_timeout_ms(waiting, &looks, now_ms));
-                if (r < 0)
-                        return r;
+                        (void)poll(&ready, 1, progress.sleep_ms);
         }
+        return r;
 }
 
 int waiting_ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)

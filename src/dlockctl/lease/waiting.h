@@ -11,6 +11,13 @@
 /* A line that says who holds a lock, or why it was not acquired. */
 #define WAITING_TEXT_BYTES 1024
 
+/* A "look" is a question about the lock, which is sent during the wait to find its reason. */
+struct waiting_looks {
+        bool are_wanted;
+        uint64_t next_at_ms;
+        size_t lock_index; /* a request can be for several locks, and the last look was at this one */
+};
+
 /* The caller sets the first group of fields, and zeroes the rest once. A reason is not repeated for later requests. */
 struct waiting {
         const struct tool *tool;
@@ -19,12 +26,14 @@ struct waiting {
         const char *lock;   /* the first, of several */
         bool tells_at_once; /* name the holder without a delay, even without a terminal */
         bool is_run;        /* the command is "dlockctl run" */
-        /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
+        /* If it is set, waiting_for() calls it in place of poll(2). A result below 0 ends the wait. */
         int (*pause)(struct waiting *waiting, int timeout_ms);
         void *data; /* for pause */
 
-        uint64_t id; /* of the request */
+        /* waiting_send() sets these for each request. */
+        uint64_t id;
         bool queues; /* the request waits in the queue of the lock */
+        struct waiting_looks looks;
 
         /* wait_reason.c remembers here what it has printed. */
         char last_reason[WAITING_TEXT_BYTES]; /* the last text that waiting_update_reason() got */
@@ -53,7 +62,20 @@ void waiting_tell_holder(const struct tool *tool, const char *lock);
 /* Remembers the reason. Returns true if it differs from the last one. */
 bool waiting_update_reason(struct waiting *waiting, const char *text);
 
-/* As dlock_ask. Returns 0, the -errno of the library, or the result of pause. */
+/* Sends the request, and waits for its answer. Returns 0, the -errno of the library, or the result of pause. */
 int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer);
 /* The same with tool->dlock, for requests that wait for no holder, only for the cluster. */
 int waiting_ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer);
+
+/* --- the two steps of waiting_for(), for a caller with a loop of its own --- */
+
+struct waiting_progress {
+        bool is_over;
+        int error;    /* if it is over: -errno, or 0 if the answer has come */
+        int sleep_ms; /* otherwise: the timeout for a poll(2) of the connection, before the next call */
+};
+
+/* Returns 0 or -errno. */
+int waiting_send(struct waiting *waiting, const struct dlock_request *request);
+/* Takes what has arrived, and prints a new reason for the wait. */
+struct waiting_progress waiting_advance(struct waiting *waiting, struct dlock_answer *ret_answer);
