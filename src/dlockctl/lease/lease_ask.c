@@ -7,23 +7,6 @@
 /* How often the clock is checked while the wait for an answer has a deadline. */
 #define END_CHECK_MS 100
 
-/* waiting_for() calls this in place of poll(2). */
-static int pause_or_give_up(struct waiting *waiting, int timeout_ms)
-{
-        struct lease *lease = waiting->data;
-
-        if (clock_boottime_ms() >= lease->end_ms)
-                return -ECANCELED;
-        lease->pause(lease, lease->end_ms == UINT64_MAX ? timeout_ms : END_CHECK_MS);
-
-        const bool must_withdraw = lease->gives_up && lease->asks_to_queue;
-
-        /* If the library cannot withdraw the request, the next pause tries again. */
-        if (must_withdraw && dlock_give_up(lease->dlock, waiting->id) == 0)
-                lease->asks_to_queue = false;
-        return 0;
-}
-
 /* A command that waits in order to stand in for the holder says at once for whom it waits. */
 static bool announces_waits(const struct lease *lease)
 {
@@ -33,23 +16,60 @@ static bool announces_waits(const struct lease *lease)
         return lease->may_take_over && lease_is_heard();
 }
 
-int lease_ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer)
+/* The other fields of lease->waiting stay, because they remember what was printed for earlier requests. */
+static void prepare_request(struct lease *lease, const struct dlock_request *request)
 {
         struct waiting *waiting = &lease->waiting;
 
         lease->asks_to_queue = request->wait_ms > 0;
-        lease->end_ms = UINT64_MAX;
+        lease->end_ms = LEASE_NO_END;
 
-        /* The other fields of *waiting stay, because they remember what was printed for earlier requests. */
         waiting->tool = lease->tool;
         waiting->terms = lease->terms;
         waiting->dlock = lease->dlock;
         waiting->lock = lease->lock;
         waiting->tells_at_once = announces_waits(lease) && lease->asks_to_queue;
         waiting->is_run = lease->is_run;
-        waiting->pause = lease->pause ? pause_or_give_up : NULL;
-        waiting->data = lease;
-        return waiting_for(waiting, request, ret_answer);
+}
+
+/* If the library cannot withdraw the request, asks_to_queue stays set, so this is tried again after the next sleep. */
+static void leave_queue(struct lease *lease)
+{
+        const int r = dlock_give_up(lease->dlock, lease->waiting.id);
+
+        if (r == 0)
+                lease->asks_to_queue = false;
+}
+
+static int wait_for_answer(struct lease *lease, struct dlock_answer *ret_answer)
+{
+        for (;;) {
+                const struct waiting_progress progress = waiting_advance(&lease->waiting, ret_answer);
+
+                if (progress.is_over)
+                        return progress.error;
+                if (clock_boottime_ms() >= lease->end_ms)
+                        return -ECANCELED;
+
+                /* Only during this call can the command set gives_up and end_ms. */
+                lease->pause(lease, lease->end_ms == LEASE_NO_END ? progress.sleep_ms : END_CHECK_MS);
+                if (lease->gives_up && lease->asks_to_queue)
+                        leave_queue(lease);
+        }
+}
+
+int lease_ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        prepare_request(lease, request);
+        /* Without a callback, nothing can shorten the wait. */
+        if (!lease->pause)
+                return waiting_for(&lease->waiting, request, ret_answer);
+
+        const int r = waiting_send(&lease->waiting, request);
+
+        if (r < 0)
+                return r;
+        return wait_for_answer(lease, ret_answer);
 }
 
 const char *lease_explain_failure(const struct lease *lease, int r, const struct dlock_answer *answer)

@@ -7,6 +7,9 @@
  *   from their queue. Its answer is still awaited, because it may be a grant.
  * - It sets lease->end_ms, a deadline for that answer.
  *
+ * For example, a hold waits in the queue and gets SIGTERM. Its callback sets both fields. lease_ask() withdraws the
+ * request, and returns the cluster's "no". If the cluster is down, it returns -ECANCELED at the deadline.
+ *
  * All points in time are those of clock_boottime_ms(). */
 #pragma once
 
@@ -15,6 +18,7 @@
 
 /* Special values for the token, the session and the timeout of a request. */
 enum { LEASE_ANY_TOKEN = 0, LEASE_NO_SESSION = 0, LEASE_USUAL_TIMEOUT = 0 };
+#define LEASE_NO_END UINT64_MAX
 
 /* The locks of one command, from the first request to the release. The command owns all that this points to. */
 struct lease {
@@ -37,7 +41,7 @@ struct lease {
 
         /* The callback may set these two, as described above. */
         bool gives_up;   /* a release sets it too, and lease_want_again() clears it */
-        uint64_t end_ms; /* each request begins with UINT64_MAX, so that only its own timeout applies */
+        uint64_t end_ms; /* each request begins with LEASE_NO_END, so that only its own timeout applies */
 
         /* The state of the present request. */
         bool asks_to_queue;     /* it may wait in the queue of a lock, and was not withdrawn */
