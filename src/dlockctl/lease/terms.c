@@ -1,4 +1,3 @@
-/* terms.c - the options that say how a lock is acquired, such as --wait, --shared and --also. */
 #include "terms.h"
 
 #include <string.h>
@@ -8,18 +7,23 @@
 #include "base/text.h"
 #include "dlockctl/suggest.h"
 
-/* People put the time after --wait, where it would become the name of the lock. */
+#define LOCK_DELAY_SPARE_MS 1000
+
+/* --- the options --- */
+
+/* People write "--wait 30s db" for "--wait=30s db", so that the time would become the name of the lock. */
 static int check_word_after_wait(const char *word)
 {
-        if (strcmp(word, "forever") == 0 || strcmp(word, "infinity") == 0)
+        uint64_t ignored_ms;
+
+        if (TEXT_IS_ONE_OF(word, "forever", "infinity"))
                 return tool_fail(EXIT_USAGE,
                                  "--wait %s: expected --wait alone to wait without a limit, or --wait -- %s "
                                  "for a lock of that name",
                                  word, word);
-        if (!parse_duration_ms(word, &(uint64_t){ 0 }))
+        if (!parse_duration_ms(word, &ignored_ms))
                 return OPTIONS_GO_ON;
-        /* Older versions took a word such as "2w" as a name. That must keep working, so this only warns, and goes
-         * on. */
+        /* Older versions took a word such as "2w" as a name. That must keep working, so this only warns. */
         if (options_has_weeks(word))
                 return tool_fail(OPTIONS_GO_ON, "warning: %s is taken as the name of a lock; did you mean --wait=%s?",
                                  word, word);
@@ -27,49 +31,80 @@ static int check_word_after_wait(const char *word)
                          word, word);
 }
 
-/* The last of --wait and --try counts. */
+/* --try and --wait set the same two fields, so the last of them counts. */
+int terms_take_try(struct command_line *line, _unused_ const struct command_option *option, _unused_ const char *text)
+{
+        struct terms *terms = line->options;
+
+        terms->wait_ms = 0;
+        terms->never_waits = true;
+        return OPTIONS_GO_ON;
+}
+
 int terms_take_wait(struct command_line *line, const struct command_option *option, const char *text)
 {
         struct terms *terms = line->options;
-        bool waits = option->letter == 'w';
+        const char *next_word = line->next[0];
         int code = OPTIONS_GO_ON;
 
-        terms->wait_ms = waits ? DLOCK_WAIT_FOREVER : 0;
+        terms->wait_ms = DLOCK_WAIT_FOREVER;
         if (text)
-                code = options_take_value(line, option, text);
-        else if (waits && *line->next)
-                code = check_word_after_wait(*line->next);
+                code = options_take_value(line, option, text); /* sets wait_ms */
+        else if (next_word)
+                code = check_word_after_wait(next_word);
         terms->never_waits = terms->wait_ms == 0;
         return code;
 }
 
-/* --exclusive and --shared take no value, so their rows have the number of slots in value.min. */
-int terms_take_sharing(struct command_line *line, const struct command_option *option, const char *text)
+/* Only one of the three options may be given, but it may be repeated. */
+static int choose_sharing(struct terms *terms, const struct command_option *option, uint32_t slots)
 {
-        struct terms *terms = line->options;
-
         if (terms->sharing && terms->sharing != option)
                 return tool_fail(EXIT_USAGE,
                                  "contradictory options: expected one of --exclusive, --shared and --slots");
         terms->sharing = option;
-        terms->slots = (uint32_t)option->value.min;
-        return text ? options_take_value(line, option, text) : OPTIONS_GO_ON;
+        terms->slots = slots;
+        return OPTIONS_GO_ON;
 }
+
+int terms_take_exclusive(struct command_line *line, const struct command_option *option, _unused_ const char *text)
+{
+        return choose_sharing(line->options, option, /* slots= */ 1);
+}
+
+int terms_take_shared(struct command_line *line, const struct command_option *option, _unused_ const char *text)
+{
+        return choose_sharing(line->options, option, DLOCK_SHARED);
+}
+
+int terms_take_slots(struct command_line *line, const struct command_option *option, const char *text)
+{
+        const int code = choose_sharing(line->options, option, /* slots= */ 1);
+
+        if (code != OPTIONS_GO_ON)
+                return code;
+        return options_take_value(line, option, text); /* sets the real number */
+}
+
+/* --- the names of the locks --- */
 
 int terms_check_names(const struct terms *terms, const char *first)
 {
-        for (size_t i = 0; !terms->exact_name && terms_lock_of(terms, first, i); i++)
+        if (terms->exact_name || !first)
+                return OPTIONS_GO_ON;
+        for (size_t i = 0; i <= terms->extra_lock_count; i++)
                 if (suggest_check_name(terms_lock_of(terms, first, i)) != EXIT_YES)
                         return EXIT_USAGE;
         return OPTIONS_GO_ON;
 }
 
-bool terms_add_lock(const char *lock, void *terms)
+bool terms_add_lock(const char *lock, void *target)
 {
-        struct terms *all = terms;
+        struct terms *terms = target;
 
-        if (all->extra_lock_count < DLOCK_LOCKS_MAX)
-                all->extra_locks[all->extra_lock_count++] = lock;
+        /* A full array is already one too many, and the library refuses it. So no name gets lost unnoticed. */
+        if (terms->extra_lock_count < DLOCK_LOCKS_MAX)
+                terms->extra_locks[terms->extra_lock_count++] = lock;
         return true;
 }
 
@@ -102,9 +137,12 @@ void terms_json_locks(struct json_object *object, const struct terms *terms, con
         json_object_object_add(object, "locks", locks);
 }
 
+/* --- the lock-delay --- */
+
 uint32_t terms_lock_delay_ms(const struct terms *terms, uint64_t ttl_ms, uint64_t stop_ms)
 {
-        uint64_t usual_ms = MAX(stop_ms, ttl_ms / 100) + 1000;
+        const uint64_t clock_drift_ms = ttl_ms / 100;
+        const uint64_t usual_ms = MAX(stop_ms, clock_drift_ms) + LOCK_DELAY_SPARE_MS;
 
         if (terms->lock_delay_ms >= 0)
                 return (uint32_t)terms->lock_delay_ms;
