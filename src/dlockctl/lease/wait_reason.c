@@ -49,7 +49,12 @@ static void print_other_run(struct waiting *waiting, const struct dlock_row *row
 {
         bool is_this_run = strcmp(row->owner, dlock_get_client(waiting->dlock)) == 0;
 
-        if (!is_this_run && waiting_update_reason(waiting, row->owner) && !waiting->tool->quiet)
+        if (is_this_run)
+                return;
+
+        const bool is_news = waiting_update_reason(waiting, row->owner);
+
+        if (is_news && !waiting->tool->quiet)
                 tool_warn("%s: %s runs it for %s; waiting", row->lock, row->host, words_duration(row->held_ms));
 }
 
