@@ -1,6 +1,7 @@
 /* top.c - the loops of dlockctl top: one redraws the screen every second, and one prints a single result for --once. */
 #include "top.h"
 
+#include <assert.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +9,11 @@
 
 #include "base/os/clock.h"
 #include "dlockctl/table.h"
+#include "top_screen.h"
 
 #define ROUND_MS 1000
 #define PICTURE_BYTES 65536
+#define NO_SCREEN (-1)
 
 struct options {
         bool once;
@@ -31,7 +34,7 @@ static bool all_have_answered(const struct top *top)
 }
 
 /* Waits for a server or the terminal, at most until until_ms, and then takes the answers that have arrived. "screen" is
- * the descriptor from top_screen_begin, or -1. */
+ * the descriptor from top_screen_begin(), or NO_SCREEN. */
 static void wait_for_event(struct top *top, int screen, uint64_t until_ms)
 {
         struct pollfd ready[TOP_SERVERS_MAX + 1];
@@ -50,14 +53,15 @@ static void wait_for_event(struct top *top, int screen, uint64_t until_ms)
         top_hear(top);
 }
 
+/* --- one result --- */
+
 static void run_round(struct top *top)
 {
         top_ask(top);
         while (!all_have_answered(top))
-                wait_for_event(top, -1, clock_boottime_ms() + ROUND_MS);
+                wait_for_event(top, NO_SCREEN, clock_boottime_ms() + ROUND_MS);
 }
 
-/* Runs exactly TOP_ROUNDS_ONCE rounds, because top_poll.c reads the locks in that round. */
 static int show_once(struct top *top)
 {
         /* The first two rounds find the nodes, and the server that reaches each of them. */
@@ -67,17 +71,22 @@ static int show_once(struct top *top)
         const uint64_t next_round_at_ms = clock_boottime_ms() + ROUND_MS;
         run_round(top);
         while (clock_boottime_ms() < next_round_at_ms)
-                wait_for_event(top, -1, next_round_at_ms);
+                wait_for_event(top, NO_SCREEN, next_round_at_ms);
         run_round(top);
-        if (*top->trouble)
+        assert(top->round == TOP_ROUNDS_ONCE); /* only that round reads the locks */
+
+        if (top->trouble[0] != '\0')
                 return tool_fail(EXIT_UNKNOWN, "%s", top->trouble);
         if (top->tool->json)
                 top_put_json(top);
         else
-                top_show(top, table_terminal_columns(), 0);
+                top_show(top, table_terminal_columns(), /* lines= */ 0);
         return EXIT_YES;
 }
 
+/* --- the live screen --- */
+
+/* Returns false if the terminal is gone. */
 static bool draw(const struct top *top)
 {
         top_screen_clear();
@@ -85,30 +94,34 @@ static bool draw(const struct top *top)
         return fflush(stdout) == 0;
 }
 
-/* Draws each round once, as soon as the main server has answered. So another node that hangs does not freeze the
- * screen. It also draws when the terminal asks for it, as after a change of size. */
-static void run_screen(struct top *top, int screen)
+/* Begins a round, and shows it until the next one is due. Returns false if the program must end.
+ *
+ * The round is drawn as soon as the main server has answered, so that another node that hangs does not freeze the
+ * screen. It is drawn again when the terminal asks for that, as after a change of size. */
+static bool show_round(struct top *top, int screen)
 {
-        uint64_t next_round_at_ms = 0;
-        bool is_round_drawn = true;
+        uint64_t now_ms = clock_boottime_ms();
+        const uint64_t end_ms = now_ms + ROUND_MS;
+        bool is_drawn = false;
 
-        for (;;) {
-                uint64_t now_ms = clock_boottime_ms();
+        top_ask(top);
+        while (now_ms < end_ms || !main_server_has_answered(top)) {
+                wait_for_event(top, screen, now_ms < end_ms ? end_ms : now_ms + ROUND_MS);
 
-                if (now_ms >= next_round_at_ms && main_server_has_answered(top)) {
-                        next_round_at_ms = now_ms + ROUND_MS;
-                        top_ask(top);
-                        is_round_drawn = false;
-                }
-                wait_for_event(top, screen, next_round_at_ms > now_ms ? next_round_at_ms : now_ms + ROUND_MS);
                 const enum top_event event = top_screen_hear();
+                const bool has_news = !is_drawn && main_server_has_answered(top);
+
                 if (event == TOP_END)
-                        return;
-                const bool has_new_round = !is_round_drawn && main_server_has_answered(top);
-                is_round_drawn |= has_new_round;
-                if ((has_new_round || event == TOP_REDRAW) && !draw(top))
-                        return;
+                        return false;
+                if (has_news || event == TOP_REDRAW) {
+                        if (!draw(top))
+                                return false;
+                }
+                if (has_news)
+                        is_drawn = true;
+                now_ms = clock_boottime_ms();
         }
+        return true;
 }
 
 static int show_always(struct top *top)
@@ -116,19 +129,25 @@ static int show_always(struct top *top)
         /* One write for each picture. */
         (void)setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES);
         const int screen = top_screen_begin();
-        if (screen >= 0)
-                run_screen(top, screen);
+        bool goes_on = screen >= 0;
+
+        while (goes_on)
+                goes_on = show_round(top, screen);
         top_screen_end();
         /* If the terminal has gone, the failed output must not be reported as an error at exit. */
         top->tool->reader_gone = ferror(stdout) != 0;
-        return screen >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use the terminal: %s", strerror(-screen));
+        if (screen < 0)
+                return tool_fail(EXIT_USAGE, "cannot use the terminal: %s", strerror(-screen));
+        return EXIT_YES;
 }
+
+/* --- the command --- */
 
 static bool has_screen(void)
 {
         const char *terminal = getenv("TERM");
 
-        return isatty(STDOUT_FILENO) && terminal && *terminal && strcmp(terminal, "dumb") != 0;
+        return isatty(STDOUT_FILENO) && terminal && terminal[0] != '\0' && strcmp(terminal, "dumb") != 0;
 }
 
 static int command_top(struct tool *tool, _unused_ char **operands)
@@ -137,10 +156,11 @@ static int command_top(struct tool *tool, _unused_ char **operands)
         struct top top = { .tool = tool, .once = options->once };
         struct dlock_answer answer;
 
-        if (!options->once && (tool->json || !has_screen()))
-                return tool_fail(EXIT_USAGE, "%s: expected --once",
-                                 tool->json ? "--json prints one object"
-                                            : "standard output is not a terminal with a screen");
+        if (!options->once && tool->json)
+                return tool_fail(EXIT_USAGE, "--json prints one object: expected --once");
+        if (!options->once && !has_screen())
+                return tool_fail(EXIT_USAGE, "standard output is not a terminal with a screen: expected --once");
+        /* If no node can be reached, these two end the process with a message, before it takes the terminal. */
         top_open(&top);
         tool_require(tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer));
         const int code = options->once ? show_once(&top) : show_always(&top);
@@ -149,13 +169,18 @@ static int command_top(struct tool *tool, _unused_ char **operands)
 }
 
 static const struct command_option option_table[] = {
-        OPTION({ "once", VALUE_FLAG, VALUE_IN(struct options, once) },
-               .help = "read all locks, print the result once, and exit"),
+        {
+                .value = { .name = "once", .kind = VALUE_FLAG, VALUE_IN(struct options, once) },
+                .help = "read all locks, print the result once, and exit",
+        },
 };
 
 const struct command top_command = {
-        COMMAND("top", "", 0, 0, "Show nodes and busy locks, updated every second", command_top),
-        COMMAND_OPTIONS(option_table, struct options, 0),
+        .name = "top",
+        .operands = "",
+        .summary = "Show nodes and busy locks, updated every second",
+        .run = command_top,
+        COMMAND_OPTIONS(option_table, struct options, .once = false),
         .about = "Shows the problems, the nodes, the locks that most clients wait for, and the\n"
                  "locks that were held for the longest time. It leaves out dlock's own locks.\n"
                  "It refreshes the problems every 5 seconds, and the rest every second. q ends it.\n"

@@ -14,19 +14,3 @@
 /* width, lines: of the terminal; 0: no limit. */
 void top_show(const struct top *top, int width, int lines);
 void top_put_json(const struct top *top);
-
-/* --- top_screen.c: takes the terminal, and restores it --- */
-
-enum top_event {
-        TOP_NOTHING,
-        TOP_REDRAW, /* the size may have changed */
-        TOP_END,
-};
-
-/* Takes the whole terminal. Returns a descriptor that is ready when something happened there, or -errno. */
-int top_screen_begin(void);
-/* Returns the next event: a key, a signal, or the loss of the terminal. */
-enum top_event top_screen_hear(void);
-void top_screen_end(void);
-/* Clears the screen for the next picture. */
-void top_screen_clear(void);

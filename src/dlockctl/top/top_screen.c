@@ -1,19 +1,18 @@
-/* top_screen.c - takes a terminal, and gives it back as it was.
- *
- * The picture is on the alternate screen. The sequences are those of xterm,
- * which terminals of today know. All signals that end a program from outside are read from a descriptor, so that the
- * terminal is restored first. */
+#include "top_screen.h"
+
 #include <errno.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
 #include <termios.h>
 #include <unistd.h>
 
-#include "top.h"
+#include "base/cleanup.h"
 
-/* Switches to the alternate screen, hides the cursor, and turns line wrapping off. */
+/* These are the sequences of xterm, which terminals of today know. ENTER switches to the alternate screen, hides the
+ * cursor, and turns line wrapping off. LEAVE undoes that. */
 #define ENTER "\033[?1049h\033[?25l\033[?7l"
 #define LEAVE "\033[?7h\033[?25h\033[?1049l"
 #define CLEAR "\033[H\033[2J"
@@ -23,7 +22,7 @@ static struct {
         sigset_t mask; /* the signal mask before top_screen_begin */
         int epoll, signals;
         bool has_keys; /* standard input is the terminal */
-        bool taken;
+        bool taken;    /* the terminal is changed, and must be restored */
 } screen = { .epoll = -1, .signals = -1 };
 
 /* Keys come one by one, and are not shown. */
@@ -86,8 +85,9 @@ int top_screen_begin(void)
         (void)sigprocmask(SIG_BLOCK, &signals, &screen.mask);
         screen.epoll = epoll_create1(EPOLL_CLOEXEC);
         screen.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
-        if (screen.epoll < 0 || screen.signals < 0 || listen_to(screen.signals) < 0 ||
-            (isatty(STDIN_FILENO) && listen_to(STDIN_FILENO) < 0))
+        if (screen.epoll < 0 || screen.signals < 0 || listen_to(screen.signals) < 0)
+                return -errno;
+        if (isatty(STDIN_FILENO) && listen_to(STDIN_FILENO) < 0)
                 return -errno;
         take_terminal();
         return screen.epoll;
@@ -114,28 +114,36 @@ static enum top_event read_signals(void)
         enum top_event event = TOP_NOTHING;
 
         while (read(screen.signals, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
-                int number = (int)info.ssi_signo;
-
-                if (number != SIGTSTP && number != SIGCONT && number != SIGWINCH)
-                        return TOP_END;
-                if (number == SIGTSTP)
+                switch (info.ssi_signo) {
+                case SIGTSTP:
                         suspend_program();
-                else if (number == SIGCONT)
+                        break;
+                case SIGCONT:
                         set_key_mode(); /* the shell may have reset the mode while this program was stopped */
+                        break;
+                case SIGWINCH:
+                        break;
+                default:
+                        return TOP_END;
+                }
                 event = TOP_REDRAW;
         }
         return event;
 }
 
-/* A terminal that is gone is always ready, and has nothing to read. */
 static enum top_event read_keys(void)
 {
         char keys[64];
         ssize_t count = read(STDIN_FILENO, keys, sizeof(keys));
 
+        if (count < 0 && (errno == EINTR || errno == EAGAIN))
+                return TOP_NOTHING;
+        /* A terminal that is gone is always ready, and has nothing to read. */
         if (count <= 0)
-                return count < 0 && (errno == EINTR || errno == EAGAIN) ? TOP_NOTHING : TOP_END;
-        return memchr(keys, 'q', (size_t)count) || memchr(keys, 'Q', (size_t)count) ? TOP_END : TOP_NOTHING;
+                return TOP_END;
+        if (memchr(keys, 'q', (size_t)count) || memchr(keys, 'Q', (size_t)count))
+                return TOP_END;
+        return TOP_NOTHING;
 }
 
 enum top_event top_screen_hear(void)
