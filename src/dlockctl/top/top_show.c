@@ -96,13 +96,19 @@ static void print_hidden_count(const struct top *top, int width, size_t shown)
         size_t lost = 0;
 
         for (size_t i = shown; i < top->nodes.count; i++)
-                lost += !top->nodes.all[i].linked && !top->nodes.all[i].away;
+                if (!top->nodes.all[i].linked && !top->nodes.all[i].away)
+                        lost++;
         if (lost > 0 && has_answer(top))
                 phrase_add(&line, ", %zu of them without a link", lost);
         (void)printf("%.*s\n", width > 0 ? width : (int)strlen(line), line);
 }
 
-/* struct table counts its columns from 1. */
+/* struct table counts its columns from 1, and NULL ends their titles. */
+static void drop_columns_after(const char **titles, int last_column)
+{
+        titles[last_column] = NULL;
+}
+
 enum node_column { NODE = 1, HOST, STATE, BEHIND, ANSWER, REQUESTS, SYNC, COMMIT, HOST_NAME };
 
 static enum node_column choose_last_column(int width)
@@ -156,7 +162,7 @@ static void print_nodes(const struct top *top, int width, size_t rows_max)
         };
         const size_t shown = top->nodes.count <= rows_max ? top->nodes.count : rows_max - 1;
 
-        titles[choose_last_column(width)] = NULL; /* the array counts from 0, so this is the title after it */
+        drop_columns_after(titles, (int)choose_last_column(width));
         for (size_t i = 0; i < shown; i++)
                 add_node_row(&table, top, &top->nodes.all[i], width);
         table_print(&table, width);
@@ -164,26 +170,33 @@ static void print_nodes(const struct top *top, int width, size_t rows_max)
                 print_hidden_count(top, width, shown);
 }
 
+static void add_hold_row(struct table *table, const struct top_ranking *ranking, const struct dlock_row *row)
+{
+        const char *waiting = phrase("%" PRIu32, row->waiting);
+        const char *held_for = words_duration(row->held_ms);
+        const char *holder = user_text_holder(row);
+
+        if (ranking->by_waiters)
+                table_add(table, (const char *const[]){ waiting, row->lock, holder, held_for, row->note });
+        else
+                table_add(table, (const char *const[]){ held_for, row->lock, holder, waiting, row->note });
+}
+
 /* Prints the holds of a ranking, with the number that they are ranked by in front. */
 static void print_holds(const struct top_ranking *ranking, int width, size_t rows_max, const char *if_empty)
 {
-        const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
-                                 ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
+        const char *by_waiters[] = { "WAITING", "LOCK", "HOLDER", "HELD FOR", "NOTE", NULL };
+        const char *by_age[] = { "HELD FOR", "LOCK", "HOLDER", "WAITING", "NOTE", NULL };
+        const char **titles = ranking->by_waiters ? by_waiters : by_age;
         enum { RANKED_BY = 1, LOCK, HOLDER, OTHER_NUMBER, NOTE };
         /* A narrow terminal never cuts RANKED_BY. It shortens NOTE, and then leaves out the "spare" columns. */
         struct table table = { .titles = titles, .whole = RANKED_BY, .prose = NOTE, .spare = { OTHER_NUMBER, NOTE } };
 
         (void)printf("\n");
         if (width > 0 && width < WIDTH_FOR_MOST)
-                titles[HOLDER] = NULL;
-        for (size_t i = 0; i < ranking->count && i < rows_max; i++) {
-                const struct dlock_row *row = &ranking->holds[i]->row;
-                const char *waiting = phrase("%" PRIu32, row->waiting), *held = words_duration(row->held_ms);
-
-                table_add(&table,
-                          (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, user_text_holder(row),
-                                                 ranking->by_waiters ? held : waiting, row->note });
-        }
+                drop_columns_after(titles, HOLDER);
+        for (size_t i = 0; i < ranking->count && i < rows_max; i++)
+                add_hold_row(&table, ranking, &ranking->holds[i]->row);
         if (ranking->count == 0)
                 (void)printf("%s\n", if_empty);
         table_print(&table, width);
