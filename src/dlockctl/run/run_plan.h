@@ -52,7 +52,7 @@ struct run_plan {
 
         /* The parent adds these fields when it starts the other processes. */
         bool shares_group;  /* its group may have other processes, such as a calling script */
-        pid_t signal_probe; /* tells which signals reach the command directly (signals.c) */
+        pid_t signal_probe; /* tells which signals reach the command directly (signal_probe.h) */
         sigset_t mask;      /* the signal mask for the command */
         bool ignores_child; /* SIGCHLD was ignored at the start, so the command ignores it too */
         int watcher;        /* a socket whose closing tells the watcher that the others are dead */

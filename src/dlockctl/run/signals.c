@@ -1,30 +1,20 @@
-/* signals.c - signals from outside: one that is sent once reaches the command once.
- *
- * timeout(1) and shells signal a process group, systemd all processes of a service. Then the command has the signal
- * already, and must not get it from the parent, too: terraform, say, cleans up at the first SIGTERM and abandons
- * everything at the second. The kernel does not tell the parent who else got a signal. So there is a signal probe, a
- * process that does nothing else, in the command's group and in its scope or service: what has reached the signal probe
- * has reached the command. */
+#include "signals.h"
+
 #include <poll.h>
 #include <stdio.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
-#include "signals.h"
+#include "signal_probe.h"
 
-#define PROBE_NAME "dlock-canary"
 /* The pause in which the sender can signal the next process, and the signal probe can wake up. */
 #define SETTLE_MS 5
 /* An extra pause if /proc does not show whether the sender is still busy. */
 #define SETTLE_HIDDEN_MS 100
 /* The wait for a busy process ends after this time, because it may never become idle. */
 #define SETTLE_MS_MAX 500
-/* An older signal at the probe is unrelated to the present one. */
-#define SAME_SIGNAL_MS 2000
 
 /* A signal that was ignored when this process started is ignored by the command, too. */
 static bool is_ignored(int number)
@@ -61,61 +51,6 @@ int signals_open(const struct run_plan *plan)
         return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* --- the signal probe --- */
-
-/* Hides the probe from "pkill dlockctl", also with -f, because that signal does not reach the command. */
-static void change_name(const struct run_plan *plan)
-{
-        char *begin = program_invocation_name, *end = begin;
-
-        (void)prctl(PR_SET_NAME, PROBE_NAME, 0, 0, 0);
-        for (char **word = plan->command; *word; word++)
-                end = *word + strlen(*word);
-        if (end <= begin)
-                return;
-        const size_t size = (size_t)(end - begin);
-
-        /* The words of the command are the end of argv, so this overwrites the whole command line. */
-        (void)memset(begin, 0, size);
-        (void)memcpy(begin, PROBE_NAME, MIN(size, sizeof(PROBE_NAME)) - 1);
-}
-
-_Noreturn static void run_signal_probe(const struct run_plan *plan)
-{
-        sigset_t all;
-
-        (void)sigfillset(&all);
-        (void)sigprocmask(SIG_SETMASK, &all, NULL);
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
-        if (getppid() != plan->parent)
-                _exit(0);
-        change_name(plan);
-        (void)close_range(0, ~0U, 0);
-        (void)!chdir("/");
-        for (;;) {
-                int number = sigwaitinfo(&all, NULL);
-
-                if (number > 0)
-                        atomic_store(&plan->shared->probe_ms[number], clock_boottime_ms());
-        }
-}
-
-void signals_start_probe(struct run_plan *plan)
-{
-        plan->signal_probe = fork();
-        if (plan->signal_probe == 0)
-                run_signal_probe(plan);
-}
-
-void signals_end_probe(struct run_plan *plan)
-{
-        if (plan->signal_probe <= 0)
-                return;
-        (void)kill(plan->signal_probe, SIGKILL);
-        (void)waitpid(plan->signal_probe, NULL, 0);
-        plan->signal_probe = 0;
-}
-
 /* --- passing on --- */
 
 /* With ProtectProc=, /proc hides the processes of other users. Then nothing shows whether the sender is still busy. */
@@ -124,7 +59,10 @@ static bool is_hidden_in_proc(pid_t pid)
         char path[32];
 
         (void)snprintf(path, sizeof(path), "/proc/%d", pid);
-        return pid > 0 && access(path, F_OK) < 0 && (kill(pid, 0) == 0 || errno == EPERM);
+        if (pid <= 0 || access(path, F_OK) == 0)
+                return false;
+        /* Signal 0 only tests whether the process exists. */
+        return kill(pid, 0) == 0 || errno == EPERM;
 }
 
 /* Waits until the sender and the probe are idle. Then all signals are sent, and the probe has noted them. */
@@ -141,12 +79,13 @@ static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t 
  * the signal too. The guardian decides by that whether the command still needs it. */
 static void forward_signal(const struct signals *signals, int number, uint32_t count)
 {
-        uint64_t probe_ms = atomic_exchange(&signals->plan->shared->probe_ms[number], 0);
-        const struct run_order order = { .number = number,
-                                         .of_group = probe_ms > 0 && probe_ms + SAME_SIGNAL_MS >= clock_boottime_ms() };
+        const bool has_reached_probe = signal_probe_take(signals->plan, number);
+        const struct run_order order = { .number = number, .of_group = has_reached_probe };
 
         /* As in the kernel, pending signals of one number merge, except real-time signals. */
-        for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
+        if (number < SIGRTMIN)
+                count = 1;
+        for (uint32_t i = 0; i < count; i++)
                 (void)send(signals->guardian_fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
@@ -155,7 +94,8 @@ static bool ends_by_default(int number)
         return number != SIGURG && number != SIGWINCH;
 }
 
-/* True: the command had not begun, and now never will. */
+/* Returns true if the command had not begun, and now never will. The guardian changes the same phase before it starts
+ * the command, so the first of the two wins. */
 static bool withdraw_run(struct run_shared *shared)
 {
         enum run_phase asking = RUN_ASKING;
@@ -163,35 +103,76 @@ static bool withdraw_run(struct run_shared *shared)
         return atomic_compare_exchange_strong(&shared->phase, &asking, RUN_WITHDRAWN);
 }
 
+/* Returns false if no signal is left that the command could care about. */
+static bool read_signal(const struct signals *signals, struct signalfd_siginfo *ret_info)
+{
+        while (read(signals->fd, ret_info, sizeof(*ret_info)) == (ssize_t)sizeof(*ret_info)) {
+                const int number = (int)ret_info->ssi_signo;
+
+                if (!is_ignored(number) && number != SIGCHLD)
+                        return true;
+        }
+        return false;
+}
+
+static bool can_forward(const struct signals *signals)
+{
+        const bool has_command_begun = atomic_load(&signals->plan->shared->phase) >= RUN_HELD;
+
+        return signals->guardian_fd >= 0 && has_command_begun;
+}
+
+/* The signals that are read, and wait until it is clear who else has got them. */
+struct batch {
+        uint32_t counts[SIGNALS_COUNT]; /* by their number */
+        uint64_t end_ms;                /* all waits for their senders end at this time */
+};
+
+static void add_to_batch(const struct run_plan *plan, struct batch *batch, const struct signalfd_siginfo *info)
+{
+        atomic_store(&plan->shared->passing_on, true); /* for signals_wait_for_parent() */
+        batch->counts[info->ssi_signo]++;
+        if (clock_boottime_ms() < batch->end_ms)
+                wait_for_sender(plan, (pid_t)info->ssi_pid, batch->end_ms);
+}
+
+static void forward_batch(const struct signals *signals, const struct batch *batch)
+{
+        for (int number = 1; number < SIGNALS_COUNT; number++)
+                if (batch->counts[number] > 0)
+                        forward_signal(signals, number, batch->counts[number]);
+        atomic_store(&signals->plan->shared->passing_on, false);
+}
+
 int signals_take(struct signals *signals)
 {
-        struct run_shared *shared = signals->plan->shared;
-        uint32_t counts[SIGNALS_COUNT] = { 0 };
-        uint64_t end_ms = clock_boottime_ms() + SETTLE_MS_MAX;
+        struct batch batch = { .end_ms = clock_boottime_ms() + SETTLE_MS_MAX };
         struct signalfd_siginfo info;
 
-        while (read(signals->fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
-                int number = (int)info.ssi_signo;
+        while (read_signal(signals, &info)) {
+                const int number = (int)info.ssi_signo;
 
-                if (is_ignored(number) || number == SIGCHLD)
-                        continue;
                 if (number == SIGINT && info.ssi_code == SI_KERNEL)
                         signals->interrupted = true;
-                if (ends_by_default(number) && withdraw_run(shared))
-                        return 128 + number;
-                if (signals->guardian_fd < 0 || atomic_load(&shared->phase) < RUN_HELD)
-                        continue;
-                atomic_store(&shared->passing_on, true);
-                counts[number]++;
-                if (clock_boottime_ms() < end_ms)
-                        wait_for_sender(signals->plan, (pid_t)info.ssi_pid, end_ms);
+                if (ends_by_default(number)) {
+                        const bool is_withdrawn = withdraw_run(signals->plan->shared);
+
+                        if (is_withdrawn)
+                                return 128 + number; /* as a shell would report it */
+                }
+                if (can_forward(signals))
+                        add_to_batch(signals->plan, &batch, &info);
         }
-        for (int number = 1; number < SIGNALS_COUNT; number++)
-                if (counts[number] > 0)
-                        forward_signal(signals, number, counts[number]);
-        atomic_store(&shared->passing_on, false);
+        forward_batch(signals, &batch);
         return 0;
 }
+
+void signals_stop_forwarding(struct signals *signals)
+{
+        signals->guardian_fd = -1;
+}
+
+/* --- in the guardian --- */
 
 void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms)
 {

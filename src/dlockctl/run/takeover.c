@@ -4,6 +4,7 @@
 
 #include "base/message.h"
 #include "base/os/clock.h"
+#include "signal_probe.h"
 
 /* A process that has not ended so long after SIGKILL cannot be killed. */
 #define KILL_WAIT_MS 2000
@@ -85,8 +86,8 @@ static void stop_all(const struct takeover *takeover, uint64_t grace_end_ms)
 static void end_command(const struct takeover *takeover, uint32_t grace_ms)
 {
         /* The tree is empty when this process has no children. So its other child, the signal probe, must end first. */
-        signals_end_probe(takeover->plan);
-        takeover->signals->guardian_fd = -1; /* signals are no longer passed on */
+        signal_probe_end(takeover->plan);
+        signals_stop_forwarding(takeover->signals);
         stop_all(takeover, clock_boottime_ms() + grace_ms);
         atomic_store(&takeover->plan->shared->phase, RUN_OVER);
         cgroup_remove(run_cgroup(takeover->plan));
