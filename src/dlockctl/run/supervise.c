@@ -7,25 +7,26 @@
 
 #include "base/os/memory.h"
 #include "dlockctl/lease/loss.h"
-#include "format/mark.h"
-#include "format/note.h"
-#include "signals.h"
+#include "ending.h"
+#include "launch.h"
 
-/* Processes that outlive the command are its leftovers. They get this long to end by themselves, because one may be the
- * child of sendmail that delivers a mail. */
-#define LINGER_MS 2000
-#define LINGER_JOB_MS 10000
 /* Even if another client can have the lock already, --on-lost or a handler of SIGTERM gets this time. */
 #define GRACE_MS_MIN 500
 /* The guardian locks its memory against swapping only after this time, because that would slow a short run down. */
 #define SHORT_RUN_MS 200
 #define NEVER UINT64_MAX
 
-/* A run only moves down this list. One that ends by itself leaves out the two stages in the middle. */
+/* A run only moves down this list of stages. "Leftovers" are processes that outlive the command.
+ *
+ *     from       to         when
+ *     RUNNING    STOPPING   the lock is lost, the parent is gone, or the time for leftovers is over
+ *     RUNNING    KILLING    the lock is lost, with --on-lost kill
+ *     STOPPING   KILLING    the grace is over, or another client can soon have the lock
+ *     any        KEEPING    no process is left, unless the command could not run or has lost its lock */
 enum stage {
         STAGE_RUNNING,  /* the processes are left alone */
-        STAGE_STOPPING, /* they were told to end: the lock is lost, the parent is gone, or they are leftovers */
-        STAGE_KILLING,  /* they get SIGKILL, because their time to end is over */
+        STAGE_STOPPING, /* they were told to end, by SIGTERM or by the command of --on-lost */
+        STAGE_KILLING,  /* they get SIGKILL again and again */
         STAGE_KEEPING,  /* no process is left, but the lock is kept for --hold-at-least */
 };
 
@@ -46,14 +47,8 @@ struct supervision {
         char loss_reason[ERROR_BYTES / 2];
         struct loss loss; /* asks the cluster when another client can get the lock */
 
-        const char *end_note;                /* as in struct run_result */
-        char leftovers[RUN_LEFTOVERS_BYTES]; /* the names of those that had to be stopped */
+        struct ending ending; /* records the result for the cluster */
 };
-
-static uint64_t get_linger_ms(const struct run_plan *plan)
-{
-        return run_is_job(plan) ? LINGER_JOB_MS : LINGER_MS;
-}
 
 /* Unless a renewal moves the deadline, the stop must begin at this time. */
 static uint64_t get_latest_stop_ms(const struct supervision *run)
@@ -66,19 +61,14 @@ static void share_deadline(const struct supervision *run)
         atomic_store(&run->plan->shared->deadline_ms, dlock_hold_get_deadline(run->hold));
 }
 
-/* The ending is RUN_END_UNUSED at first, RUN_END_STOPPED once the command begins, and RUN_END_EXITED if that ends by
- * itself. A failed exec sets it back to RUN_END_UNUSED. */
-static void share_ending(const struct supervision *run, enum run_end_kind kind)
-{
-        struct run_end ending = { .kind = (uint8_t)kind, .signaled = run->child->end_signal != 0 };
-
-        if (kind == RUN_END_EXITED)
-                ending.status = (uint8_t)run->child->exit_status;
-        if (run->is_recorded)
-                atomic_store(&run->plan->shared->ending, ending);
-}
-
 /* --- waiting --- */
+
+/* Returns the time of the next check for processes. Each call makes the pause longer, up to a limit. */
+static uint64_t schedule_next_poll(struct supervision *run)
+{
+        run->poll_pause_ms = run_next_kill_pause_ms(run->poll_pause_ms);
+        return clock_boottime_ms() + run->poll_pause_ms;
+}
 
 /* Returns when the guardian must wake up even if nothing happens. */
 static uint64_t plan_wake_up(struct supervision *run)
@@ -89,10 +79,8 @@ static uint64_t plan_wake_up(struct supervision *run)
                 return MIN(run->keep_until_ms, latest_kill_ms);
         /* Poll in these two cases. The cgroup may have processes that are no descendants, whose end brings no SIGCHLD.
          * And SIGKILL is repeated until all processes are gone. */
-        if (tree_is_empty(&run->child->tree) || run->stage == STAGE_KILLING) {
-                run->poll_pause_ms = run_next_kill_pause_ms(run->poll_pause_ms);
-                return clock_boottime_ms() + run->poll_pause_ms;
-        }
+        if (tree_is_empty(&run->child->tree) || run->stage == STAGE_KILLING)
+                return schedule_next_poll(run);
         if (run->stage == STAGE_STOPPING) {
                 const uint64_t kill_at_ms = MIN(latest_kill_ms, run->kill_at_ms);
 
@@ -104,8 +92,7 @@ static uint64_t plan_wake_up(struct supervision *run)
         return get_latest_stop_ms(run);
 }
 
-/* Sleeps once. Then it renews the lease if that is due, and reads the answers of the cluster and the parent's orders.
- */
+/* Sleeps once. Then it renews the lease if that is due, and reads what the cluster and the parent have sent. */
 static void wait_for_event(struct supervision *run)
 {
         struct dlock *dlock = run->lease->dlock;
@@ -140,57 +127,32 @@ static bool has_parent_and_lock(const struct supervision *run)
         return run->parent->state != PARENT_GONE && dlock_hold_get_state(run->hold) != DLOCK_LOST;
 }
 
-/* Returns true if the command may begin. The wait can take long, because ^Z may have stopped the parent. */
-static bool wait_for_consent(struct supervision *run)
-{
-        enum run_phase expected = RUN_ASKING;
-
-        while (run->parent->state == PARENT_PREPARING && has_parent_and_lock(run)) {
-                wait_for_event(run);
-                share_deadline(run);
-        }
-        if (!has_parent_and_lock(run))
-                return false;
-        /* After a signal, the parent cancels the run by setting RUN_WITHDRAWN. The first to change the phase wins. */
-        return atomic_compare_exchange_strong(&run->plan->shared->phase, &expected, RUN_HELD);
-}
-
-/* Returns 0, -ECANCELED if the lock or the parent is gone, or the -errno of child_fork(). */
+/* Returns 0, -ECANCELED if the run is no longer possible or wanted, or the -errno of the fork. */
 static int start_command(struct supervision *run)
 {
-        const struct run_plan *plan = run->plan;
-        const bool needs_systemd_scope = atomic_load(&plan->shared->takes_scope);
+        bool has_begun = false;
 
         share_deadline(run);
         if (!has_parent_and_lock(run))
                 return -ECANCELED;
 
-        const int r = child_fork(run->child);
+        const int r = launch_prepare(run->child, run->parent);
 
         if (r < 0)
                 return r;
-        /* Ask the parent whether the command may begin. A ^C before the fork has reached only the parent, which then
-         * cancels the run. Later signals reach the new process too. */
-        parent_link_send(run->parent, &(struct run_report){ .news = RUN_ASKS });
-        spawn_leave_files(STDOUT_FILENO + 1); /* only the command keeps standard input and output */
-        /* The watcher asks systemd to move the process into a cgroup. That must happen before it can start children. */
-        if (needs_systemd_scope)
-                run_confine(plan, run->child->process.pid);
-        if (!wait_for_consent(run)) {
+        /* The parent must agree. That can take long, because ^Z may have stopped it. */
+        while (run->parent->state == PARENT_PREPARING && has_parent_and_lock(run)) {
+                wait_for_event(run);
+                share_deadline(run);
+        }
+        if (has_parent_and_lock(run))
+                has_begun = launch_begin(run->child, &run->ending, dlock_hold_get_deadline(run->hold));
+        if (!has_begun) {
                 child_abandon(run->child);
                 return -ECANCELED;
         }
-
-        environment_complete(plan->shared, run->child->process.pid, dlock_hold_get_deadline(run->hold));
-        share_ending(run, RUN_END_STOPPED);
-        child_begin(run->child);
         run->lock_memory_at_ms = clock_boottime_ms() + SHORT_RUN_MS;
-
-        /* The parent watches the deadline from this news on, and the watcher from run_confine() on. So that call is
-         * needed even if there is nothing to move. */
-        parent_link_send(run->parent, &(struct run_report){ .news = RUN_STARTS });
-        if (!needs_systemd_scope)
-                run_confine(plan, run->child->process.pid);
+        launch_announce(run->child, run->parent);
         return 0;
 }
 
@@ -223,21 +185,6 @@ static void check_lock(struct supervision *run, enum lock_state state_if_lost)
                 begin_stop(run);
 }
 
-/* To stop leftovers may cut some work short, so the record of a job names them. It leaves out helpers such as
- * ssh-agent, which only wait for their next use. */
-static void note_leftovers(struct supervision *run)
-{
-        struct tree *tree = &run->child->tree;
-        struct run_end ending = atomic_load(&run->plan->shared->ending);
-        const char *workers = leftovers_name_workers(tree, LIMIT_RUN_STATE_BYTES - strlen(NOTE_RUN_KILLED));
-
-        tree_list_names(tree, run->leftovers, sizeof(run->leftovers));
-        ending.killed_processes = workers[0] != '\0' && !run->plan->options->ignore_leftovers;
-        if (ending.killed_processes)
-                run->end_note = phrase(NOTE_RUN_KILLED "%s", workers);
-        atomic_store(&run->plan->shared->ending, ending);
-}
-
 /* Begins the stop for the reasons other than a lost lock. */
 static void stop_if_unwanted(struct supervision *run)
 {
@@ -251,14 +198,13 @@ static void stop_if_unwanted(struct supervision *run)
         if (run->parent->stop_signal != SIGNAL_NONE) {
                 begin_stop(run);
         } else if (clock_boottime_ms() >= run->stop_leftovers_at_ms) {
-                note_leftovers(run);
+                ending_record_leftovers(&run->ending);
                 begin_stop(run);
         }
 }
 
 /* The cluster gives a lost lock to nobody for a while, which is its lock-delay. That may end before this host's
- * deadline, as after "dlockctl break --now". So this asks the cluster when it ends, and moves the SIGKILL before that.
- */
+ * deadline, as after "dlockctl break --now". So this asks the cluster when it ends, and kills before that. */
 static void limit_grace_to_lock_delay(struct supervision *run)
 {
         const uint64_t kill_at_ms = MAX(loss_kill_ms(&run->loss, &run->plan->times), run->lost_at_ms + GRACE_MS_MIN);
@@ -275,8 +221,7 @@ static bool is_grace_over(const struct supervision *run)
         return now_ms >= run->kill_at_ms || is_deadline_near;
 }
 
-/* Moves on to the next stage when its time has come, and sends its signals. One call can pass through several stages.
- */
+/* Moves on to the next stage when its time has come, and sends its signals. One call can pass several stages. */
 static void decide_stage(struct supervision *run)
 {
         check_lock(run, run->child->state == CHILD_ENDED ? LOCK_LOST_AFTER_COMMAND : LOCK_LOST_DURING_COMMAND);
@@ -292,37 +237,16 @@ static void decide_stage(struct supervision *run)
 
 /* --- the end of the command --- */
 
-/* Records the result of a command that has ended although the guardian did not stop it. */
-static void record_own_end(struct supervision *run)
-{
-        const bool was_signaled = run->child->end_signal != 0;
-
-        /* The signal that has ended the command may have reached the parent too. Wait until the parent has passed it
-         * on. If it came later, it would cut the release of the lock short. */
-        if (run->parent->state != PARENT_GONE)
-                signals_wait_for_parent(run->plan, get_latest_stop_ms(run));
-        parent_link_read(run->parent);
-
-        /* If a signal has ended the run while this host reboots, the record gives the reboot as the cause. */
-        if ((run->parent->stop_signal != SIGNAL_NONE || was_signaled) && access(MARK_REBOOT, F_OK) == 0)
-                run->end_note = NOTE_RUN_REBOOT;
-        /* If a signal has killed the parent too, the ending stays RUN_END_STOPPED. */
-        if (was_signaled && run->parent->state == PARENT_GONE)
-                return;
-        if (run->child->exec_error == 0)
-                share_ending(run, RUN_END_EXITED);
-}
-
 static void handle_command_end(struct supervision *run)
 {
         /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. */
         if (run->child->end_signal == SIGKILL)
                 check_lock(run, LOCK_LOST_DURING_COMMAND);
-        run->stop_leftovers_at_ms = clock_boottime_ms() + get_linger_ms(run->plan);
+        run->stop_leftovers_at_ms = clock_boottime_ms() + ending_get_linger_ms(run->plan);
         if (run->child->exec_error < 0)
-                share_ending(run, RUN_END_UNUSED);
+                ending_record_failed_exec(&run->ending);
         if (run->stage == STAGE_RUNNING)
-                record_own_end(run);
+                ending_record_own_end(&run->ending, run->parent, get_latest_stop_ms(run));
 }
 
 static void wait_for_all_processes(struct supervision *run)
@@ -380,22 +304,15 @@ static struct conclusion conclude(const struct supervision *run, int start_error
         return conclusion_without_text(run->child->exit_status);
 }
 
-static const char *describe_leftovers(const struct supervision *run)
-{
-        const struct run_plan *plan = run->plan;
-
-        if (run->leftovers[0] == '\0')
-                return NULL;
-
-        const char *verb = run_could_not_kill(plan, &run->child->tree) ? "was not permitted to kill all of" : "stopped";
-
-        return phrase("%s: %s what %s left behind, after %s: %s", plan->label, verb, plan->command[0],
-                      words_duration(get_linger_ms(plan)), run->leftovers);
-}
-
 struct run_result supervise_run(const struct supervision_setup *setup)
 {
-        struct supervision run = { *setup, .stage = STAGE_RUNNING, .lock = LOCK_HELD, .lock_memory_at_ms = NEVER };
+        struct supervision run = {
+                *setup,
+                .stage = STAGE_RUNNING,
+                .lock = LOCK_HELD,
+                .lock_memory_at_ms = NEVER,
+                .ending = { .plan = setup->plan, .child = setup->child, .is_recorded = setup->is_recorded },
+        };
         int start_error = start_command(&run);
 
         if (start_error == 0) {
@@ -409,7 +326,7 @@ struct run_result supervise_run(const struct supervision_setup *setup)
                 .conclusion = conclude(&run, start_error),
                 .is_unused = start_error < 0,
                 .is_lock_lost = run.lock != LOCK_HELD,
-                .end_note = run.end_note,
-                .leftovers = describe_leftovers(&run),
+                .end_note = run.ending.note,
+                .leftovers = ending_describe_leftovers(&run.ending),
         };
 }
