@@ -2,14 +2,15 @@
  *
  * The process that the user has started is called the parent. It forks the guardian, passes signals on to it over a
  * socket, and gets a report back: the exit status of dlockctl, and a message. If the guardian dies or hangs, the parent
- * takes over. For that, the guardian keeps these facts in shared memory (plan->shared):
+ * takes over.
  *
- *     token, session   name the grant of the lock, which a release needs
- *     phase            says how far the run has got
- *     ending           is the result of a job, which its release carries
+ * guardian.c owns the parts of this process, and calls them in order:
  *
- * A job is a command that starts on several hosts, of which only one is to run it. The cluster records its runs, and
- * job/job.h decides whether this one takes place. supervise.h runs the command. */
+ * 1. job/job.h acquires the lock. A job is a command that starts on several hosts, of which only one is to run it. So
+ *    this part also decides whether the command is skipped. Each of its steps returns STEP_GO, or a conclusion, which
+ *    is an exit status and a message.
+ * 2. supervise.h runs the command, and stops it if the lock is lost.
+ * 3. grant.h, which has kept the lock meanwhile, releases it. */
 #pragma once
 
 #include "run.h"

@@ -1,0 +1,159 @@
+#include "grant.h"
+
+#include <poll.h>
+
+#include "base/text.h"
+#include "job/period_reset.h"
+
+/* The pause before the release of a job is repeated, if no node has answered. */
+#define RELEASE_RETRY_MS 200
+/* The longest release after a signal such as SIGTERM. In a shutdown no node answers, and systemd waits for us. */
+#define SHUTDOWN_RELEASE_MS 4000U
+/* The timeout of the request in send_end_note(). */
+#define END_NOTE_TIMEOUT_MS 2000
+
+struct step grant_accept(struct grant *grant, const struct dlock_answer *answer)
+{
+        const struct run_plan *plan = grant->plan;
+        struct lease *lease = grant->lease;
+
+        grant->token = answer->token;
+        grant->session = plan->terms.extra_lock_count > 0 ? answer->session : LEASE_NO_SESSION;
+        grant->granted_at_ms = clock_boottime_ms();
+        atomic_store(&plan->shared->session, grant->session);
+        atomic_store(&plan->shared->token, grant->token);
+
+        if (dlock_hold_new(&grant->hold, lease->dlock, answer, time_to_stop_ms(plan), NULL, NULL) < 0) {
+                const struct conclusion error = conclusion_make(LEASE_EXIT_FAILED, "%s", dlock_get_error(lease->dlock));
+
+                (void)lease_try_release(lease, grant->token, grant->session, LEASE_USUAL_TIMEOUT);
+                return step_end(error);
+        }
+        (void)dlock_hold_renew_often(grant->hold);
+        /* Until the command begins, a release says that nothing was run. */
+        if (run_job_is_recorded(grant->job))
+                atomic_store(&plan->shared->ending, (struct run_end){ .kind = RUN_END_UNUSED });
+        return step_go();
+}
+
+/* --- releasing --- */
+
+/* Sends the release of a job again and again, until a node answers, a signal comes, or the parent is gone. It releases
+ * by the token even if there are several locks, because closing a session cannot carry the result of a run. */
+static struct release_result release_until_answered(const struct grant *grant)
+{
+        for (;;) {
+                const struct release_result release =
+                        lease_try_release(grant->lease, grant->token, LEASE_NO_SESSION, LEASE_USUAL_TIMEOUT);
+
+                if (release.outcome != RELEASE_UNANSWERED)
+                        return release;
+                if (grant->parent->state == PARENT_GONE || grant->parent->stop_signal == SIGNAL_DURING_RELEASE)
+                        return release;
+                (void)poll(NULL, 0, RELEASE_RETRY_MS);
+                parent_link_read(grant->parent);
+        }
+}
+
+/* The request to record the run may have succeeded although no answer came.
+ * RUN_END_UNUSED takes that record back. A node must hear this, or the next attempt would skip the job. */
+void grant_release_before_retry(struct grant *grant)
+{
+        grant->hold = dlock_hold_free(grant->hold);
+        grant->lease->ending = (struct run_end){ .kind = RUN_END_UNUSED };
+        (void)release_until_answered(grant);
+        atomic_store(&grant->plan->shared->token, 0);
+}
+
+/* The record of a run keeps the last state of its lock (SAFETY.md L15). This tells in it which leftover processes were
+ * killed, or that a reboot has ended the run. The release that follows matters more, so this does not wait long. */
+static void send_end_note(const struct grant *grant, const char *note)
+{
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_STATE,
+                .lock = grant->lease->lock,
+                .token = grant->token,
+                .state = note,
+                .timeout_ms = END_NOTE_TIMEOUT_MS,
+        };
+        struct dlock_answer ignored;
+
+        (void)lease_ask(grant->lease, &request, &ignored);
+}
+
+/* If the result of a job were lost, the job might count as late, or run again. */
+static bool must_deliver_result(const struct grant *grant, struct run_end ending)
+{
+        const bool has_ended_by_itself = ending.kind == RUN_END_EXITED && grant->parent->stop_signal == SIGNAL_NONE;
+
+        return has_ended_by_itself && run_job_needs_result(grant->job);
+}
+
+static uint32_t choose_release_timeout_ms(const struct grant *grant, uint64_t lease_left_ms)
+{
+        uint64_t timeout_ms = grant->plan->tool->timeout_ms ?: DLOCK_TIMEOUT_DEFAULT;
+
+        if (grant->parent->stop_signal != SIGNAL_NONE)
+                timeout_ms = MIN(timeout_ms, SHUTDOWN_RELEASE_MS);
+        /* The release need not outlast the lease, whose end frees the lock anyway. */
+        timeout_ms = MIN(timeout_ms, lease_left_ms);
+        /* 0 would ask for the default timeout. */
+        return (uint32_t)MAX(timeout_ms, 1U);
+}
+
+/* The release is repeated if it must deliver the result of a job, and is otherwise sent once. */
+static struct release_result release_after_run(struct grant *grant, const struct run_result *result)
+{
+        const struct run_end ending = atomic_load(&grant->plan->shared->ending);
+        const bool must_repeat = must_deliver_result(grant, ending);
+        const uint64_t lease_left_ms = time_until_ms(dlock_hold_get_deadline(grant->hold));
+        const uint32_t timeout_ms = choose_release_timeout_ms(grant, lease_left_ms);
+
+        grant->hold = dlock_hold_free(grant->hold);
+        grant->lease->ending = ending;
+        if (result->end_note && run_job_is_recorded(grant->job) && !result->is_lock_lost)
+                send_end_note(grant, result->end_note);
+
+        if (must_repeat)
+                return release_until_answered(grant);
+        /* If the lock is lost and its lease is over too, there is nothing left to release. */
+        if (result->is_lock_lost && lease_left_ms == 0)
+                return (struct release_result){ .outcome = RELEASE_NOT_HELD, .reason = "" };
+        return lease_try_release(grant->lease, grant->token, grant->session, timeout_ms);
+}
+
+/* Old nodes record no runs, and use up the period of --once-per at the grant. This gives it back if the command was not
+ * run, and adds a failure to the message. */
+static void reset_unused_period(const struct grant *grant, struct conclusion *conclusion)
+{
+        const uint64_t period_ms = grant->plan->terms.period_ms;
+        const char *reason;
+
+        if (period_ms == 0 || run_job_is_recorded(grant->job))
+                return;
+        if (!period_reset(grant->lease, grant->token, &reason))
+                text_add(conclusion->text, sizeof(conclusion->text),
+                         "; its --once-per period could not be reset, so no host runs it for %s: %s",
+                         words_duration(period_ms), reason);
+}
+
+struct run_result grant_finish(struct grant *grant, struct run_result result)
+{
+        const struct run_plan *plan = grant->plan;
+        const bool has_other_trouble = result.is_lock_lost || result.conclusion.text[0] != '\0';
+
+        /* All processes have ended, so the parent need not watch the deadline of the lock any longer. */
+        atomic_store(&plan->shared->phase, RUN_OVER);
+
+        const struct release_result release = release_after_run(grant, &result);
+
+        if (!release_has_succeeded(release) && !has_other_trouble)
+                text_add(result.conclusion.text, sizeof(result.conclusion.text),
+                         "%s: the lock could not be released: %s; its lease expires within %s", plan->label,
+                         release.reason, words_duration(plan->times.ttl_ms));
+        atomic_store(&plan->shared->phase, RUN_RELEASED);
+
+        if (result.is_unused)
+                reset_unused_period(grant, &result.conclusion);
+        return result;
+}
