@@ -14,6 +14,19 @@ static bool is_misplaced_program(const struct tool *tool, const char *name)
         return !options->terms.exact_name && suggest_begins_command(name);
 }
 
+/* Returns true if the server was given as "-s SERVER", before the lock. server and lock point to words of the line,
+ * so equal pointers mean the same position in it. */
+static bool is_given_by_s(char *const *words, const char *server, const char *lock)
+{
+        for (size_t i = 0; words[i]; i++) {
+                const bool ends_search = words[i] == lock || strcmp(words[i], "-s") == 0;
+
+                if (ends_search)
+                        return words[i + 1] == server;
+        }
+        return false;
+}
+
 /* In flock(1), -s asks for a shared lock. Here it takes the next word as a server. Two signs show that mistake:
  *
  *     run -s -n db backup.sh      The server, "-n", looks like an option.
@@ -21,14 +34,12 @@ static bool is_misplaced_program(const struct tool *tool, const char *name)
 static bool uses_s_as_in_flock(const struct command_line *line)
 {
         const char *server = line->tool.servers, *lock = line->operands[0];
-        char **word = line->words;
 
-        /* lock and server point to words of the line, so equal pointers mean the same position in it. */
-        while (*word && *word != lock && strcmp(*word, "-s") != 0)
-                word++;
-        if (!*word || !server || word[1] != server)
+        if (!server || !is_given_by_s(line->words, server, lock))
                 return false;
-        return server[0] == '-' || (suggest_is_program(lock) && !suggest_is_program(line->operands[1]));
+        if (server[0] == '-')
+                return true;
+        return suggest_is_program(lock) && !suggest_is_program(line->operands[1]);
 }
 
 /* Returns OPTIONS_GO_ON, or the exit status after a message. */
@@ -78,10 +89,8 @@ static const char run_short_help[] =
         "  122  no node could be reached, and COMMAND did not run: see dlockctl status\n"
         "All options: dlockctl help --all run. Details: man dlockctl.\n";
 
-#define IN(member) VALUE_IN(struct run_options, member)
-/* A row begins with the name of the option, the kind of its value, its field, and the valid range. The TERM_ macros
- * stand for such beginnings that other commands use too. Then come the placeholder for the value, the help, and the
- * letter.
+/* A row begins with the option's value: its name, its kind, its field, and the valid range. The TERM_ macros stand for
+ * options that other commands have too, such as TERM_TTL for --ttl. ".word" stands for the value in the help.
  *
  * ".since = N" marks an option that version 1.N has added. An ambiguous abbreviation means the oldest option. */
 static const struct command_option option_table[] = {
@@ -97,45 +106,91 @@ static const struct command_option option_table[] = {
         OPTION(TERM_KILL_AFTER,
                .help = "time from SIGTERM to SIGKILL, up to a quarter of --ttl (default: a fifth of --ttl, at most "
                        "10s)"),
-        OPTION({ "hold-at-least", VALUE_DURATION, IN(hold_at_least_ms), 0, DLOCK_TTL_MAX,
-                 "a duration such as 30s or 5min, up to 24h" },
-               "TIME", "keep the lock for TIME, even if the command\nends sooner"),
-        OPTION({ "at", VALUE_POINTER, IN(at), .expected = "a schedule such as '30 2 * * *'" }, "SCHEDULE",
-               "run it on one host at each time of SCHEDULE, which is as in a crontab; exit 0 if it has run already",
+        OPTION({ .name = "hold-at-least",
+                 .kind = VALUE_DURATION,
+                 VALUE_IN(struct run_options, hold_at_least_ms),
+                 .max = DLOCK_TTL_MAX,
+                 .expected = "a duration such as 30s or 5min, up to 24h" },
+               .word = "TIME", .help = "keep the lock for TIME, even if the command\nends sooner"),
+        OPTION({ .name = "at",
+                 .kind = VALUE_POINTER,
+                 VALUE_IN(struct run_options, at),
+                 .expected = "a schedule such as '30 2 * * *'" },
+               .word = "SCHEDULE",
+               .help = "run it on one host at each time of SCHEDULE, which is as in a crontab; exit 0 if it has run "
+                       "already",
                .since = 2),
-        OPTION({ "late-after", VALUE_DURATION, IN(late_after_ms), PERIOD_RANGE("3h") }, "TIME",
-               "with --at: the job is late if no run has begun TIME after it was due (default: 1h)", .since = 2),
-        OPTION({ "standby", VALUE_FLAG, IN(standby) },
+        OPTION({ .name = "late-after",
+                 .kind = VALUE_DURATION,
+                 VALUE_IN(struct run_options, late_after_ms),
+                 PERIOD_RANGE("3h") },
+               .word = "TIME",
+               .help = "with --at: the job is late if no run has begun TIME after it was due (default: 1h)",
+               .since = 2),
+        OPTION({ .name = "standby", .kind = VALUE_FLAG, VALUE_IN(struct run_options, standby) },
                .help = "with --at: let other hosts go first, and run it only if none of them has begun it", .since = 5),
         OPTION(TERM_ONCE_PER,
                .help = "skip the command and exit 0 if a run with --once-per began less than TIME ago (1s to 366d)",
                .suggests_at = true),
-        OPTION({ "every", VALUE_DURATION, IN(every_ms), PERIOD_RANGE("1h or 1d") }, "TIME",
-               "run it on one host every TIME; exit 0 if another host runs it or has run it", .suggests_at = true),
-        OPTION({ "until-success", VALUE_FLAG, IN(terms.until_success) },
+        OPTION({ .name = "every",
+                 .kind = VALUE_DURATION,
+                 VALUE_IN(struct run_options, every_ms),
+                 PERIOD_RANGE("1h or 1d") },
+               .word = "TIME", .help = "run it on one host every TIME; exit 0 if another host runs it or has run it",
+               .suggests_at = true),
+        OPTION({ .name = "until-success", .kind = VALUE_FLAG, VALUE_IN(struct run_options, terms.until_success) },
                .help = "with --at, --every or --once-per: wait while another host runs it, and take over if that run "
                        "fails"),
-        OPTION({ "once-for", VALUE_POINTER, IN(once_for), .expected = "a key, such as a version" }, "WORD",
-               "like --until-success, but skip the command if its last run succeeded for WORD, such as a version",
+        OPTION({ .name = "once-for",
+                 .kind = VALUE_POINTER,
+                 VALUE_IN(struct run_options, once_for),
+                 .expected = "a key, such as a version" },
+               .word = "WORD",
+               .help = "like --until-success, but skip the command if its last run succeeded for WORD, such as a "
+                       "version",
                .since = 1),
-        OPTION({ "ignore-leftovers", VALUE_FLAG, IN(ignore_leftovers) },
+        OPTION({ .name = "ignore-leftovers", .kind = VALUE_FLAG, VALUE_IN(struct run_options, ignore_leftovers) },
                .help = "in a job: kill what the command leaves behind, but report no problem", .since = 4),
-        OPTION({ "on-lost", VALUE_POINTER, IN(on_lost), .expected = "term, kill, or a shell command" }, "ACTION",
-               "if the lock is lost, send SIGTERM first (TERM, the default), send SIGKILL at once (KILL), or "
-               "run ACTION in a shell first; $DLOCK_PID is the command's process",
+        OPTION({ .name = "on-lost",
+                 .kind = VALUE_POINTER,
+                 VALUE_IN(struct run_options, on_lost),
+                 .expected = "term, kill, or a shell command" },
+               .word = "ACTION",
+               .help = "if the lock is lost, send SIGTERM first (TERM, the default), send SIGKILL at once (KILL), or "
+                       "run ACTION in a shell first; $DLOCK_PID is the command's process",
                .complete = offer_signals),
         OPTION(TERM_NOTE, .help = "tell people what the lock is for (up to 255 bytes)"),
         OPTION(TERM_EXACT_NAME, .help = "accept a NAME that is easily mistaken for another one"),
-        OPTION({ "conflict-exit-code", VALUE_NUMBER, IN(conflict_code), 0, 255 }, "N",
-               "exit with N if the lock is held, or --wait times out", 'E'),
+        OPTION({ .name = "conflict-exit-code",
+                 .kind = VALUE_NUMBER,
+                 VALUE_IN(struct run_options, conflict_code),
+                 .max = 255 },
+               .word = "N", .help = "exit with N if the lock is held, or --wait times out", .letter = 'E'),
         OPTION(TOOL_QUIET, .help = "do not tell who holds the lock"),
 };
 
 const struct command run_command = {
-        COMMAND("run", "NAME COMMAND...", 2, INT_MAX, "Run a command while holding a lock", command_run,
-                .complete = { complete_locks }, .check = check_line, .name_at = 1, .program_at = 2, .noun = "lock",
-                .is_misplaced_program = is_misplaced_program, .keeps_sigpipe = true, .is_wrapper = true,
-                .usage_status = EXIT_USAGE_BESIDE, .short_help = run_short_help),
+        .name = "run",
+        .operands = "NAME COMMAND...",
+        .operands_min = 2,
+        .operands_max = INT_MAX,
+        .summary = "Run a command while holding a lock",
+        .short_help = run_short_help,
+        .check = check_line,
+        .run = command_run,
+        .complete = { complete_locks },
+
+        /* The first operand names a lock. All words after the second belong to the command, even options. */
+        .name_at = 1,
+        .noun = "lock",
+        .program_at = 2,
+        .is_misplaced_program = is_misplaced_program,
+
+        /* SIGPIPE, standard output and the low exit statuses are left to the command. */
+        .keeps_sigpipe = true,
+        .is_wrapper = true,
+        .usage_status = EXIT_USAGE_BESIDE,
+
         COMMAND_OPTIONS(option_table, struct run_options, TERMS_DEFAULTS, .conflict_code = -1),
         .about = "Acquires the lock as a lease, and renews it while the command runs. Releases it\n"
                  "when the command and everything it started have ended. Background processes may\n"
