@@ -1,13 +1,7 @@
 #include "at_due.h"
 
 #include "dlockctl/jobs/hosts.h"
-#include "name_conflict.h"
-
-/* Returns false for a new job, and for one that has so far run with --every or --once-per instead of --at. */
-static bool has_schedule(const struct job *job)
-{
-        return job->schedule[0] != '\0';
-}
+#include "at_skip.h"
 
 const char *at_format_time(const struct run_plan *plan, uint64_t wall_ms)
 {
@@ -16,13 +10,13 @@ const char *at_format_time(const struct run_plan *plan, uint64_t wall_ms)
         return phrase("%s", calendar_format(&plan->schedule.calendar, (int64_t)(wall_ms / 1000), text));
 }
 
-/* --- the hosts of the job --- */
+/* --- what a check tells the cluster --- */
 
 /* Tells the cluster that this host starts the job, and by which schedule. A start does this only once. Otherwise one
  * that waits could bring back a schedule that "dlockctl job add" has replaced meanwhile. */
 static void register_host_once(struct due_checker *checker, const struct job *job)
 {
-        if (checker->has_registered_host || !has_schedule(job))
+        if (checker->has_registered_host || !at_has_schedule(job))
                 return;
         checker->has_registered_host = true;
         hosts_record(checker->start->lease->dlock, job, &checker->start->plan->schedule.calendar);
@@ -39,8 +33,6 @@ void at_register_host_if_missing(struct due_checker *checker, const struct due_c
                 register_host_once(checker, &job);
 }
 
-/* --- skipping --- */
-
 /* Somebody has removed the job, but this host still starts it. So the cluster must monitor it again. A failure does no
  * harm, because the next start finds the same. */
 static void revive_job(const struct start *start, const struct due_check *check)
@@ -50,71 +42,6 @@ static void revive_job(const struct start *start, const struct due_check *check)
         struct dlock_answer ignored;
 
         (void)lease_ask(start->lease, &request, &ignored);
-}
-
-static struct conclusion conclude_not_due(const struct run_plan *plan, const struct due_check *check)
-{
-        return conclusion_make(EXIT_SUCCESS, "%s: skipped: the next due time is %s", plan->label,
-                               at_format_time(plan, check->times.next_wall_ms));
-}
-
-static struct conclusion skip_paused_job(const struct run_plan *plan, const struct due_check *check)
-{
-        const struct conclusion skip = conclusion_make(EXIT_SUCCESS, "%s: skipped: the job is paused", plan->label);
-
-        /* This turns the skip into a failure if another user's pause would silently stop a start by root. */
-        return name_conflict_check_pause(&check->job, skip);
-}
-
-static struct conclusion skip_scheduled_job(const struct run_plan *plan, const struct due_check *check)
-{
-        const uint64_t own_next_ms = check->times.next_wall_ms;
-        const uint64_t recorded_next_ms = check->job.due.next_wall_ms;
-
-        /* The start may be skipped only because another host has other times. A person should hear of that. */
-        if (own_next_ms != recorded_next_ms)
-                tool_warn(
-                        "%s: this host has its next due time at %s, by '%s', but the cluster at %s, by '%s'; "
-                        "expected the same schedule, time zone and clock on all hosts",
-                        plan->label, at_format_time(plan, own_next_ms), plan->schedule.calendar.text,
-                        at_format_time(plan, recorded_next_ms), check->job.schedule);
-        return conclude_not_due(plan, check);
-}
-
-static uint64_t get_shorter_interval_ms(const struct due_start *times)
-{
-        return MIN(times->due_wall_ms - times->before_wall_ms, times->next_wall_ms - times->due_wall_ms);
-}
-
-/* The last run had --every or --once-per, and has begun a period in which the job must not run again. */
-static struct conclusion skip_periodic_job(const struct run_plan *plan, const struct due_check *check)
-{
-        const uint64_t every_ms = check->job.expect_ms; /* 0 without --every */
-        const uint64_t until_next_due_ms = check->times.next_wall_ms - check->times.now_wall_ms;
-
-        /* With a similar interval, that may have been this job before its change to --at. If it runs at least twice as
-         * often, it is more likely another job with the same name. */
-        if (every_ms != 0 && 2 * every_ms <= get_shorter_interval_ms(&check->times))
-                name_conflict_warn(plan, "--every", words_duration(every_ms));
-
-        if (check->job.period_left_ms <= until_next_due_ms)
-                return conclude_not_due(plan, check);
-        return conclusion_make(EXIT_SUCCESS,
-                               "%s: skipped: the period of an earlier --every or --once-per lasts %s more; "
-                               "to end it: dlockctl reset-period %s",
-                               plan->label, words_duration(check->job.period_left_ms), jobs_quote(plan->lock));
-}
-
-static struct conclusion skip_job(const struct start *start, const struct due_check *check)
-{
-        if (check->job.removed)
-                revive_job(start, check);
-
-        if (check->job.due.is_paused)
-                return skip_paused_job(start->plan, check);
-        if (has_schedule(&check->job))
-                return skip_scheduled_job(start->plan, check);
-        return skip_periodic_job(start->plan, check);
 }
 
 /* --- the check --- */
@@ -129,7 +56,7 @@ static const char *find_version_problem(const struct start *start, const struct 
                 return schedule_find_old_members(dlock);
         if (reading->outcome != DLOCK_YES)
                 return NULL;
-        if (!has_schedule(&reading->job)) {
+        if (!at_has_schedule(&reading->job)) {
                 const char *problem = schedule_find_old_members(dlock);
 
                 if (problem)
@@ -145,6 +72,15 @@ static bool does_skip_need_leader(const struct due_check *check)
         const bool is_record_behind = check->job.due.next_wall_ms < check->times.due_wall_ms;
 
         return is_record_behind && !check->job.due.is_paused;
+}
+
+static struct step skip_job(const struct start *start, const struct due_check *check)
+{
+        if (check->lacks_leader && does_skip_need_leader(check))
+                return step_again(start_conclude_not_run(start, LEASE_EXIT_UNKNOWN, "the cluster has no leader"));
+        if (check->job.removed)
+                revive_job(start, check);
+        return step_end(at_explain_skip(start->plan, check));
 }
 
 struct step at_check_due(struct due_checker *checker, struct due_check *ret_check)
@@ -168,11 +104,8 @@ struct step at_check_due(struct due_checker *checker, struct due_check *ret_chec
                                                 start->plan->label));
 
         check.verdict = due_judge(&check.job.due, &check.times, check.job.age_ms);
-        if (check.verdict != DUE_SKIP) {
-                *ret_check = check;
-                return step_go();
-        }
-        if (check.lacks_leader && does_skip_need_leader(&check))
-                return step_again(start_conclude_not_run(start, LEASE_EXIT_UNKNOWN, "the cluster has no leader"));
-        return step_end(skip_job(start, &check));
+        if (check.verdict == DUE_SKIP)
+                return skip_job(start, &check);
+        *ret_check = check;
+        return step_go();
 }

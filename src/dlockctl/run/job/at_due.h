@@ -5,7 +5,7 @@
  * run the job. The others skip it, and exit with status 0.
  *
  * The cluster's record of the job says which due time has had its run. due_judge() compares that with this host's
- * clock. at_due.c fetches both for it, and explains a skip to the user. */
+ * clock. at_due.c fetches both for it, and acts on the verdict. */
 #pragma once
 
 #include "start.h"
@@ -24,7 +24,7 @@ struct due_check {
 };
 
 /* Reads the job from this host's node, and judges the latest due time. On the way, it tells the cluster that this host
- * starts the job. The result has one of these kinds:
+ * starts the job, even if somebody has removed it. The result has one of these kinds:
  *
  *     STEP_GO      The due time needs a run, or may need one soon. *ret_check is set.
  *     STEP_AGAIN   The cluster cannot tell now.
@@ -32,6 +32,12 @@ struct due_check {
  *
  * The last two carry a conclusion, which is an exit status and a message for the user. */
 struct step at_check_due(struct due_checker *checker, struct due_check *ret_check);
+
+/* Returns false for a new job, and for one that has so far run with --every or --once-per instead of --at. */
+static inline bool at_has_schedule(const struct job *job)
+{
+        return job->schedule[0] != '\0';
+}
 
 /* Returns true if another host runs the job with --until-success, and may still fail. */
 static inline bool at_may_have_to_take_over(const struct due_check *check)
