@@ -8,6 +8,19 @@
 
 #define NO_TAKEOVER "--until-success has no effect while a node runs an older version"
 
+/* Returns true if one host may make up for the run of another. */
+static bool do_hosts_stand_in(enum job_mode mode)
+{
+        return mode == JOB_MODE_UNTIL_SUCCESS || mode == JOB_MODE_AT;
+}
+
+static void set_mode(struct job_start *job, enum job_mode mode)
+{
+        job->mode = mode;
+        /* Such a host must get the lock even within the period of another run. */
+        job->start.lease->may_take_over = do_hosts_stand_in(mode);
+}
+
 /* A start may be skipped only because another job has the same name. That brings a warning, or becomes a failure. */
 static struct step check_skip(const struct job_start *job, struct step step)
 {
@@ -32,7 +45,7 @@ static struct step acquire_plainly(struct job_start *job, uint64_t wait_ms, stru
 {
         const struct lease_result result = period_acquire(&job->start, wait_ms, ret_grant);
 
-        job->mode = result.needs_record ? JOB_MODE_PERIOD : JOB_MODE_UNRECORDED;
+        set_mode(job, result.needs_record ? JOB_MODE_PERIOD : JOB_MODE_UNRECORDED);
         return go_if_granted(&result);
 }
 
@@ -53,38 +66,28 @@ static uint64_t wait_left_ms(uint64_t wait_ms, uint64_t used_ms)
         return used_ms < wait_ms ? wait_ms - used_ms : 1;
 }
 
-/* Reads the job first, and asks for the lock only if a run may still be needed. */
-static struct step acquire_until_success(struct job_start *job, struct dlock_answer *ret_grant)
+/* Without --wait and --try, the wait has no limit. But that default is meant only for waiting behind another run. */
+static bool has_default_wait(const struct run_plan *plan)
 {
-        const struct start *start = &job->start;
-        const struct run_plan *plan = start->plan;
-        const uint64_t began_at_ms = clock_boottime_ms();
-        const struct job_reading reading = until_success_read_job(start);
-        uint64_t wait_ms = wait_left_ms(plan->terms.wait_ms, clock_boottime_ms() - began_at_ms);
-        /* Without --wait and --try, the wait has no limit. But that default is meant only for waiting behind a run. */
-        const bool is_default_wait = plan->terms.waits_for_job;
+        return plan->terms.waits_for_job;
+}
 
-        /* Old nodes reject the read. The job then goes on as without --until-success, but --once-for fails. */
-        if (reading.outcome == DLOCK_REJECTED && !plan->options->once_for) {
-                warn_of_old_node(plan);
-                return acquire_plainly(job, is_default_wait ? 0 : wait_ms, ret_grant);
-        }
-        if (reading.outcome != DLOCK_YES)
-                return step_end(reading.failure);
-        /* The user's process has ended during the read, so nobody wants the lock or a message. */
-        if (start->lease->gives_up)
-                return step_end(conclusion_without_text(EXIT_SUCCESS));
+/* With old nodes, the job goes on as without --until-success. */
+static struct step acquire_from_old_nodes(struct job_start *job, uint64_t wait_ms, struct dlock_answer *ret_grant)
+{
+        warn_of_old_node(job->start.plan);
+        if (has_default_wait(job->start.plan))
+                wait_ms = 0;
+        return acquire_plainly(job, wait_ms, ret_grant);
+}
 
-        job->mode = JOB_MODE_UNTIL_SUCCESS;
-        job->earlier_success_token = until_success_get_last_token(&reading.job);
-        start->lease->may_take_over = true; /* so the lock is granted even within the period of another run */
+/* Waits for the lock while another host runs the job, to repeat that run if it fails. */
+static struct step acquire_after_other_run(const struct start *start, uint64_t wait_ms, struct dlock_answer *ret_grant)
+{
+        const bool has_every = start->plan->options->every_ms != 0;
 
-        const struct step step = until_success_decide(plan, &reading.job, job->earlier_success_token);
-
-        if (step.kind != STEP_GO)
-                return step;
         /* A holder that is no run may have forgotten the lock. --every then fails at once, so that cron mails it. */
-        if (plan->options->every_ms != 0 && is_default_wait && period_is_held_by_non_run(start))
+        if (has_every && has_default_wait(start->plan) && period_is_held_by_non_run(start))
                 wait_ms = 0;
 
         const struct lease_result result = period_acquire(start, wait_ms, ret_grant);
@@ -92,13 +95,40 @@ static struct step acquire_until_success(struct job_start *job, struct dlock_ans
         return go_if_granted(&result);
 }
 
+/* Reads the job first, and asks for the lock only if a run may still be needed. */
+static struct step acquire_until_success(struct job_start *job, struct dlock_answer *ret_grant)
+{
+        const struct start *start = &job->start;
+        const struct run_plan *plan = start->plan;
+        const uint64_t began_at_ms = clock_boottime_ms();
+        const struct job_reading reading = until_success_read_job(start);
+        const uint64_t wait_ms = wait_left_ms(plan->terms.wait_ms, clock_boottime_ms() - began_at_ms);
+
+        /* Old nodes reject the read. --once-for cannot do without it, and fails. */
+        if (reading.outcome == DLOCK_REJECTED && !plan->options->once_for)
+                return acquire_from_old_nodes(job, wait_ms, ret_grant);
+        if (reading.outcome != DLOCK_YES)
+                return step_end(reading.failure);
+        /* The user's process has ended during the read, so nobody wants the lock or a message. */
+        if (start->lease->gives_up)
+                return step_end(conclusion_without_text(EXIT_SUCCESS));
+
+        set_mode(job, JOB_MODE_UNTIL_SUCCESS);
+        job->earlier_success_token = until_success_get_last_token(&reading.job);
+
+        const struct step step = until_success_decide(plan, &reading.job, job->earlier_success_token);
+
+        if (step.kind != STEP_GO)
+                return step;
+        return acquire_after_other_run(start, wait_ms, ret_grant);
+}
+
 static struct step acquire_for_due_time(struct job_start *job, struct dlock_answer *ret_grant)
 {
         /* A later call continues the attempts of the first one. */
         if (job->mode != JOB_MODE_AT) {
-                job->mode = JOB_MODE_AT;
+                set_mode(job, JOB_MODE_AT);
                 job->attempts = at_make_attempts(&job->start);
-                job->start.lease->may_take_over = true; /* these hosts stand in for each other too */
         }
         return at_acquire(&job->attempts, ret_grant);
 }
@@ -140,7 +170,7 @@ bool run_job_is_recorded(const struct job_start *job)
 bool run_job_needs_result(const struct job_start *job)
 {
         const bool would_count_as_late = job->start.plan->options->every_ms != 0;
-        const bool might_run_again = job->mode == JOB_MODE_UNTIL_SUCCESS || job->mode == JOB_MODE_AT;
+        const bool might_run_again = do_hosts_stand_in(job->mode);
 
         return would_count_as_late || might_run_again;
 }

@@ -3,8 +3,7 @@
  * Cron or a timer starts the same command on several hosts. Each such process is a "start". Usually the first run
  * begins a period (--once-per, --every), in which all other starts are skipped. With --until-success, only a success
  * uses the period up. So a start waits for the lock while another host runs the job, and takes over if that run has
- * failed.
- * "--once-for WORD" works alike, but an earlier run counts only if it had the same word.
+ * failed. "--once-for WORD" works alike, but an earlier run counts only if it had the same word.
  *
  * A start judges the cluster's record of the job (struct job) twice: before it waits for the lock, and when it has it.
  * That only saves a wait and explains a skip. The cluster still decides when it is asked to record the run.
