@@ -48,8 +48,9 @@ static bool write_and_sync(struct watch_file *file, struct watch_position positi
 
         /* On a full disk, pwrite may write only a part of the line, and then sets no errno. */
         errno = ENOSPC;
-        if (pwrite(file->fd, line, size, 0) != (ssize_t)size || ftruncate(file->fd, (off_t)size) < 0 ||
-            fdatasync(file->fd) < 0)
+        if (pwrite(file->fd, line, size, 0) != (ssize_t)size)
+                return false;
+        if (ftruncate(file->fd, (off_t)size) < 0 || fdatasync(file->fd) < 0)
                 return false;
         /* A power cut could remove a new file, so the first write also syncs the directory. */
         if (!file->is_directory_synced)
@@ -82,7 +83,7 @@ static struct watch_position parse_line(const struct watch_file *file, const cha
         struct watch_position position = { .after = 0, .done = 0 };
         char own_line[LINE_BYTES], *rest;
 
-        (void)format_line(file, position, own_line);
+        (void)format_line(file, position, own_line); /* only its end is needed, to compare it */
         if (strlen(line) <= NUMBERS_BYTES)
                 return position;
 
