@@ -2,7 +2,7 @@
  *
  * The process that the user has started is called the parent. It forks the guardian, passes signals on to it over a
  * socket, and gets a report back: the exit status of dlockctl, and a message. If the guardian dies or hangs, the parent
- * takes over.
+ * stops the command in its place.
  *
  * guardian.c owns the parts of this process, and calls them in order:
  *
