@@ -249,7 +249,8 @@ static void answer_welcome(struct replica *replica, struct question *question)
                 raft_configuration_put(&replica->join_configuration, configuration);
                 reply = describe_member(member, JOIN_WELCOME);
                 add_member_address(replica, member, &reply);
-                /* dlockd/admission.c signs this key, to vouch for the new member. A guest gets no such signature. */
+                /* dlockd/join/newcomer.c signs this key, to vouch for the new member. A guest gets no such signature.
+                 */
                 reply.key = member->guest ? (struct digest){ { 0 } } : member->key;
                 reply.configuration_index = configuration->index;
                 reply.configuration = replica->join_configuration.data;
