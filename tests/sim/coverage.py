@@ -18,7 +18,7 @@ IMPOSSIBLE = ("abort();", "assert(false);")
 def counts(builds):
     """{(file, function, line): how often it ran}"""
     ran = collections.Counter()
-    data = [str(path.resolve()) for build in builds for room in ROOMS for path in sorted((build / "obj" / room).glob("*.gcda"))]
+    data = [str(path.resolve()) for build in builds for room in ROOMS for path in sorted((build / "obj" / room).rglob("*.gcda"))]
     out = subprocess.run(["gcov", "--json-format", "--stdout", *data], capture_output=True, text=True, check=True).stdout
     for document in filter(None, out.split("\n")):
         for file in json.loads(document)["files"]:
