@@ -60,7 +60,7 @@ static struct rejoin_voter choose_voter(const struct daemon *daemon)
                 return voter;
         }
 
-        /* A lone node has nobody to ask. Otherwise no voter is linked right now, and the last one is the best guess. */
+        /* A lone node has nobody to ask. Otherwise no suitable voter is linked now, so the last one stays. */
         if (members->count == 1)
                 return (struct rejoin_voter){};
         return *unchanged;
