@@ -7,7 +7,7 @@ struct hold; /* the whole state of the command (hold.h) */
 
 enum grant_result {
         GRANT_IN_USE,      /* the lease is being renewed, and the service may start */
-        GRANT_DECLINED,    /* somebody has stopped the service meanwhile, or a better host waits behind this one */
+        GRANT_DECLINED,    /* somebody has stopped the service, the node cannot tell that, or a better host waits */
         GRANT_NOT_RENEWED, /* the renewals could not begin, and a message has said why */
         GRANT_UNUSABLE,    /* a signal has come, the lease is lost already, or a file cannot be written */
 };
