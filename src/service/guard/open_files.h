@@ -8,7 +8,7 @@
 
 #include "id_list.h"
 
-/* A file matches if one of the fields does. */
+/* A file matches if one of the fields does. For a mapped file, only "number" is compared. */
 struct file_filter {
         dev_t number;           /* it has this device number */
         struct id_list mounts;  /* it was opened through one of these mounts */
