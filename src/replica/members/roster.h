@@ -5,7 +5,8 @@
  * members send each other their newest committed configuration when they link. The receiver uses this "heard"
  * configuration until its own log has that entry.
  *
- * This only decides who may link. Raft counts votes by its own log. replica.h declares the other functions. */
+ * It decides, for example, who may link and who counts as a guest. Raft ignores it, and counts votes by its own log.
+ * replica.h declares the other functions. */
 #pragma once
 
 #include "replica/replica.h"
