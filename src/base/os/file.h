@@ -1,6 +1,6 @@
 /* file.h - reads and writes small files as a whole, so that a crash leaves no half of one.
  *
- * All functions wait for the disk. Those that return an int return 0 or -errno. */
+ * All functions may block on the disk. Those that return an int return 0 or -errno. */
 #pragma once
 
 #include <stdbool.h>
