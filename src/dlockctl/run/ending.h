@@ -4,7 +4,7 @@
  * another process sends that release. So the ending is in shared memory (plan->shared), and is right at each moment:
  *
  *     RUN_END_UNUSED    before the command begins, and after its exec has failed
- *     RUN_END_STOPPED   while it runs, and after dlockctl has stopped it
+ *     RUN_END_STOPPED   while it runs, after dlockctl has stopped it, and if a signal has killed it and the parent
  *     RUN_END_EXITED    after it has ended in any other way */
 #pragma once
 
