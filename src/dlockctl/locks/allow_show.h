@@ -4,7 +4,7 @@
  * users and hosts "deploy @web1". A rule also records by whom and when it was set.
  *
  * Only allow_list() needs the rules. The others add to the output of another command, and do without them if the node
- * does not answer soon. They add a field to that command's JSON object, or print a line if object is NULL. */
+ * does not answer soon. Those that take a JSON object add a field to it, or print a line if it is NULL. */
 #pragma once
 
 #include "dlockctl/tool.h"
@@ -14,7 +14,7 @@ int allow_list(struct tool *tool);
 
 /* For "show": the rule that covers this lock. Without one, it prints no line. */
 void allow_show_rule(const struct tool *tool, const char *lock, struct json_object *object);
-/* For "status": the names of all rules. Without any, it prints no line. */
+/* For "status": all rules in JSON, or their number and the first names. Without any, it prints no line. */
 void allow_show_names(const struct tool *tool, const struct dlock_status *status, struct json_object *object);
 /* After the removal of a member: warns of the rules that still single it out. */
 void allow_warn_of_former(const struct tool *tool, const char *member);

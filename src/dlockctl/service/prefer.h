@@ -21,7 +21,7 @@ enum probation {
 /* Further failures do not count, so the longest wait is about 17 hours. */
 #define PREFERENCE_FAILURES_MAX 10
 
-/* The memory of a preferred host. It begins zeroed, and only prefer.c changes it. */
+/* The memory of a preferred host. It begins zeroed, except for the saved failures. Only prefer.c changes it. */
 struct preference {
         bool is_healthy_waiter;
         uint64_t healthy_since_ms; /* since when it has been one */
