@@ -85,7 +85,7 @@ static void find_holder(struct holding *holding, cluster_handler handler)
 /* --- unlock ---
  *
  * terraform_unlock() reads the hold, and unlock() releases it if it is of this run and this user. A lock that is free
- * already counts as a success. */
+ * already counts as a success. "terraform force-unlock" releases the hold of any run of this user. */
 
 static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 {

@@ -28,7 +28,7 @@ enum exchange_stage {
         EXCHANGE_DEAD,     /* its client has left, or has got a refusal past libmicrohttpd */
 };
 
-/* Only exchange.c changes this. */
+/* Only exchange.c changes this, except for "request", in which dispatch.c and the routes set some fields. */
 struct exchange {
         struct server_request request; /* what routes know of it */
         LIST_ENTRY(exchange) link;
