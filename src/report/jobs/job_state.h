@@ -19,7 +19,8 @@
  * - condition is what people are told. That is the same, except that a failed run is told at once, before the job is
  *   late, and that nothing is told about a paused or removed job.
  *
- * For example, a daily job is due at 02:00, with a grace of one hour:
+ * For example, a daily job is due at 02:00, with a grace of one hour. It has --until-success, without which a failed
+ * run would make it late at once:
  *
  *     now     what has happened    late    late_reason   condition
  *     02:30   no run has begun     false   JOB_WELL      JOB_WELL
