@@ -15,6 +15,7 @@
 /* A unit or check may fail only for a moment, during a restart. So it is shown only after this time, which is longer
  * than the pause between two attempts to reboot. */
 #define FAULT_MS 15000
+
 enum obstacle_kind {
         OBSTACLE_NONE,      /* the report stays as it is, because the reboot itself may still fail */
         OBSTACLE_RACE,      /* something has changed during the checks: the report stays until the next ones */
