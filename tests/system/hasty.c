@@ -5,7 +5,7 @@
 
 #define HASTE 30
 
-/* system.mk lets prefer.c call this instead of clock_boottime_ms. */
+/* system.mk lets prefer_loop.c call this instead of clock_boottime_ms. */
 uint64_t hasty_boottime_ms(void);
 
 uint64_t hasty_boottime_ms(void)

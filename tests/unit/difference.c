@@ -42,7 +42,7 @@ const char *difference_describe(const char *left, const char *right)
                 }
         shown_offset = offset - line_offset > CONTEXT ? offset - CONTEXT : line_offset;
         (void)snprintf(description, sizeof(description),
-                       "first difference at line %zu, column %zu:\n  \"%s\"\n  \"%s\"\n", line,
+                       "first difference at line %zu, column %zu:\n  left:  \"%s\"\n  right: \"%s\"\n", line,
                        offset - line_offset + 1, format_excerpt(left + shown_offset, left_excerpt),
                        format_excerpt(right + shown_offset, right_excerpt));
         return description;
@@ -53,7 +53,7 @@ void difference_compare_texts(const char *file, int line, const char *source, co
         if (!left || !right)
                 _ck_assert_failed(file, line, source, "%s: the %s side is NULL", source, left ? "right" : "left");
         else if (strcmp(left, right) != 0)
-                _ck_assert_failed(file, line, source, "%s: %sleft:  \"%s\"\nright: \"%s\"", source,
+                _ck_assert_failed(file, line, source, "%s: %sthe whole texts:\n\"%s\"\n\"%s\"", source,
                                   difference_describe(left, right), left, right);
         _mark_point(file, line);
 }

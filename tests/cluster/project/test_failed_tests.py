@@ -79,7 +79,7 @@ def test_a_failed_transcript_tells_its_command_and_difference():
     with scratch_tree() as tree:
         said = type_in(tree, "make run-unit-cli_transcripts")
         assert_repeats_only_the_failure(tree, said)
-        assert 'first difference at line 2, column 2:\n  "two\\n"\n  "too\\n"\n' in said
+        assert 'first difference at line 2, column 2:\n  left:  "two\\n"\n  right: "too\\n"\n' in said
 
 
 def test_one_test_in_c_can_be_chosen_and_a_wrong_name_fails():
