@@ -7,7 +7,7 @@
  *   "db "               "db"          a space at an end
  *   "d<U+200B>b"        "db"          an invisible character
  *   "my<U+00A0>db"      "my db"       a special space
- *   "cafe<U+0301>"      "caf<U+E9>"   a separate accent, which Unicode's normal form NFC joins with its letter */
+ *   "cafe<U+0301>"      "caf<U+00E9>" a separate accent, which Unicode's normal form NFC joins with its letter */
 #pragma once
 
 /* Returns EXIT_YES, or EXIT_USAGE after a message. */
