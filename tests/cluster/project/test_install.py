@@ -1,4 +1,4 @@
-"""What make prints, what it needs, and what "make install" does. Booted hosts show that the commands it names are enough: tests/system/setup/test_install.py."""
+"""What make prints, what it needs, and what "make install" does. Booted hosts show that the commands it names are enough: system/setup/test_install.py."""
 import os
 import subprocess
 import sys
