@@ -311,16 +311,6 @@ def test_export_says_what_it_leaves_behind():
         assert not any("SHELL" in file.read_text() for file in host.units.glob("*.service"))
 
 
-def test_export_from_a_crontab_suggests_a_name_for_each_job():
-    lines = {"# m h dom": "", "": "", "MAILTO=root": "", "17 *\t* * *\troot cd / && run-parts --report /etc/cron.hourly": "run-parts: ",
-             "@daily root test -x /usr/sbin/anacron || { cd / && run-parts /etc/cron.daily; }": "run-parts.2: ",
-             " */5 * * * * nice -n 10 php /srv/app/import.php >/dev/null 2>&1": "import: ", "2fa: @daily root true": "",
-             "0 1 * * * MODE=x flock -n /run/x.lock /opt/backup_db.sh": "backup_db: ", "0 2 * * * $HOME": "job: "}
-    with Days() as days:
-        (days.directory / "crontab").write_text("\r\n".join(lines))
-        assert days.ctl("job", "export", "--from", str(days.directory / "crontab")) == (0, "".join(f"{name}{line}\n" for line, name in lines.items()), "")
-
-
 @takes_long
 def test_beside_an_older_member_a_file_applies_but_cron_tz_waits():
     site, tokyo = Site(3), "CRON_TZ=Asia/Tokyo"

@@ -66,17 +66,17 @@ def test_minutely_jobs_move_from_cron_and_change_host_by_host(labs):
         apply(host, a.out("dlockctl job export"))
     minutes.pass_one("kept edited renamed deleted")
 
-    second = first.replace("edited old", "edited new").replace("work: ", "first: * * * * * root work inserted\nwork: ")
-    assert apply(b, second).stdout == "first: added\nwork.2: changed\n"
-    assert problems(c) == ["The hosts of work.2 differ: '* * * * *' with an older command on a, c; '* * * * *' on b"]
+    second = first.replace("edited old", "edited new").replace("work-kept: ", "first: * * * * * root work inserted\nwork-kept: ")
+    assert apply(b, second).stdout == "first: added\nwork-edited-old: changed\n"
+    assert problems(c) == ["The hosts of work-edited-old differ: '* * * * *' with an older command on a, c; '* * * * *' on b"]
     minutes.pass_one("inserted kept edited renamed deleted")
 
     for host in a, c:
         apply(host, second)
-    third = second.replace("work.3: ", "other: ")
+    third = second.replace("work-renamed: ", "other: ")
     a.run(re.search("First: (.*)", apply(a, third, "--remove", check=False).stderr)[1])
-    assert apply(a, third, "--remove").stdout == "work.3: removed, but is still on b, c\nother: added\n"
-    fourth = third.replace("work.4: ", "# ")
+    assert apply(a, third, "--remove").stdout == "work-renamed: removed, but is still on b, c\nother: added\n"
+    fourth = third.replace("work-deleted: ", "# ")
     apply(a, fourth, "--remove")
     minutes.pass_one("inserted kept edited renamed deleted")
 
@@ -84,7 +84,7 @@ def test_minutely_jobs_move_from_cron_and_change_host_by_host(labs):
         apply(host, third, "--remove")
         apply(host, fourth, "--remove")
     minutes.pass_one("inserted kept edited renamed")
-    assert problems(a) == [] and jobs(a).keys() == {"first", "work", "work.2", "other"}
+    assert problems(a) == [] and jobs(a).keys() == {"first", "work-kept", "work-edited-old", "other"}
 
 
 test_minutely_jobs_move_from_cron_and_change_host_by_host.takes_long = True

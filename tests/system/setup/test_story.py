@@ -168,6 +168,11 @@ def follow_jobs(story):
     for name in "dump", "index":
         type_in(first, f"dlockctl job run {name}")
         story.expect_job(name, story.hosts)
+    # The hosts have no cron. job/test_convert.py uses the real one.
+    first.write("/usr/local/bin/crontab", "#!/bin/sh\necho @daily ls\n", 0o755)
+    type_in(first, "mkdir -p /etc/cron.d; echo @daily root ls >/etc/cron.d/site")
+    type_in(first, *section("dlock-jobs", "Convert a whole crontab"))
+    assert "www-data.ls: @daily www-data ls" in type_in(first, "rm /etc/cron.d/site /usr/local/bin/crontab; cat cron.jobs")
     first.write("/usr/local/bin/certbot", "#!/bin/sh\n", 0o755)
     first.write("/etc/systemd/system/certbot.service", section("dlock-jobs", "Keep your timer")[0] + "Type=oneshot\n")
     type_in(first, "systemctl start certbot && dlockctl jobs certbot && dlockctl job remove certbot")

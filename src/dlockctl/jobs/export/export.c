@@ -5,17 +5,17 @@
  *   MAILTO=ops@example.org
  *   backup: 30 2 * * * root dump | gzip >log
  *
- * A variable applies to all later lines. With --from, the jobs come from a plain crontab instead (names.h).
+ * A variable applies to all later lines. With --from, the jobs come from a plain crontab instead (convert.h).
  * tool_die() ends dlockctl, and so does tool_require() unless its argument is EXIT_YES. */
 #include <glob.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "convert.h"
 #include "dlockctl/jobs/cron.h"
 #include "dlockctl/jobs/exec_words.h"
 #include "dlockctl/jobs/units.h"
-#include "names.h"
 
 /* Patterns for the files that an administrator may have added to a job. */
 #define VARIABLE_FILES "/etc/default/" JOB_UNIT_PREFIX "*"
@@ -141,10 +141,11 @@ void job_export(struct tool *tool, _unused_ char **operands)
 
         if (tool->json || (options->user && !options->from))
                 tool_die(EXIT_USAGE, "job export prints a crontab: expected no --json, and --user only with --from");
+        if (options->user_column && !options->from)
+                tool_die(EXIT_USAGE, "--user-column converts the crontab of a user: expected --from and --user too");
 
         if (options->from) {
-                /* The crontab of one user has no column of users. */
-                export_print_with_names(cron_load(options->from), /* may_name_users= */ options->user == NULL);
+                convert_crontab(options);
                 return;
         }
 

@@ -1,53 +1,24 @@
-/* names.c - finds the command in a line of a crontab, and names the job after it.
+/* names.c - makes the candidates of each job, and chooses among them.
  *
  * crontab_take_word() returns the next word of a text, and moves the text on. Nobody frees such a word, or a
  * string from phrase(). */
 #include "names.h"
 
 #include <ctype.h>
-#include <pwd.h>
 #include <string.h>
+#include <unictype.h>
+#include <unistr.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "base/text.h"
 #include "dlockctl/jobs/cron.h"
 
 #define SUGGESTION_BYTES 40U
 #define COMMAND_SEPARATORS "&|;(){}"
+#define SHORT_HASH_MASK 0xfffffU
 
-/* --- the parts of a line --- */
-
-/* Such a line begins with its schedule. A name could begin like that too, but it has a colon. */
-static bool is_unnamed_job(const char *line)
-{
-        const char *first = crontab_take_word(&line);
-        const bool may_be_schedule = isdigit((unsigned char)first[0]) || first[0] == '*' || first[0] == '@';
-
-        return may_be_schedule && !strchr(first, ':');
-}
-
-/* A schedule is one word such as "@daily", or five such as "30 2 * * *". */
-static const char *skip_schedule(const char *line)
-{
-        const char *first = crontab_take_word(&line);
-
-        if (first[0] != '@')
-                for (int field = 1; field < CALENDAR_FIELDS; field++)
-                        (void)crontab_take_word(&line);
-
-        return line;
-}
-
-/* Skips the first word only if this host has such a user. */
-static const char *skip_user(const char *text)
-{
-        const char *rest = text;
-        const char *first = crontab_take_word(&rest);
-
-        return getpwnam(first) ? rest : text;
-}
-
-/* --- the name for a command --- */
+/* --- the work of a command --- */
 
 enum word_kind {
         WORD_PREPARATION, /* "cd" or "sleep": neither it nor its arguments name the work */
@@ -79,82 +50,175 @@ static enum word_kind classify_word(const char *word)
         return WORD_WORK;
 }
 
-/* Returns "backup.sh" for "nice ./backup.sh -v", and NULL for "cd /srv". */
-static const char *find_work(const char *command)
+struct work {
+        const char *program;   /* without its directory and suffix; NULL if there is none */
+        const char *arguments; /* the text behind it */
+};
+
+/* Finds "backup" and "-v" in "nice ./backup.sh -v", and nothing in "cd /srv". */
+static struct work find_work_in_command(const char *command)
 {
         while (command[0] != '\0') {
                 const char *word = crontab_take_word(&command);
+                const enum word_kind kind = classify_word(word);
 
-                switch (classify_word(word)) {
-                case WORD_PREPARATION:
-                        return NULL;
-                case WORD_NOISE:
+                if (kind == WORD_PREPARATION)
                         break;
-                case WORD_WORK:
-                        return basename(word);
+                if (kind == WORD_WORK) {
+                        const char *file = basename(word);
+                        const size_t length = MIN(strspn(file, CRON_NAME_LETTERS), SUGGESTION_BYTES);
+
+                        return (struct work){ .program = phrase("%.*s", (int)length, file), .arguments = command };
                 }
         }
 
-        return NULL;
+        return (struct work){ .program = NULL };
 }
 
-/* Returns "backup" for "cd /srv && nice ./backup.sh". The result has only letters, digits, "_" and "-". */
-static const char *suggest_name(const char *shell_line)
+/* The line may have several commands, as in "cd /srv && nice ./backup.sh". */
+static struct work find_work(const char *shell_line)
 {
-        char *rest = phrase("%s", shell_line);
+        for (char *rest = phrase("%s", shell_line); rest;) {
+                const struct work work = find_work_in_command(strsep(&rest, COMMAND_SEPARATORS));
 
-        while (rest) {
-                const char *command = strsep(&rest, COMMAND_SEPARATORS);
-                const char *work = find_work(command);
+                if (work.program)
+                        return work;
+        }
 
-                if (work) {
-                        const size_t length = MIN(strspn(work, CRON_NAME_LETTERS), SUGGESTION_BYTES);
+        return (struct work){ .program = "job", .arguments = "" };
+}
 
-                        return phrase("%.*s", (int)length, work);
+/* --- the candidates of a job --- */
+
+/* Returns "dump-the-db" for "dump the db!". The result needs no quotes in a shell, and can be empty. */
+static const char *join_words(const char *text)
+{
+        const uint8_t *at = (const uint8_t *)text;
+        const char *separator = "";
+        char *name = "";
+        ucs4_t letter;
+
+        for (const uint8_t *next; strlen(name) < SUGGESTION_BYTES && (next = u8_next(&letter, at)); at = next) {
+                if (uc_is_alnum(letter) || letter == '_') {
+                        phrase_add(&name, "%s%.*s", separator, (int)(next - at), (const char *)at);
+                        separator = "";
+                } else if (name[0] != '\0') {
+                        separator = "-";
                 }
         }
 
-        return "job";
+        return name;
 }
 
-/* --- the whole file --- */
+/* Returns "artisan-queue-prune" for "artisan queue:prune --hours 5". */
+static const char *name_with_subcommands(struct work work)
+{
+        char *words = phrase("%s", work.program);
 
-/* The suggestions so far, with their repetitions. */
-struct suggestions {
-        const char **names;
-        size_t count, capacity;
+        while (strlen(words) < SUGGESTION_BYTES) {
+                const char *word = crontab_take_word(&work.arguments);
+                const bool is_plain = word[strspn(word, CRON_NAME_LETTERS ":.")] == '\0';
+
+                if (!isalnum((unsigned char)word[0]) || !is_plain)
+                        break;
+                phrase_add(&words, " %s", word);
+        }
+
+        return join_words(words);
+}
+
+/* The hash stays the same when somebody aligns the columns of the crontab. */
+static uint32_t hash_words(const char *line)
+{
+        uint32_t hash = 0;
+
+        while (line[0] != '\0')
+                hash = hash_text(hash, crontab_take_word(&line));
+
+        return hash;
+}
+
+/* The best comes first. */
+enum candidate_kind { BY_PROGRAM, BY_WORDS, BY_LINE, BY_VARIABLES, CANDIDATE_KINDS };
+
+struct candidate {
+        const char *name;
+        const struct job_to_name *job;
+        bool is_shared;  /* another job has this candidate too */
+        unsigned number; /* among the equal candidates, from 1 */
 };
 
-/* Returns a unique name: the second "backup" becomes "backup.2". That is free, because no suggestion has a dot. */
-static const char *add_suggestion(struct suggestions *suggestions, const char *name)
+static void make_candidates(const struct job_to_name *job, const char *prefix, struct candidate ret[CANDIDATE_KINDS])
 {
-        unsigned number = 1;
+        const struct work work = find_work(job->command);
+        const char *title = join_words(job->title ?: "");
+        const bool has_title = title[0] != '\0';
+        const char *words = has_title ? title : name_with_subcommands(work);
+        const uint32_t line_hash = hash_words(job->line);
+        const char *names[CANDIDATE_KINDS] = {
+                [BY_PROGRAM] = has_title ? title : work.program,
+                [BY_WORDS] = words,
+                [BY_LINE] = phrase("%s.%05x", words, line_hash & SHORT_HASH_MASK),
+                [BY_VARIABLES] = phrase("%s.%08x", words, hash_number(line_hash, job->variables_hash)),
+        };
 
-        for (size_t i = 0; i < suggestions->count; i++)
-                if (strcmp(suggestions->names[i], name) == 0)
-                        number++;
-
-        ARRAY_RESERVE(suggestions->names, suggestions->capacity, suggestions->count + 1);
-        suggestions->names[suggestions->count++] = name;
-
-        return number > 1 ? phrase("%s.%u", name, number) : name;
+        /* A job that has a name takes part with only that name, so that no other job gets it. */
+        for (size_t kind = 0; kind < CANDIDATE_KINDS; kind++)
+                ret[kind] = (struct candidate){ .name = job->name ?: phrase("%s%s", prefix, names[kind]), .job = job };
 }
 
-void export_print_with_names(const char *crontab_text, bool may_name_users)
+/* --- the choice --- */
+
+/* Sorts pointers to candidates by name, and then in the order of the file. */
+static int compare_candidates(const void *one, const void *other)
 {
-        struct crontab file = { .rest = crontab_text };
-        struct suggestions suggestions = { .count = 0 };
+        const struct candidate *a = *(struct candidate *const *)one, *b = *(struct candidate *const *)other;
 
-        for (const char *line = crontab_next_line(&file); line; line = crontab_next_line(&file)) {
-                if (is_unnamed_job(line)) {
-                        const char *after_schedule = skip_schedule(line);
-                        const char *command = may_name_users ? skip_user(after_schedule) : after_schedule;
-                        const char *name = add_suggestion(&suggestions, suggest_name(command));
+        return strcmp(a->name, b->name) ?: (a > b) - (a < b);
+}
 
-                        (void)printf("%s: ", name);
+/* Sets is_shared and number. */
+static void find_equal_candidates(struct candidate *candidates, size_t count)
+{
+        _cleanup_free_ struct candidate **sorted = alloc_zeroed(count, sizeof(struct candidate *));
+
+        for (size_t i = 0; i < count; i++)
+                sorted[i] = &candidates[i];
+        qsort(sorted, count, sizeof(struct candidate *), compare_candidates);
+
+        for (size_t first = 0, end = 0; first < count; first = end) {
+                end = first + 1;
+                while (end < count && strcmp(sorted[end]->name, sorted[first]->name) == 0)
+                        end++;
+
+                for (size_t i = first; i < end; i++) {
+                        sorted[i]->is_shared = sorted[first]->job != sorted[end - 1]->job;
+                        sorted[i]->number = (unsigned)(i - first + 1);
                 }
-                (void)puts(line);
         }
+}
 
-        free(suggestions.names);
+static const char *choose_name(const struct candidate candidates[CANDIDATE_KINDS])
+{
+        for (size_t kind = 0; kind < CANDIDATE_KINDS; kind++)
+                if (!candidates[kind].is_shared)
+                        return candidates[kind].name;
+
+        return phrase("%s.%u", candidates[BY_VARIABLES].name, candidates[BY_VARIABLES].number);
+}
+
+void names_suggest(struct job_to_name *jobs, size_t count, const char *prefix)
+{
+        if (count == 0)
+                return;
+
+        _cleanup_free_ struct candidate *candidates = alloc_zeroed(count * CANDIDATE_KINDS, sizeof(*candidates));
+
+        for (size_t i = 0; i < count; i++)
+                make_candidates(&jobs[i], prefix, &candidates[i * CANDIDATE_KINDS]);
+        find_equal_candidates(candidates, count * CANDIDATE_KINDS);
+
+        for (size_t i = 0; i < count; i++)
+                if (!jobs[i].name)
+                        jobs[i].name = choose_name(&candidates[i * CANDIDATE_KINDS]);
 }

@@ -1,15 +1,28 @@
 /* names.h - suggests a name for each job in a crontab, because "dlockctl job apply" needs one.
  *
- *   the line in the crontab                        gets this in front
- *   30 2 * * * root cd /srv && nice ./backup.sh    backup:
- *   @weekly root /usr/bin/backup --full            backup.2:
- *   @daily root sleep 5                            job:
- *   MAILTO=ops                                     nothing
+ * The cluster knows a job's history, its pause and its last due time by its name. People edit a crontab and convert it
+ * again, so an inserted line must never pass a name to other work (SAFETY.md L23).
  *
- * The name comes from the program that seems to do the work. A poor guess does no harm: it is only a name. */
+ * Each job has candidates that depend only on the job itself. It gets the first one that no other job has:
+ *
+ *   manage                   the program, in "cd /srv && nice ./manage.py cleanup -v"
+ *   manage-cleanup           with the plain words behind it
+ *   manage-cleanup.5d41a     with a hash of the line
+ *   manage-cleanup.7c211433  with a hash of the line and its variables
+ *
+ * A title replaces the first two. Jobs that share all their candidates do the same work, and are numbered. */
 #pragma once
 
-#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
 
-/* Prints all lines of the text. With may_name_users, a user may follow each schedule, as in /etc/crontab. */
-void export_print_with_names(const char *crontab_text, bool may_name_users);
+struct job_to_name {
+        const char *name;    /* NULL, unless its line has a name already */
+        const char *title;   /* from a comment of Ansible or Puppet, or NULL */
+        const char *line;    /* with the schedule */
+        const char *command; /* the end of that line */
+        uint32_t variables_hash;
+};
+
+/* Sets each name that is NULL to a phrase that begins with the prefix. */
+void names_suggest(struct job_to_name *jobs, size_t count, const char *prefix);
