@@ -26,6 +26,7 @@ LAYERS = {
     "redis": ("adduser e2fsprogs liblua5.4-0 openssh-server python3-redis redis-server", "redis-server ssh"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
+    "old-zones": ("tzdata-legacy" if SUITE == "trixie" else "tzdata", "fstrim.timer"),
     "duplicity": ("cron duplicity", "cron"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),

@@ -1,0 +1,43 @@
+"""From Debian's cron to dlockctl job apply, as the guide and the messages advise."""
+import sys
+
+import layer
+from base import LAB, SUITE
+from dlock import ROOT, one_host
+from lab import wait_until
+
+sys.path.append(str(ROOT / "tests"))
+from guides import section
+
+
+@layer.needs("mail")
+def test_two_crontabs_are_combined_and_keep_their_users_and_variables(labs):
+    host = one_host(labs)
+    host.write("/usr/local/bin/note", '#!/bin/sh\necho "$(id -un) ${SECRET-none}" >/var/tmp/$1\n', 0o755)
+    host.run("crontab -u www-data -", stdin="SECRET=web\n@yearly note web\n")
+    host.write("/etc/cron.d/site", "@yearly root note site\n#Ansible: tägliche Post\n@yearly root echo good news | mail -E ann\n")
+    done = host.run(["sh", "-ec", "cd\n" + section("dlock-jobs", "Convert a whole crontab")[0]])
+    assert "pipe it to mail" in done.stderr and host.out("stat -c %a ~/cron.jobs") == "600"
+
+    host.run("crontab -r -u www-data; rm /etc/cron.d/site; id ann || useradd -m ann; systemctl start exim4; dlockctl job apply ~/cron.jobs")
+    for name in "www-data.note", "note", "tägliche-Post":
+        host.run(f"dlockctl job run {name}")
+    assert host.out("cat /var/tmp/web /var/tmp/site") == "www-data web\nroot none"
+    wait_until(lambda: host.ok("grep 'good news' /var/mail/ann"), "the mail")
+    assert host.out("dlockctl jobs --check >/dev/null; echo $?") == "0"
+    assert "tägliche-Post" not in host.out("dlockctl status --problems", check=False)
+
+    for command in "dlockctl job export --from /etc/crontab", "dlockctl job export --from - </etc/crontab":
+        assert host.run(command).stderr.count("each host needs") == 1
+
+
+@layer.needs("old-zones")
+def test_an_old_name_of_a_zone_works_with_the_package_that_its_refusal_names(labs):
+    host = one_host(labs)
+    host.write("/root/east.jobs", "CRON_TZ=US/Eastern\neast: @daily root true\n")
+    if SUITE == "trixie":
+        host.run("dpkg --purge tzdata-legacy")
+        refusal = host.run("dlockctl job apply /root/east.jobs", check=False)
+        assert refusal.returncode == 2 and "tzdata-legacy" in refusal.stderr, refusal
+        host.run(f"dpkg -i {LAB}/tzdata-legacy_*.deb")
+    assert host.out("dlockctl job apply /root/east.jobs") == "east: added"
