@@ -240,7 +240,7 @@ def test_the_advice_at_the_limit_of_periods_shows_them():
 @takes_long
 def test_two_beats_and_two_workers_of_celery_run_the_task_once_in_each_period():
     """The hour of the example is 10 seconds here. The beats keep to the clock as its schedule does, and one is a second late."""
-    (example,) = (each.text for each in examples("dlock-python", PROGRAMMER))
+    (example,) = (each.text for each in examples("dlock-python", PROGRAMMER) if each.heading == "ONCE IN A PERIOD")
     on_the_clock = """
 import os, time
 class crontab(celery.schedules.schedule):
