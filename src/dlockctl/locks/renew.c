@@ -91,6 +91,7 @@ const struct command renew_command = {
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Give the name of the lock, or the token that lock --ttl printed. A number is\n"
                  "never read as a name. A lease that has ended cannot be renewed, and another\n"
-                 "client may hold the lock.\n",
+                 "client may hold the lock. In a script, use the token: the name can renew the\n"
+                 "lease of another script of the same user.\n",
         .notes = "--json: renewed, session, ttl_ms, deadline_boottime_ms.\n",
 };
