@@ -16,6 +16,13 @@
  * It asks the cluster only if this process seems to have a caller. Without an answer it returns false. */
 bool callers_block(const struct terms *terms, struct dlock *dlock, const char *lock, uint64_t wait_ms);
 
+/* A client that cannot share the lock may enter the queue between callers_block() and our request. So this is for a
+ * request that is in the queue already. Returns true if it stands behind such a client, which waits for a caller.
+ * Without an answer it returns false. */
+bool callers_block_waiter(struct dlock *dlock, const char *lock, uint32_t slots);
+/* Says that on standard error. */
+void callers_warn_of_waiter(const char *lock);
+
 /* Takes an answer to DLOCK_OP_SHOW, and returns a temporary string for the end of a line about the first holder. It
  * says what to type if "dlockctl lock" of this user has acquired the lock, and is "" otherwise. */
 const char *callers_advise_holder(const struct tool *tool, const struct dlock_answer *shown);

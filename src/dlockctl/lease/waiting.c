@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "callers.h"
 #include "dlockctl/user_text.h"
 #include "lease.h"
 #include "wait_reason.h"
@@ -72,8 +73,31 @@ static void send_look(struct waiting *waiting, size_t index)
                 (void)dlock_process(waiting->dlock);
 }
 
+/* Whether the look is a reason to search the queue. That blocks, so the cluster must seem to work. */
+static bool may_be_behind_writer(const struct waiting *waiting, const struct dlock_answer *shown)
+{
+        if (!waiting->has_no_limit || waiting->terms->slots <= 1 || waiting_find_trouble(shown))
+                return false;
+        return shown->count > 0 && shown->rows[0].waiting > 1;
+}
+
+/* A reader below a reader would wait forever behind a writer (SAFETY.md H7). */
+static void give_up_if_caller_blocks(struct waiting *waiting)
+{
+        if (!callers_block_waiter(waiting->dlock, waiting->lock, waiting->terms->slots))
+                return;
+        if (dlock_give_up(waiting->dlock, waiting->id) < 0)
+                return; /* the answer has come meanwhile */
+        callers_warn_of_waiter(waiting->lock);
+        waiting->is_blocked_by_caller = true;
+        waiting->looks.are_wanted = false;
+}
+
 static void handle_look(struct waiting *waiting, const struct dlock_answer *shown)
 {
+        /* This comes first, because further requests overwrite the answer. */
+        const bool searches_queue = may_be_behind_writer(waiting, shown);
+
         switch (wait_reason_explain(waiting, shown)) {
         case LOOK_AGAIN_LATER:
                 break;
@@ -84,6 +108,8 @@ static void handle_look(struct waiting *waiting, const struct dlock_answer *show
                 waiting->looks.are_wanted = false;
                 break;
         }
+        if (searches_queue)
+                give_up_if_caller_blocks(waiting);
 }
 
 /* If the library knows what delays the request, this prints that. Otherwise it asks a node from time to time. */
@@ -130,7 +156,9 @@ int waiting_send(struct waiting *waiting, const struct dlock_request *request)
         waiting->id = (uint64_t)id;
         /* DLOCK_OP_PREEMPT is the request that acquires a lock. */
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
+        waiting->has_no_limit = request->wait_ms == DLOCK_WAIT_FOREVER;
         waiting->looks = plan_looks(waiting);
+        waiting->is_blocked_by_caller = false;
         return id < 0 ? (int)id : 0;
 }
 

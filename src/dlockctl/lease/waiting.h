@@ -2,7 +2,7 @@
  * wrong with the cluster.
  *
  * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told
- * less, as wait_reason.h describes. */
+ * less, as wait_reason.h describes. A wait without a limit ends here if it turns out to wait for its own caller. */
 #pragma once
 
 #include "base/os/clock.h"
@@ -33,7 +33,9 @@ struct waiting {
         /* waiting_send() sets these for each request. */
         uint64_t id;
         bool queues; /* the request waits in the queue of the lock */
+        bool has_no_limit;
         struct waiting_looks looks;
+        bool is_blocked_by_caller; /* the request was given up for that reason, which is printed (callers.h) */
 
         /* wait_reason.c remembers here what it has printed. */
         char last_reason[WAITING_TEXT_BYTES]; /* the last text that waiting_update_reason() got */

@@ -7,7 +7,8 @@ from typing import TypeVar
 from ._engine import END_S, Engine, Hold, abandon
 from ._errors import Lost
 from ._future import Future
-from ._own import is_stuck
+from ._nested import NestedWait
+from ._own import WAITING, WAITING_FOREVER, Waits, find_holds, is_stuck
 
 T = TypeVar("T")
 
@@ -37,12 +38,29 @@ def current_task() -> asyncio.Task[object]:
     return task
 
 
-async def find_stuck(holds: list[Hold]) -> set[Hold]:
+async def find_stuck(holds: list[Hold], waits: Waits = WAITING) -> set[Hold]:
     """Returns the holds whose release needs this task. Another task could finish a suspended generator, or close an exit stack."""
     blocks = current_task(), threading.current_thread()
     if own := [hold for hold in holds if hold._block in blocks]:
         await asyncio.sleep(0)                              # the loop starts a task that closes a forgotten generator
-    return {hold for hold in own if is_stuck(hold) and ((hold._call and hold._call.goes_on()) or len(asyncio.all_tasks()) == 1)}
+    return {hold for hold in own if is_stuck(hold, waits) and ((hold._call and hold._call.goes_on()) or len(asyncio.all_tasks()) == 1)}
+
+
+async def wait_nested(wait: NestedWait) -> None:
+    """For a task. It returns when the request is done, and gives the request up if it is cancelled."""
+    loop, is_awake = asyncio.get_running_loop(), asyncio.Event()
+    wait.request.add_done_callback(lambda _: loop.is_closed() or loop.call_soon_threadsafe(is_awake.set))
+    try:
+        while not wait.request.done():
+            timer = loop.call_later(wait.pause_s, is_awake.set)
+            await is_awake.wait()
+            timer.cancel()
+            is_awake.clear()
+            if not wait.request.done():
+                wait.look(await find_stuck(find_holds((wait.name,)), WAITING_FOREVER))
+    except BaseException:
+        abandon(wait.request)
+        raise
 
 
 class Guard:

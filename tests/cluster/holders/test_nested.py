@@ -1,8 +1,10 @@
 """A command below dlockctl run does not wait for a lock that only the end of this run can free."""
+import itertools
 import json
 import subprocess
 
 from commands import tool
+from late_writer import LateWriter
 from nodes import DLOCKCTL, PATIENCE, Cluster
 from runs import HELD, Run, environment_of, run
 from waiters import started, wait_for_queue
@@ -60,6 +62,32 @@ def test_a_reader_below_a_reader_does_not_wait_behind_a_writer():
             status, out, error = reader.finish_with("\n")
             assert (status, out) == (HELD, "") and error.startswith(OWN), (status, out, error)
             assert writer.wait(PATIENCE) == 0
+
+
+def test_a_writer_that_comes_after_the_check_blocks_no_nested_reader():
+    for command, refusal in ("run --wait --shared x true", HELD), ("lock -q --wait --shared --ttl 1s x", 1):
+        with Cluster(followers=0) as cluster:
+            for writes in itertools.count():
+                with LateWriter(cluster, writes) as late:
+                    status, _, error = run(cluster, *nested("--shared x", f"--server {late.address} {command}"))
+                    late.assert_writer_ends()
+                if status == 0:
+                    break
+                assert status == refusal and error.startswith(OWN) and error.count("\n") == 1, (command, writes, status, error)
+        assert writes > 1
+
+
+def test_a_nested_wait_for_a_slot_goes_on_if_the_writer_is_behind_it():
+    """The nested run looks at the queue while the run with a limit waits."""
+    with Cluster(followers=0) as cluster:
+        assert tool(cluster, "lock", "--slots=2", "x")[0] == 0
+        with Run(cluster, *nested("--slots 2 x", "run --wait --slots 2 x echo ran")) as reader:
+            wait_for_queue(cluster, 1)
+            with started(cluster, "run", "--wait", "x", "true") as writer:
+                wait_for_queue(cluster, 2)
+                assert run(cluster, "--wait=2s", "--slots=2", "x", "true")[0] != 0
+                assert tool(cluster, "unlock", "x")[0] == 0
+                assert reader.finish() == (0, "ran\n", "") and writer.wait(PATIENCE) == 0
 
 
 def test_the_environment_of_a_run_alone_changes_nothing():
