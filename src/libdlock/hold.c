@@ -466,6 +466,23 @@ bool holds_any(const struct dlock *dlock)
         return dlock->hold_tenth != UINT32_MAX;
 }
 
+void holds_lose_all(struct dlock *dlock, const char *reason)
+{
+        const uint64_t now = clock_boottime_ms();
+
+        /* The first hold of this heap is not lost. hold_plan() moves a lost one behind the others. */
+        while (holds_any(dlock)) {
+                struct dlock_hold *hold = (void *)((char *)dlock->hold_tenths.items[0] - offsetof(struct dlock_hold, tenth));
+
+                explain(hold, "%s", reason);
+                lose(hold);
+                /* A waiter queues again only if its lease has expired. */
+                if (hold->of_waiter)
+                        hold->deadline = now;
+                hold_plan(hold, now);
+        }
+}
+
 void holds_forget(struct dlock *dlock)
 {
         for (size_t i = 0; i < dlock->holds.count; i++) {

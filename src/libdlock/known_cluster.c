@@ -151,6 +151,19 @@ static void change_cluster(struct dlock *dlock, struct id128 id)
         dlock->min_index = 0;
 }
 
+/* A handle goes from one temporary cluster to the next, but never from or to a real one. */
+bool identity_follow_dev(struct dlock *dlock, struct id128 id)
+{
+        const bool are_both_temporary = is_temporary(dlock, dlock->cluster) && is_temporary(dlock, id);
+
+        /* A saved one was met through a list of servers, and only the user may forget it. */
+        if (!are_both_temporary || dlock->cluster_kept || id128_equal(id, dlock->cluster))
+                return false;
+
+        change_cluster(dlock, id);
+        return true;
+}
+
 /* The cluster may have been changed on purpose, so this reads the files again. Returns true if the handle now expects a
  * new cluster, or none. */
 bool identity_reread_cluster(struct dlock *dlock)
