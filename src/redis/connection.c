@@ -4,7 +4,7 @@
  * when a command has got its reply. A connection ends in these steps:
  *
  * 1. Its input ends. The commands in the buffer still run.
- * 2. It "quits": it takes no more commands. The command QUIT and a refusal lead here directly.
+ * 2. It "quits": it takes no more commands. The command QUIT and invalid input lead here directly.
  * 3. When all replies are sent, end_connection() frees it, or lets it linger if the server stops.
  *
  * A client may hang up at any step. Its replies are then dropped. But its commands still run, because they may release
@@ -91,8 +91,8 @@ static void send_replies(struct connection *connection)
         connection->set->unsent_bytes -= client_socket_send(&connection->socket);
 }
 
-/* Sends an error as the last reply of the connection. Its pipeline must be empty. */
-static void refuse_and_quit(struct connection *connection, const char *kind, const char *details)
+/* Sends an error. The pipeline of the connection must be empty. */
+static void refuse(struct connection *connection, const char *kind, const char *details)
 {
         struct reply reply = { 0 };
 
@@ -103,6 +103,11 @@ static void refuse_and_quit(struct connection *connection, const char *kind, con
         connection->set->unsent_bytes += reply.bytes.size;
         send_replies(connection);
         bytes_done(&reply.bytes);
+}
+
+static void refuse_and_quit(struct connection *connection, const char *kind, const char *details)
+{
+        refuse(connection, kind, details);
         quit(connection);
 }
 
@@ -140,18 +145,32 @@ static void handle_idle_input(struct connection *connection, int parse_result)
         }
 }
 
+/* A stranger stays connected, and each of its commands gets the reason. redis-py greets with CLIENT SETINFO, and
+ * ignores that error. After a close, its next command would fail with "Broken pipe". parse_result is the size of the
+ * command, or -errno if it is invalid. */
+static void refuse_stranger(struct connection *connection, int parse_result)
+{
+        refuse(connection, CODE_FORBIDDEN, connection->refusal);
+
+        /* Unsent replies count against a limit that the served clients share. */
+        const bool has_unsent_reply = connection->socket.out.size > 0;
+        if (parse_result < 0 || has_unsent_reply)
+                quit(connection);
+        else
+                client_socket_consume(&connection->socket, (size_t)parse_result);
+}
+
 /* Passes the next command to the pipeline. Returns false if the input has none now. */
 static bool take_command(struct connection *connection)
 {
         const struct bytes *in = &connection->socket.in;
         struct words words;
 
-        if (connection->is_stranger && in->size > 0) {
-                refuse_and_quit(connection, CODE_FORBIDDEN, connection->refusal);
-                return false;
-        }
-
         const int size = resp_parse(in->data, in->size, &words);
+        if (connection->is_stranger && size != 0) {
+                refuse_stranger(connection, size);
+                return true;
+        }
         if (size <= 0) {
                 if (connection->pipeline.count == 0)
                         handle_idle_input(connection, size);

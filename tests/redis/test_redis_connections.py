@@ -90,6 +90,25 @@ def test_other_users_are_refused_and_take_no_connections_away():
 
 
 @needs_root
+def test_each_command_of_a_refused_user_gets_the_reason():
+    """Since version 5, redis-py greets with two commands, and ignores their errors."""
+    commands = (("CLIENT", "SETINFO", "LIB-NAME", "redis-py"), ("CLIENT", "SETINFO", "LIB-VER", "5.0.0"),
+                ("HELLO", 3), ("SET", "k", "v" * 20000), ("SET", "k", "v"))
+
+    def is_told(address):
+        client = Client(address)
+        for words in commands:
+            client.fails("is not in the group dlock-redis", *words)
+        client.socket.sendall(b"*x\r\n")
+        return client.read().startswith("NOPERM") and client.is_closed()
+
+    with two_gateways(followers=0) as (_, first, second):
+        for address in first.port, first.socket:
+            assert as_user(second.user.pw_uid, lambda address=address: is_told(address)) == "True"
+        assert first.client()("GET", "k") is None
+
+
+@needs_root
 def test_the_unix_socket_serves_a_process_that_has_the_group():
     """The gateway gets its own /etc/group, which lists no member."""
     with Cluster(0) as cluster:
