@@ -2,6 +2,7 @@
 #include "web/settings.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -74,10 +75,11 @@ static bool read_prefixes(const char *text, void *target)
 }
 
 #define LIST_OF(items) "none, or up to " TEXT_OF(WEB_LIST_MAX) " " items ", separated by commas"
+#define LIST_OF_HOSTS LIST_OF("host names without ports")
 
 static const struct value keys[] = {
         { .section = "web", .name = "allow_remote", .parse = read_remote, .expected = "yes, no or health" },
-        { .section = "web", .name = "hosts", .parse = read_hosts, .expected = LIST_OF("host names without ports") },
+        { .section = "web", .name = "hosts", .parse = read_hosts, .expected = LIST_OF_HOSTS },
         { .section = "metrics",
           .name = "locks",
           .parse = read_prefixes,
@@ -109,6 +111,20 @@ int web_settings_load(struct web_settings *ret_settings, const char *path, bool 
         if (!file)
                 return r == -ENOENT && !is_required ? 0 : r;
         return ini_read_table(file, path, table, error);
+}
+
+int web_settings_read_variable(struct web_settings *settings, char error[READER_ERROR_BYTES])
+{
+        const char *text = getenv(WEB_HOSTS_VARIABLE);
+
+        if (!text || text[0] == '\0')
+                return 0;
+        if (!read_hosts(text, settings)) {
+                (void)snprintf(error, READER_ERROR_BYTES, "invalid " WEB_HOSTS_VARIABLE ": expected " LIST_OF_HOSTS);
+                return -EINVAL;
+        }
+        settings->are_hosts_from_variable = true;
+        return 0;
 }
 
 static void print_list(FILE *file, const char *key, const struct web_list *list)

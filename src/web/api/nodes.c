@@ -1,6 +1,7 @@
 /* nodes.c - /health and /v1/nodes. */
 #include <json-c/json.h>
 
+#include "format/dev_cluster.h"
 #include "report/json.h"
 #include "report/no_leader.h"
 #include "web/api/outcome.h"
@@ -41,6 +42,13 @@ void health_answer(struct server_request *request)
 
 /* --- /v1/nodes --- */
 
+static bool is_for_development(const struct dlock_status *status)
+{
+        struct id128 cluster;
+
+        return id128_parse(status->cluster, &cluster) && dev_cluster_is_marked(cluster);
+}
+
 static void show_nodes(const struct cluster_view *view, void *context)
 {
         /* These fields are only for dlockctl. */
@@ -57,6 +65,8 @@ static void show_nodes(const struct cluster_view *view, void *context)
         /* may_fail says how many more voters may fail. In this answer it is always a number, even if the node is not
          * the leader. */
         json_object_object_add(object, "may_fail", json_object_new_int(MAX(members_spare(view->members, NULL), 0)));
+        json_object_object_add(object, "development",
+                               json_object_new_boolean(is_for_development(view->status->status)));
         struct json_object *nodes = json_object_new_array();
         for (size_t i = 0; i < view->members->count; i++) {
                 struct json_object *node = tool_json_member(&view->members->all[i]);

@@ -28,6 +28,15 @@ static bool is_this_host(const char *header, const struct web_settings *settings
         return false;
 }
 
+#define UNKNOWN_NAME "The address has a name that this program does not know. Use localhost or an IP address, or "
+
+static const char *explain_unknown_name(const struct web_settings *settings)
+{
+        if (settings->are_hosts_from_variable)
+                return UNKNOWN_NAME "add the name to the variable " WEB_HOSTS_VARIABLE ".";
+        return UNKNOWN_NAME "add the name to hosts in /etc/dlock/web.ini.";
+}
+
 /* The origin of this program's own pages is its scheme and the host that the browser asks. */
 static bool is_own_origin(const char *origin, const char *host)
 {
@@ -48,8 +57,7 @@ const char *guard_refuses(const struct guard_headers *headers, const struct web_
         const char *site = headers->fetch_site;
 
         if (headers->host && !headers->is_local && !is_this_host(headers->host, settings))
-                return "The address has a name that this program does not know. "
-                       "Use localhost or an IP address, or add the name to hosts in /etc/dlock/web.ini.";
+                return explain_unknown_name(settings);
         if (headers->origin && !is_own_origin(headers->origin, headers->host))
                 return "A page of another site sent this request.";
         if (site && strcmp(site, "same-origin") != 0 && strcmp(site, "none") != 0 && !is_followed_link(headers))
