@@ -1,19 +1,30 @@
-// Holds a lock through dlock-web(8), with Node.js 18 or later. Run it with "node lock.mjs".
+// Holds a lock through dlock-web(8), with Node.js 18 or later. Run it with "node lock.mjs [SERVER]".
+// SERVER is a URL such as http://dlock:7480, or a socket such as /run/dlock-web/http.sock.
 // The signal tells the work to stop if the lock is lost, or if no renewal succeeds in time.
 import { randomUUID } from "node:crypto";
+import { request } from "node:http";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
+const server = process.argv[2] ?? "http://127.0.0.1:7480";
+
+// fetch() cannot use a Unix socket.
+function send(method, path, body, signal) {
+  const socketPath = server.startsWith("/") ? server : undefined;
+  const options = { socketPath, method, path, signal, headers: { "Content-Type": "application/json" } };
+  return new Promise((resolve, reject) => {
+    request(socketPath ? "http://localhost" : server, options, resolve).on("error", reject).end(JSON.stringify(body));
+  });
+}
+
 async function withLock(name, work, ttl_ms = 30000, wait_ms = 60000) {
-  const url = `http://127.0.0.1:7480/v1/locks/${encodeURIComponent(name)}`;
+  const path = `/v1/locks/${encodeURIComponent(name)}`;
   async function ask(method, body, query = "") {
-    const answer = await fetch(url + query, {
-      method,
-      headers: { "Content-Type": "application/json" },
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(Math.ceil(ttl_ms / 3) + (body?.wait_ms ?? 0)),
-    });
-    const fields = answer.status === 204 ? {} : await answer.json();
-    if (!answer.ok) throw new Error(fields.detail, { cause: answer.status });
+    const timeout = AbortSignal.timeout(Math.ceil(ttl_ms / 3) + (body?.wait_ms ?? 0));
+    const answer = await send(method, path + query, body, timeout);
+    const content = await text(answer);
+    const fields = content ? JSON.parse(content) : {};
+    if (answer.statusCode >= 300) throw new Error(fields.detail, { cause: answer.statusCode });
     return fields;
   }
 

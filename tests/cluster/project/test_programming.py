@@ -50,11 +50,11 @@ def start_gateways(ann):
     return web, redis
 
 
-def start_client(ann, web, ttl_ms=30000, work_ms=1):
+def start_client(ann, web, *arguments, ttl_ms=30000, work_ms=1):
     text = (ROOT / "packaging/examples/lock.mjs").read_text(encoding="utf-8")
     text = text.replace("= 30000", f"= {ttl_ms}").replace("sleep(1000", f"sleep({work_ms}")
     (ann.home / "lock.mjs").write_text(text.replace(":7480", f":{web.number}"))
-    client = ann.start("node", "--no-warnings", "lock.mjs")
+    client = ann.start("node", "--no-warnings", "lock.mjs", *arguments)
     assert client.stdout.readline().startswith("working with token "), client.stdout.read()
     return client
 
@@ -68,6 +68,18 @@ def test_redis_and_the_client_for_node_lock_through_the_gateways():
             assert ann.run("redis-cli", "-p", str(redis.number), "set", "db", "mine", "nx", "ex", "600") == expected
         finish(start_client(ann, web))
         ann.run("dlockctl", "preempt", "shop/deploy")
+
+
+@needs_more_packages
+def test_the_client_for_node_takes_a_url_or_a_unix_socket():
+    with Programmer() as ann:
+        ann.start_node()
+        web, unused, path = Port(), Port(), ann.home / "http.sock"
+        ann.start("dlock-web", "--listen", f"{path},127.0.0.1:{web.number}")
+        wait_until(lambda: listens(web), "dlock-web")
+        for server in (path, f"http://127.0.0.1:{web.number}/"):
+            finish(start_client(ann, unused, server))
+            ann.run("dlockctl", "check", "shop/deploy", status=1)
 
 
 @takes_long
