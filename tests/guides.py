@@ -8,6 +8,7 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
     <!-- in a container -->     by root, in namespaces of its own: tests/cluster/project/test_container.py, tests/tarball.sh
     <!-- by a programmer -->    by any user, without a cluster: tests/cluster/project/test_programming.py
+    <!-- with an engine -->     by root, with Docker and podman: tests/system/client/test_dev_image.py, test_app_containers.py
 
 A "text" block is the whole output of the example before it, as a terminal shows it: see prints().
 Nobody runs a "mail" or a "picture" block.
@@ -21,7 +22,7 @@ from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 HERE, BACKGROUND, HOSTS, CONTAINER = "", "in the background", "booted hosts", "in a container"
-PROGRAMMER = "by a programmer"
+PROGRAMMER, ENGINE = "by a programmer", "with an engine"
 BLOCK = re.compile(r"^(?:<!-- (?P<where>[^\n]*) -->\n)?```(?P<language>\w*)\n(?P<text>.*?)^```$|^#+ (?P<heading>[^\n]*)$", re.M | re.S)
 RANDOM_ID = re.compile(r"\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{16}|[0-9a-f]{64})\b")
 DURATION = re.compile(r"\b[\d.]+ (?:ms|s|min)(?: \d+ s)?\b")
@@ -60,7 +61,7 @@ def examples(name, *places):
             found.append(Example(heading, HERE, block["text"], language=block["language"], status=int(failure[1])))
         else:
             where = block["where"] or HERE
-            assert where in (HERE, BACKGROUND, HOSTS, CONTAINER, PROGRAMMER), f"{name}: nobody runs examples {where}"
+            assert where in (HERE, BACKGROUND, HOSTS, CONTAINER, PROGRAMMER, ENGINE), f"{name}: nobody runs examples {where}"
             found.append(Example(heading, where, block["text"], language=block["language"]))
     return [example for example in found if example.where in places]
 

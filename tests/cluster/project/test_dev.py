@@ -5,7 +5,7 @@ import signal
 import time
 import uuid
 
-from dev_nodes import Programmer, stop
+from dev_nodes import Programmer, finish, stop
 from kinds import needs_idle_machine
 from nodes import Cluster, open_files, wait_until
 
@@ -66,6 +66,17 @@ def test_a_user_who_knows_a_real_cluster_can_use_both():
         for _ in range(2):
             ann.run("dlockctl", "--server", cluster.leader.address, "status")
             ann.run("dlockctl", "run", "db", "true")
+
+
+def test_the_database_of_a_real_cluster_is_refused_whatever_its_node_is_called():
+    for name, reason in (("leader", "is the database of node 'leader'"), ("dev", "belongs to a real cluster")):
+        with Cluster(followers=0, settings=f"[node]\nname = {name}\n") as cluster, Programmer() as ann:
+            cluster.leader.stop()
+            (ann.home / "dlock.state").symlink_to(cluster.leader.data)
+            node = ann.start("dlockd", "--dev", ".")
+            assert reason in node.stdout.readline()
+            assert finish(node, 1) == ""
+            cluster.leader.bring_up()
 
 
 def test_a_cluster_that_an_older_version_remembered_is_no_obstacle():
