@@ -32,7 +32,7 @@ SHORTEST = {
 # Steps run these through the named target or test.
 INDIRECT = {
     "clean": "test_make.py", "deb": "smoke", "install": "test_install.py", "long": "itself", "run": "newcomer", "sanitize": "its two parts",
-    "scenarios": "sim", "uninstall": "test_install.py", "wheel": "smoke",
+    "image": "test_dev_image.py", "scenarios": "sim", "uninstall": "test_install.py", "wheel": "smoke",
 }
 
 

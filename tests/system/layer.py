@@ -10,12 +10,15 @@ import sys
 
 import base
 import enclosure
+import image_stock
 from base import HOME, LAB, SUITE, Unable
 
 POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
 # A server as people keep it: see lived_in.py.
 LIVED_IN = "sudo nftables openssh-server nginx curl ca-certificates ansible-core bsd-mailx python3-redis adduser liblua5.4-0"
-# Each layer's packages, and the units that they enable.
+ENGINES = "docker.io docker-compose podman busybox-static" + (" docker-cli" if SUITE == "trixie" else "")
+ENGINE_UNITS = "docker docker.socket containerd podman.socket podman podman-restart podman-auto-update podman-auto-update.timer"
+# Each layer's packages, the units that they enable, and any scripts that add more to its directory "files".
 LAYERS = {
     "nginx": ("nginx", "nginx"),
     "neighbours": ("e2fsprogs cron nginx", "cron nginx e2scrub_all.timer e2scrub_reap"),
@@ -37,9 +40,9 @@ LAYERS = {
     "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),
     "vm": ("linux-image-amd64 initramfs-tools zstd udev apparmor openssh-server e2fsprogs cryptsetup lvm2 drbd-utils"
            + (" systemd-cryptsetup" if SUITE == "trixie" else ""), "ssh"),
-    "containers": ("docker.io docker-compose podman busybox-static" + (" docker-cli" if SUITE == "trixie" else ""),
-                   "docker docker.socket containerd podman.socket podman podman-restart podman-auto-update "
-                   "podman-auto-update.timer"),
+    "containers": (ENGINES, ENGINE_UNITS),
+    "app-containers": (f"{ENGINES} iptables nftables crun netavark aardvark-dns make curl adduser liblua5.4-0"
+                       + (" docker-buildx" if SUITE == "trixie" else ""), ENGINE_UNITS, image_stock.SCRIPT),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
                 "needrestart libc6 e2fsprogs psmisc",
                 "postgresql haproxy nginx mariadb postfix dnsmasq"),
@@ -86,9 +89,13 @@ def build(name, ground):
         shutil.rmtree(old)
     unfinished = directory_of(name).with_suffix(".new")
     unfinished.mkdir()
+    packages, units, *scripts = LAYERS[name]
+    enclosed = ["unshare", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child"]
     with open(HOME / f"layer-{SUITE}-{name}.log", "w", encoding="utf-8") as log:
-        base.checked(["unshare", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child",
-                      "sh", "-ec", MAKE, "-", str(ground), str(unfinished), *LAYERS[name]], log)
+        base.checked([*enclosed, "sh", "-ec", MAKE, "-", str(ground), str(unfinished), packages, units], log)
+        for script in scripts:
+            base.checked([*enclosed, "--mount-proc", "env", f"--chdir={unfinished}", f"suite={SUITE}",
+                          f"mirror={base.mirror()}", "sh", "-ec", script], log)
     unfinished.rename(directory_of(name))
 
 
