@@ -25,13 +25,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cluster.h"
+#include "dlockctl/cluster/cluster.h"
 #include "join_clone.h"
 #include "join_dlockd.h"
 #include "join_here.h"
 #include "join_nodes.h"
 #include "join_wait.h"
-#include "trial.h"
+#include "dlockctl/cluster/trial.h"
 
 #define CODE_BYTES 256
 

@@ -12,7 +12,7 @@
 #pragma once
 
 #include "format/invite_code.h"
-#include "node.h"
+#include "dlockctl/cluster/node.h"
 
 #define JOIN_LEADER_UNIT 0 /* the number of dlock-leader */
 #define JOIN_NO_NUMBER UINT_MAX
