@@ -211,16 +211,12 @@ static bool has_preferred(const struct raft_configuration *configuration)
 static bool becomes_preferred(const struct raft_configuration *configuration, const struct raft_invite *invite,
                               const char *name, const struct raft_member *replaced)
 {
-        const bool is_named_by_invite = invite->name[0] != '\0';
-
         if (invite->guest || invite->witness)
                 return false;
         if (replaced)
                 return replaced->preferred;
-        if (strcmp(name, "leader") != 0)
-                return false;
-        /* At most one member is preferred, so raft_add_learner() clears the flag if another member has it. */
-        return is_named_by_invite || !has_preferred(configuration);
+        /* At most one member is preferred. The offer must say so too, because the host chooses its unit by that. */
+        return strcmp(name, "leader") == 0 && !has_preferred(configuration);
 }
 
 static struct join_verdict judge_invited(const struct replica *replica, const struct candidate *candidate)

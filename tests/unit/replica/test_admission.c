@@ -240,6 +240,18 @@ TEST(an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name)
         ck_assert_str_eq(ask_with(named, REMOTE(9))->name, "follower-1");
 }
 
+TEST(an_offer_prefers_no_second_member)
+{
+        invite(50, 1, "leader", false);
+
+        const struct node_message *offer =
+                ask_with((struct node_message){ .invited = true, .wants_offer = true }, REMOTE(9));
+        ck_assert(offer->join == JOIN_OFFER && !offer->preferred);
+
+        const struct node_message *welcome = ask_with((struct node_message){ .invited = true }, REMOTE(9));
+        ck_assert(welcome->join == JOIN_WELCOME && !welcome->preferred);
+}
+
 TEST(a_name_that_a_node_asks_for_replaces_nobody)
 {
         invite(50, 1, "", false);
