@@ -51,6 +51,8 @@ static const char usage[] =
         "                           /var/lib/dlock)\n"
         "      --known              with --join and a node of this host: print what that\n"
         "                           cluster knows of the node, and change nothing\n"
+        "      --offer              with --join: only ask whether that cluster would accept\n"
+        "                           the code, which stays unused\n"
         "      --peers=ADDRESS      write this address, and that of --join, into the\n"
         "                           settings of the node, and exit\n"
         "      --restore=FILE       make a new cluster from a backup, in an empty state\n"
@@ -84,7 +86,7 @@ struct arguments {
         const char *dev_directory;
         const char *join;                    /* the address of a member */
         const char *state_directory;
-        bool known;
+        bool known, offer;
         const char *peers;
         const char *restore;                 /* the backup */
         bool recover, accept_loss, facts;
@@ -151,7 +153,7 @@ static int check_join(const struct arguments *arguments)
 
 static int read_arguments(int argc, char **argv, struct arguments *arguments)
 {
-        enum { CHECK_CONFIG = 256, DEV, JOIN, STATE_DIR, KNOWN, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, FACTS, VERSION };
+        enum { CHECK_CONFIG = 256, DEV, JOIN, STATE_DIR, KNOWN, OFFER, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, FACTS, VERSION };
         static const struct option options[] = {
                 { "config-dir", required_argument, NULL, 'c' },
                 { "check-config", no_argument, NULL, CHECK_CONFIG },
@@ -160,6 +162,7 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 { "join", required_argument, NULL, JOIN },
                 { "state-dir", required_argument, NULL, STATE_DIR },
                 { "known", no_argument, NULL, KNOWN },
+                { "offer", no_argument, NULL, OFFER },
                 { "peers", required_argument, NULL, PEERS },
                 { "restore", required_argument, NULL, RESTORE },
                 { "recover", no_argument, NULL, RECOVER },
@@ -198,6 +201,9 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                         break;
                 case KNOWN:
                         arguments->known = true;
+                        break;
+                case OFFER:
+                        arguments->offer = true;
                         break;
                 case PEERS:
                         arguments->peers = optarg;
@@ -248,6 +254,8 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 return misused("--facts with another task: expected --restore or --recover, without --accept-loss");
         if (arguments->state_directory && !arguments->join)
                 return misused("--state-dir without --join: expected both");
+        if (arguments->offer && (!arguments->join || arguments->known || arguments->peers))
+                return misused("--offer with another task: expected it with --join alone");
         if (arguments->known && !arguments->join)
                 return misused("--known without --join: expected both");
         if (arguments->peers && (arguments->known || arguments->check_only || arguments->recover || arguments->restore))
@@ -413,6 +421,8 @@ static int join(const struct arguments *arguments)
 
         if (arguments->peers)
                 return join_set_peers(&wish, arguments->instance, arguments->peers);
+        if (arguments->offer)
+                return join_ask_for_offer(&wish);
         return arguments->known ? member_query_run(&wish, arguments->instance) : join_run(&wish);
 }
 

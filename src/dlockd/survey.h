@@ -7,8 +7,10 @@
  *   runs=follower-1 on web2     one line for each member that has answered: "runs", "works" or "succeeded"
  *   newer=follower-1 on web2    the member with the newest log, if that is newer than the rescued one
  *   silent=follower-2 on web3   the members on other hosts that have not answered
+ *   addresses=10.0.0.1:7402 ... those of all members, with spaces between them
  *   has_trusted_key=1           the rescued member is no guest, and the cluster knows its public key
  *   members=3
+ *   only_voter=0                whether the rescued member is the only one that votes
  *   guests_and_witnesses=0
  *   enough_voters=1             the voters that have answered, together with the rescued one, are a majority */
 #pragma once

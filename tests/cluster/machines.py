@@ -138,6 +138,22 @@ def copy_disk(source, target):
         shutil.copytree(source.top / part, target.top / part, dirs_exist_ok=True)
 
 
+def clone(original: Machine, *copies: Machine, corrects_address: bool = False) -> None:
+    original.cut_power()
+    for copy in copies:
+        copy_disk(original, copy)
+        for file in copy.state.glob("*/origin"):  # a clone of a disk keeps the creation times of its files
+            file.unlink()
+        if corrects_address:
+            settings = copy.config / "leader.ini"
+            settings.write_text(settings.read_text().replace(f"peers = {address(original.number)}", f"peers = {address(copy.number)}"))
+        else:  # systemd would bind the foreign address
+            subprocess.run(copy.command("sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind"), check=True)
+    for host in (original, *copies):
+        host.systemctl("boot")
+    original.wait_for_leader()
+
+
 class Machines:
     """A context manager that gives the hosts 1 to count."""
 

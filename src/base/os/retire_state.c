@@ -12,6 +12,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/file.h"
+#include "base/path.h"
 #include "base/text.h"
 
 /* The files of a node. "joined" marks the others as complete, so it is moved first. */
@@ -118,4 +119,30 @@ int retire_state_directory(const char *directory, const char *spared, const char
         if (has_only_node_files(directory) && rename(directory, ret_kept) == 0)
                 return 0;
         return retire_state_files(directory, why, ret_kept);
+}
+
+static int move_files_back(const char *directory, const char *kept)
+{
+        _cleanup_close_ int directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int kept_fd = open(kept, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+        if (directory_fd < 0 || kept_fd < 0)
+                return -errno;
+        if (file_is_planted_link(directory))
+                return -ELOOP;
+        for (size_t i = ARRAY_SIZE(node_files); i-- > 0;)
+                if (renameat(kept_fd, node_files[i], directory_fd, node_files[i]) < 0 && errno != ENOENT)
+                        return -errno;
+        (void)rmdir(kept);
+        return fsync(directory_fd) < 0 ? -errno : 0;
+}
+
+int retire_state_undo(const char *directory, const char *kept)
+{
+        if (access(PATH_IN(directory, "dlock.db"), F_OK) == 0)
+                return -EEXIST;
+        /* This fails if only the files were moved, because "kept" is then inside the directory. */
+        if (rename(kept, directory) == 0)
+                return file_sync_directory_of(kept);
+        return move_files_back(directory, kept);
 }

@@ -20,3 +20,5 @@ int retire_state_files(const char *directory, const char *why, char ret_kept[RET
  * spared: the directory of the node that goes on, which may be the same one by another name; or NULL. */
 int retire_state_directory(const char *directory, const char *spared, const char *why,
                            char ret_kept[RETIRE_STATE_PATH_BYTES]);
+/* Undoes retire_state_directory, which has returned "kept". Returns -EEXIST if the directory has a new database. */
+int retire_state_undo(const char *directory, const char *kept);

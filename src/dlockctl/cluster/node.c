@@ -230,14 +230,24 @@ void node_wait_for_cluster(const struct tool *tool, unsigned number, const char 
         node_write_generation(answer.status->cluster);
 }
 
-const char *node_read_status(const char *unit)
+static const char *read_property(const char *unit, const char *name)
 {
-        const char *argv[] = { host_systemctl(), "show", "--property=StatusText", "--value", unit, NULL };
+        const char *argv[] = { host_systemctl(), "show", phrase("--property=%s", name), "--value", unit, NULL };
         const char *output;
 
         if (program_run(argv, /* input= */ NULL, &output) != 0)
                 return "";
         return phrase("%.*s", (int)strcspn(output, "\n"), output);
+}
+
+const char *node_read_status(const char *unit)
+{
+        return read_property(unit, "StatusText");
+}
+
+bool node_is_listening(const char *socket_unit)
+{
+        return strcmp(read_property(socket_unit, "ActiveState"), "active") == 0;
 }
 
 /* A node answers a consistent read only when it has caught up. The name of the lock does not matter. */

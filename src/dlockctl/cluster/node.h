@@ -73,7 +73,8 @@ void node_write_generation(const char *cluster);
  * It ends the command at once if the node is no member, and will make no cluster. */
 void node_wait_for_cluster(const struct tool *tool, unsigned number, const char *socket);
 
-/* These two never end the command. */
+/* These never end the command. */
+bool node_is_listening(const char *socket_unit);
 /* Returns the status that a node tells systemd, such as "follower, term 3, commit 40, leader web1", or "". */
 const char *node_read_status(const char *unit);
 /* Returns true if the node has applied all changes that were committed before this call. */

@@ -10,6 +10,8 @@
  * remove them, or says how. The locks stay either way. It may add the links of the members to the list. */
 void trial_offer_end(const struct tool *tool, struct members *members);
 
-/* For "create" and "join", which replace the trial. Stops and disables all nodes of this host, if a person agrees.
- * Their directories stay. Otherwise it says how to do that, and exits. */
+/* For "create" and "join", which replace the trial. Returns if a person agrees to its end. Otherwise it says how to end
+ * it, and exits. */
+void trial_require_consent(const struct tool *tool);
+/* The same, and then it stops and disables all nodes of this host. Their directories stay. */
 void trial_end(const struct tool *tool);

@@ -68,6 +68,14 @@ void watch_file_write(struct watch_file *file, struct watch_position position)
         }
 }
 
+int watch_file_drop_position(const char *directory, const char *name)
+{
+        /* A part of a line shows that commands have run, but has no position. */
+        static const char part[] = "0 1";
+
+        return file_replace(directory, name, part, strlen(part), 0600);
+}
+
 /* --- reading --- */
 
 /* Returns false for a file that the user has named by mistake, and that must not be overwritten. It accepts a partial

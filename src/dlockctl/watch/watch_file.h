@@ -39,3 +39,7 @@ enum watch_file_content {
 enum watch_file_content watch_file_open(struct watch_file *file, struct watch_position *ret_position);
 /* Writes and syncs the position, and updates write_has_failed. It warns when that changes. */
 void watch_file_write(struct watch_file *file, struct watch_position position);
+
+/* Replaces the file of another watch by one that is WATCH_FILE_UNUSABLE. If that watch runs, it must be restarted.
+ * Returns 0 or -errno. */
+int watch_file_drop_position(const char *directory, const char *name);

@@ -43,6 +43,7 @@
 
 struct work {
         const struct join *join;
+        bool ends_at_offer; /* for --offer */
         struct invite_code code;
         struct digest secret;              /* the SHA-256 of the code's secret */
         const struct passwd *user;         /* the owner of the new files; NULL: the user who runs this */
@@ -230,10 +231,14 @@ static enum with_code_outcome try_key(const struct with_code *options, struct wi
 /* Asks the cluster to admit the new node, and stores the answer in *answer. If the node's key cannot be used, it makes
  * a new key and asks once more. "former" is the key of the node that the new one replaces, or NULL. Returns an exit
  * status, or EXIT_ALREADY_MEMBER. */
-static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *answer)
+static int try_keys(struct work *work, const struct tls_key *former, struct with_code_answer *answer)
 {
         struct with_code options = {
-                .code = work->code, .join = work->join, .former = former, .accepts = accept_offer
+                .code = work->code,
+                .join = work->join,
+                .former = former,
+                .accepts = accept_offer,
+                .ends_at_offer = work->ends_at_offer,
         };
         struct tls_key *key;
 
@@ -253,6 +258,35 @@ static int enter_cluster(struct work *work, const struct tls_key *former, struct
                 (void)unlink(PATH_IN(work->directory, "node.key"));
         }
         return fail("the cluster refuses the key of this node; run this command again");
+}
+
+/* The same, but it leaves no new key behind that the cluster cannot have admitted. */
+static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *answer)
+{
+        const char *key_path = PATH_IN(work->directory, "node.key");
+        const bool is_key_new = access(key_path, F_OK) < 0;
+        const int r = try_keys(work, former, answer);
+        const bool is_admitted = r == EXIT_SUCCESS && !work->ends_at_offer;
+
+        if (is_key_new && answer->unrefused_count == 0 && !is_admitted)
+                (void)unlink(key_path);
+        return r;
+}
+
+/* It asks with the same keys as a join would. So a code that an interrupted join has used up is still accepted. */
+static int print_offer(struct work *work)
+{
+        struct tls_key *former = neighbour_former_key(work->join, &work->code);
+        struct with_code_answer answer = { .address = "" };
+        char cluster[ID128_TEXT_BYTES];
+        const int r = enter_cluster(work, former, &answer);
+
+        bytes_done(&answer.members);
+        (void)tls_key_free(former);
+        if (r != EXIT_SUCCESS)
+                return r;
+        (void)printf("cluster=%s\n", id128_format(answer.reply.cluster, cluster));
+        return fflush(stdout) == 0 ? EXIT_SUCCESS : fail("cannot write to standard output: %s", strerror(errno));
 }
 
 /* Creates the new node's database in the directory "joining". It has only the node's identity. The node gets the log
@@ -471,19 +505,42 @@ static int join_once(struct work *work)
         return r == EXIT_SUCCESS ? finish_join(work) : r;
 }
 
+/* Reads the code, and prepares the directories. *ret_fd is as for prepare_directories. */
+static int begin_work(struct work *work, int *ret_fd)
+{
+        work->user = geteuid() == 0 ? getpwnam("dlock") : NULL;
+        (void)snprintf(work->directory, sizeof(work->directory), "%s/joining", work->join->state_directory);
+        if (join_read_code(&work->code, &work->secret) != EXIT_SUCCESS)
+                return EXIT_FAILURE;
+        return prepare_directories(work, ret_fd);
+}
+
+int join_ask_for_offer(const struct join *join)
+{
+        struct work work = { .join = join, .ends_at_offer = true };
+        _cleanup_close_ int state_fd = -1;
+
+        if (begin_work(&work, &state_fd) != EXIT_SUCCESS)
+                return EXIT_FAILURE;
+
+        const int r = run_as_owner(&work, print_offer);
+        (void)rmdir(work.directory); /* it stays if it has the key of an interrupted join */
+        return r;
+}
+
 int join_run(const struct join *join)
 {
-        struct work work = { .join = join, .user = geteuid() == 0 ? getpwnam("dlock") : NULL };
+        struct work work = { .join = join };
         _cleanup_close_ int state_fd = -1;
-        int r = join_read_code(&work.code, &work.secret);
 
-        (void)snprintf(work.directory, sizeof(work.directory), "%s/joining", join->state_directory);
-        if (r == EXIT_SUCCESS)
-                r = prepare_directories(&work, &state_fd);
-        if (r == EXIT_SUCCESS)
-                r = join_once(&work);
-        if (r != EXIT_SUCCESS)
+        if (begin_work(&work, &state_fd) != EXIT_SUCCESS)
+                return EXIT_FAILURE;
+
+        const int r = join_once(&work);
+        if (r != EXIT_SUCCESS) {
+                (void)rmdir(work.directory); /* it stays if it has a key that the cluster may have admitted */
                 return r == EXIT_ALREADY_MEMBER ? EXIT_SUCCESS : r;
+        }
         (void)run_as_owner(&work, drop_files);
         (void)rmdir(work.directory);
         if (fsync(state_fd) < 0)

@@ -36,6 +36,9 @@ int join_become_owner(const char *directory, const struct stat *status);
 /* Joins with the code from standard input, and prints the new node's identity. If a member already listens on the
  * address that the new node needs, it makes no node, and prints that member's identity. */
 int join_run(const struct join *join);
+/* Succeeds unless the cluster refuses the code from standard input, or does not answer. It prints "cluster=ID". The
+ * code stays unused, and the nodes of this host may run meanwhile. */
+int join_ask_for_offer(const struct join *join);
 /* Sets two lines in the ini file of a node, by the rules of config/edit.h. The line "peers = ..." gets the parameter
  * "peers", which is the address on which the node listens for other nodes. The line "join = ..." gets join->address.
  * The parameter "number" selects the node: N for follower N, or 0 for dlock-leader. */

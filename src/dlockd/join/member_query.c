@@ -42,7 +42,7 @@ enum standing {
         STANDING_UNKNOWN, /* the cluster does not know the key */
         STANDING_REMOVED, /* the key belongs to a member that was removed */
         /* In the remaining cases, the key belongs to a member. */
-        STANDING_COPY,     /* this host is a clone of the member's host, and the original node still runs */
+        STANDING_COPY,     /* another host runs a node with the same key, so one of the two is a clone */
         STANDING_JOINED,   /* it has joined with this code, is stopped, and still has the member's database */
         STANDING_REPLACED, /* this code was made to replace it, or it is stopped and has lost that database */
         STANDING_MOVED,    /* it must listen on another address */
@@ -315,6 +315,11 @@ static void print_answer(const struct node *node, enum standing standing)
         /* These two are the name and the address of the member that has answered. */
         (void)printf("member=%s\njoin=%s\n", node->answer.member, node->answer.join);
         (void)printf("cluster=%s\n", id128_format(reply.cluster, cluster));
+        if (node->has_original) {
+                const struct address twin = address_of_original(node);
+
+                (void)printf("twin=%s\n", address_format(&twin, address));
+        }
 }
 
 static void print_node(const struct node *node, enum standing standing)

@@ -183,13 +183,21 @@ static bool choose_own_address(struct exchange *exchange, const char *local_host
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
         if (exchange->options->only_asks || proof->is_local || address_is_local(&address))
                 return true;
-        if (peer_port_is_taken(exchange->options->join->config_directory, &address, &answer->neighbour,
-                               answer->problem)) {
+        /* During a mere offer, the node that the new one will replace still listens there. */
+        if (!exchange->options->ends_at_offer && peer_port_is_taken(exchange->options->join->config_directory, &address,
+                                                                    &answer->neighbour, answer->problem)) {
                 end_exchange(exchange, WITH_CODE_ADDRESS_IN_USE);
                 return false;
         }
         (void)address_format(&address, answer->address);
         return true;
+}
+
+static void send_request(struct exchange *exchange)
+{
+        if (!exchange->request.wants_offer)
+                exchange->answer->unrefused_count++;
+        joining_ask(exchange->hub, &exchange->request);
 }
 
 /* The dialled node has answered, so this function sends it the request to join. "welcome" is that node's first message.
@@ -211,7 +219,13 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                 return;
         memcpy(exchange->answer->member, welcome->name, sizeof(welcome->name));
         exchange->request = code_request_build(exchange->options, welcome, local_host, exchange->answer->address);
-        joining_ask(exchange->hub, &exchange->request);
+        /* An older node makes no offers, and would use the code up. */
+        if (exchange->options->ends_at_offer && !exchange->request.wants_offer) {
+                exchange->answer->reply.cluster = welcome->cluster;
+                end_exchange(exchange, WITH_CODE_DONE);
+                return;
+        }
+        send_request(exchange);
 }
 
 /* The leader listens on loopback of the member's host, where this host cannot reach it. */
@@ -270,7 +284,7 @@ static void ask_again(struct exchange *exchange, enum stage stage, const char *n
         exchange->request.wants_offer = stage == ASK_FOR_OFFER;
         exchange->request.wants_name = name[0] != '\0';
         (void)strcpy(exchange->request.name, name);
-        joining_ask(exchange->hub, &exchange->request);
+        send_request(exchange);
 }
 
 /* Asks for admission, if the callback accepts() agrees to the leader's offer. */
@@ -312,8 +326,13 @@ static void finish_with_reply(struct exchange *exchange, const struct node_messa
 static void follow_decision(struct exchange *exchange, const struct node_message *reply)
 {
         const bool has_asked_for_name = exchange->request.name[0] != '\0';
+        const bool is_final_offer = reply->join == JOIN_OFFER && exchange->options->ends_at_offer;
+        const bool refuses_admission = !exchange->request.wants_offer && reply->join != JOIN_WELCOME;
 
-        if (reply->join == JOIN_WELCOME)
+        if (refuses_admission && exchange->answer->unrefused_count > 0)
+                exchange->answer->unrefused_count--;
+
+        if (reply->join == JOIN_WELCOME || is_final_offer)
                 finish_with_reply(exchange, reply);
         else if (reply->join == JOIN_OFFER)
                 take_offer(exchange, reply);

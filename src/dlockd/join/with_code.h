@@ -28,6 +28,7 @@ struct with_code {
         struct invite_code code;
         const struct tls_key *key;       /* the key of the new node */
         bool only_asks;                  /* do not join, only ask what the cluster knows about "key"; needs no secret */
+        bool ends_at_offer;              /* do not join, only find out whether the code gets an offer */
         const struct id128 *incarnation; /* for only_asks: the id of the node's database; NULL: not known */
         const struct join *join;         /* the directories of this host */
         const struct tls_key *former;    /* the key of a node of this host that the new one replaces, or NULL */
@@ -51,6 +52,9 @@ struct with_code_answer {
         char local_host[LIMIT_HOST_BYTES + 1];  /* the address of this host that reaches the cluster */
         char member[LIMIT_NODE_NAME_BYTES + 1]; /* the name of the node that has answered */
         char join[LIMIT_ADDRESS_BYTES + 16];    /* the address of that node */
+        /* How many requests for admission were not refused. If there is one, the key may be a member's, even after a
+         * failure. */
+        unsigned unrefused_count;
         /* These two are set for WITH_CODE_ADDRESS_IN_USE. If another node of this host listens on the address,
          * "neighbour" has the settings of that node. If some other program does, neighbour.name is empty. "problem" is
          * a message for people. */
@@ -59,7 +63,7 @@ struct with_code_answer {
 };
 
 enum with_code_outcome {
-        WITH_CODE_DONE,   /* the node is admitted; with only_asks, reply.join has the answer */
+        WITH_CODE_DONE,   /* admitted, or not refused with ends_at_offer; with only_asks, reply.join has the answer */
         WITH_CODE_FAILED, /* the reason has been printed on stderr */
         /* The node needs a new key, because this one belongs to a removed member or to another member. */
         WITH_CODE_NEW_KEY,

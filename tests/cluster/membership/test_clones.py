@@ -1,30 +1,13 @@
 """K8: a clone of the first host is a cluster of its own, with the id and the key of the original. join must notice."""
 import json
 import re
-import subprocess
 
 from kinds import needs_root, takes_long
-from machines import Machine, Machines, copy_disk, make_cluster, open_trial
+from machines import Machine, Machines, clone, make_cluster, open_trial
 from network import address
 from nodes import wait_until
 
 PUBLIC = address(99)  # nobody answers there, as behind a router that does not forward from the inside
-
-
-def clone(original: Machine, *copies: Machine, corrects_address: bool = False) -> None:
-    original.cut_power()
-    for copy in copies:
-        copy_disk(original, copy)
-        for file in copy.state.glob("*/origin"):  # a clone of a disk keeps the creation times of its files
-            file.unlink()
-        if corrects_address:
-            settings = copy.config / "leader.ini"
-            settings.write_text(settings.read_text().replace(f"peers = {address(original.number)}", f"peers = {address(copy.number)}"))
-        else:  # systemd would bind the foreign address
-            subprocess.run(copy.command("sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind"), check=True)
-    for host in (original, *copies):
-        host.systemctl("boot")
-    original.wait_for_leader()
 
 
 def assert_one_cluster(first: Machine, *others: Machine) -> None:
@@ -65,8 +48,8 @@ def test_clones_with_corrected_addresses_join_through_any_member():
     with Machines(3) as (a, b, c):
         a.lead()
         clone(a, b, c, corrects_address=True)
-        b.tool(*a.invite())
-        c.tool(*b.invite())
+        b.tool(*a.invite(), "--yes")
+        c.tool(*b.invite(), "--yes")
         assert_one_cluster(a, b, c)
 
 
@@ -112,7 +95,7 @@ def test_a_clone_of_a_voter_that_goes_on_alone_joins():
         clone(a, c, corrects_address=True)
         b.systemctl("boot")
         a.wait_for_voters("leader", "follower-1")
-        assert "has joined" in c.tool(*join).stdout
+        assert "has joined" in c.tool(*join, "--yes").stdout
         assert_one_cluster(a, b, c)
 
 

@@ -88,6 +88,75 @@ def test_clones_of_the_first_host_join_its_cluster(labs):
     assert [ask(host, "lock", "deploy")[0] for host in lab.hosts] == [0, 1, 1]
 
 
+def redis_grants(host: Host, key: str) -> bool:
+    commands = ("GET", key), ("SET", key, "me", "NX", "PX", "60000")
+    request = "".join(rf"*{len(words)}\r\n" + "".join(rf"${len(word)}\r\n{word}\r\n" for word in words) for words in commands)
+    replies = host.out(["bash", "-c", f"exec 3<>/dev/tcp/127.0.0.1/7479; printf '{request}' >&3; head -n2 <&3"])
+    return replies.split() == ["$-1", "+OK"]
+
+
+def web_lists(host: Host, lock: str) -> bool:
+    request = r"GET /v1/locks HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    return lock in host.out(["bash", "-c", f"exec 3<>/dev/tcp/127.0.0.1/7480; printf '{request}' >&3; cat <&3"])
+
+
+@layer.needs("redis")
+def test_the_units_of_a_used_clone_work_after_it_has_joined(labs):
+    lab = labs.boot("a", "b")
+    a, b = lab.hosts
+    a.install_debs(all_packages())
+    join = create(a)
+    a.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
+    a.write("/etc/dlock/watch.d/all", "PREFIX=seen/\nCOMMAND=env\n")
+    a.run("systemctl enable dlock-web.socket dlock-watch@all && dlockctl service add app")
+    a.poweroff()
+    clone_disk(a, b, "etc/machine-id", "etc/hostname")
+    lab.boot()
+    wait_until(lambda: a.is_active("app") and b.is_active("app"), "two clusters to run the service")
+
+    # All of the clone's units see an index that the original does not reach in this test.
+    fence = "dlockctl run work -- dlockctl fence /var/tmp/work.fence true"
+    b.run(f"for i in $(seq 150); do {fence}; done; dlockctl service stop app && dlockctl lock seen/before", bound=300)
+    wait_until(lambda: "seen/before" in b.out("journalctl -u dlock-watch@all"), "the watch to run its command")
+    assert redis_grants(b, "one") and web_lists(b, "seen/before")
+
+    said = b.run(join, bound=180).stderr
+    assert redis_grants(b, "two")
+    assert "need a restart" in said and "fence files can hold higher tokens" in said, said
+    a.run("dlockctl lock seen/after")
+    wait_until(lambda: web_lists(b, "seen/after"), "dlock-web to list the lock")
+    wait_until(lambda: "seen/after" in b.out("journalctl -u dlock-watch@all"), "the watch to go on")
+    wait_until(lambda: a.ok("dlockctl service move app"), "the clone to wait for the service")
+    assert b.is_active("app")
+    assert not b.ok(fence) and b.ok(f"rm /var/tmp/work.fence && {fence}")
+
+
+def test_a_refused_join_keeps_the_node_of_a_clone_and_of_its_original(labs):
+    lab = labs.boot("a", "b")
+    a, b = lab.hosts
+    install(a)
+    join = create(a)
+    a.poweroff()
+    clone_disk(a, b, "etc/machine-id", "etc/hostname")
+    lab.boot()
+    b.run("dlockctl --timeout 30s --client ann lock db")
+    b.write("/etc/dlock/follower-1.ini", "[node]\nname = leader\n")
+
+    def describe() -> tuple[set[str], str]:
+        return enabled(b), b.out("ls /var/lib/dlock; systemctl list-units --plain --no-legend 'dlock-leader*'")
+    before = describe()
+    assert "a member is called leader" in b.run(join, check=False, bound=180).stderr
+    assert describe() == before
+    assert ask(b, "lock", "db", client="bob")[0] == 1
+
+    b.run(f"sed -i s/{a.address}/{b.address}/ /etc/dlock/leader.ini && systemctl daemon-reload")
+    b.run(f"systemctl stop 'dlock-leader*' && systemctl start {LEADER}")
+    a.run("dlockctl --client ann lock real")
+    done = a.run(invite(b, "dlockctl invite"), check=False, bound=180)
+    assert done.returncode == 1 and "its locks (1 held)" in done.stderr, done
+    assert ask(a, "lock", "real", client="bob")[0] == 1
+
+
 # systemd syncs all file systems before it stores a new machine id. All hosts share one kernel, so that sync would wait
 # for the disks that other tests hang on purpose, and the boot would time out.
 test_a_first_boot_enables_nothing.runs_alone = True

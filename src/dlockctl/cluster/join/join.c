@@ -26,7 +26,10 @@
 #include <unistd.h>
 
 #include "dlockctl/cluster/cluster.h"
+#include "join_clients.h"
 #include "join_clone.h"
+#include "join_consent.h"
+#include "join_end.h"
 #include "join_dlockd.h"
 #include "join_here.h"
 #include "join_nodes.h"
@@ -99,6 +102,13 @@ static _Noreturn void refuse_join(const char *description, unsigned spared)
                  description, command);
 }
 
+/* The same for a host that may be a clone, or else its original. Nothing asks again once its nodes are disabled. */
+static _Noreturn void refuse_clone(const char *description, unsigned spared)
+{
+        tool_warn("if this host joins, its locks, rules and runs of jobs will be lost; " JOIN_ADVICE_FOR_ORIGINAL);
+        refuse_join(description, spared);
+}
+
 /* Returns true if the clients of this host would go on using another cluster than the inviting one. */
 static bool keeps_other_cluster(const struct join_here *here, const struct join_plan *plan,
                                 const char *inviting_cluster)
@@ -116,8 +126,22 @@ static void require_no_other_cluster(const struct join_here *here, const struct 
                 refuse_join("another cluster", spared);
         /* The node of a clone is normally just ended. But if other hosts are linked to it, it is part of a working
          * cluster, and may even be the original. Then only a person may end it. */
-        if (plan->is_clone && here->links_other_host)
-                refuse_join("another cluster (this host and a member of the named one are clones)", spared);
+        if (plan->has_own_log && here->links_other_host)
+                refuse_clone("another cluster (this host and a member of the named one are clones)", spared);
+}
+
+/* The check of the code also names the inviting cluster. The plan lacks that id if no node had a key to ask with. */
+static void require_good_code(const struct join_request *request, const struct join_here *here,
+                              const struct join_plan *plan)
+{
+        const bool needs_id = here->cluster[0] != '\0' && plan->inviting_cluster[0] == '\0';
+
+        if (!needs_id && !join_nodes_need_code_check(plan))
+                return;
+
+        const char *inviting_cluster = join_dlockd_check_code(request);
+        if (keeps_other_cluster(here, plan, inviting_cluster))
+                refuse_join("another cluster", JOIN_NO_NUMBER);
 }
 
 /* The plan keeps a node if the named host knows its key. But a clone has the same key as its original, and is noticed
@@ -129,7 +153,7 @@ static void require_no_hidden_clone(const struct join_request *request, const st
         const bool was_kept = member->origin != JOIN_NEW_NODE && member->cluster[0] != '\0';
 
         if (was_kept && !join_is_proven_original(request, dlock))
-                refuse_join("a cluster that shows no link to the named host (is this one a clone?)", JOIN_NO_NUMBER);
+                refuse_clone("a cluster that shows no link to the named host (is this one a clone?)", JOIN_NO_NUMBER);
 }
 
 /* --- what is printed --- */
@@ -156,7 +180,7 @@ static bool changes_host(const struct join_member *member)
 /* For --print with --json: says whether a join would change anything. That needs access to the files of the nodes. */
 static int print_forecast(const struct join_request *request)
 {
-        const struct join_plan plan = join_nodes_plan(request, /* local_cluster= */ "");
+        const struct join_plan plan = join_nodes_plan(request, /* local_cluster= */ "", /* ends_trial= */ false);
         const bool would_change = !join_nodes_keep_member(&plan) || changes_host(&plan.member);
 
         tool_put_json(JSON_OBJECT(JSON_BOOL("changed", would_change)));
@@ -224,23 +248,28 @@ static void print_result(const struct tool *tool, const struct join_member *memb
 
 /* --- the command --- */
 
-static struct join_member keep_member(const struct join_here *here, const struct join_plan *plan)
+static struct join_member keep_member(const struct join_request *request, const struct join_here *here,
+                                      const struct join_plan *plan)
 {
-        /* Only the start of a node can bring a second cluster to this host. */
-        if (plan->member.origin == JOIN_STOPPED_MEMBER)
+        /* Only the start of a node can bring a second cluster to this host, and ends the other nodes. */
+        if (plan->member.origin == JOIN_STOPPED_MEMBER) {
                 require_no_other_cluster(here, plan);
+                join_require_consent(request, plan);
+                join_clients_plan_restart(plan);
+        }
         return plan->member;
 }
 
 static struct join_member make_member(const struct join_request *request, const struct join_here *here,
                                       const struct join_plan *plan)
 {
-        /* Refuse before the code is used up, if possible. */
+        /* Refuse before a node stops or the code is used up, if possible (SAFETY.md K10). */
         require_no_other_cluster(here, plan);
-        join_nodes_clear_way(plan);
-        const struct join_member member = join_dlockd_make_member(request);
+        require_good_code(request, here, plan);
+        join_require_consent(request, plan);
+        const struct join_member member = join_end_and_make_member(request, plan);
 
-        /* The plan may have lacked the id of the inviting cluster. The new node has learned that id. */
+        /* An older dlockd names the inviting cluster only now. */
         if (member.origin == JOIN_NEW_NODE && keeps_other_cluster(here, plan, member.cluster))
                 refuse_join("another cluster", member.number);
         return member;
@@ -279,11 +308,11 @@ static void finish_join(const struct join_request *request, const struct join_me
         join_name_lacks(tool, member, dlock);
 }
 
-static void join_cluster(const struct join_request *request, const struct join_here *here)
+static void join_cluster(const struct join_request *request, const struct join_here *here, bool ends_trial)
 {
-        const struct join_plan plan = join_nodes_plan(request, here->cluster);
+        const struct join_plan plan = join_nodes_plan(request, here->cluster, ends_trial);
         const struct join_member member =
-                join_nodes_keep_member(&plan) ? keep_member(here, &plan) : make_member(request, here, &plan);
+                join_nodes_keep_member(&plan) ? keep_member(request, here, &plan) : make_member(request, here, &plan);
 
         if (member.has_moved)
                 join_dlockd_move_member(request, &member);
@@ -291,8 +320,9 @@ static void join_cluster(const struct join_request *request, const struct join_h
 
         /* The other nodes are ended before the member starts. If the command were interrupted in the opposite order,
          * the next attempt would find a running member, skip this block, and never end them. */
-        if (member.origin != JOIN_RUNNING_MEMBER) {
-                join_nodes_end_others(&plan, &member, settings.directory);
+        if (member.origin != JOIN_RUNNING_MEMBER || ends_trial) {
+                join_end_others(&plan, &member, settings.directory);
+                join_clients_restart();
                 tool_require(units_start(member.number, phrase("%s has joined", member.name)));
         }
         node_write_generation(member.cluster);
@@ -308,11 +338,11 @@ static struct join_here adopt_and_judge_local_cluster(const struct join_request 
 
 static void join_unless_member(const struct join_request *request)
 {
-        struct join_here here = adopt_and_judge_local_cluster(request);
+        const struct join_here here = adopt_and_judge_local_cluster(request);
 
         /* A successor code must replace its damaged node, whatever else runs here. */
         if (request->is_successor_code) {
-                join_cluster(request, &here);
+                join_cluster(request, &here, /* ends_trial= */ false);
                 return;
         }
         if (here.verdict == JOIN_HERE_MEMBER) {
@@ -320,13 +350,11 @@ static void join_unless_member(const struct join_request *request)
                 print_result(request->tool, &here.member, here.votes);
                 return;
         }
-        if (here.verdict == JOIN_HERE_NO_MEMBER && here.is_trial) {
-                /* A test cluster runs here. This only disables it, so that the clients use no cluster any more. Its
-                 * directories are renamed when the host has joined. */
-                trial_end(request->tool);
-                here.cluster = "";
-        }
-        join_cluster(request, &here);
+
+        const bool ends_trial = here.verdict == JOIN_HERE_NO_MEMBER && here.is_trial;
+        if (ends_trial)
+                trial_require_consent(request->tool);
+        join_cluster(request, &here, ends_trial);
 }
 
 static int command_join(struct tool *tool, char **operands)
@@ -361,7 +389,7 @@ static const struct command_option option_table[] = {
           .help = "print the files and commands, and change nothing" },
         { .value = { .name = "yes", .kind = VALUE_FLAG, VALUE_IN(struct options, yes) },
           .since = 4,
-          .help = "after recover or restore: end this host's old node without asking, even if it has a majority" },
+          .help = "end this host's old node without asking, even if it has a majority or may be a clone's original" },
         OPTION(TOOL_QUIET, .help = "print only warnings and errors"),
         TIMEOUT_OPTION("how long to wait for the vote (default: 5min)"),
 };
@@ -384,7 +412,9 @@ const struct command join_command = {
                  "A host that is in the cluster already keeps its node, which is started if it is\n"
                  "stopped. Other nodes of this host, such as a test cluster, are disabled, and\n"
                  "their state directories are renamed. If an earlier installation of this host\n"
-                 "has left a member behind, it says so, and at a terminal offers to remove it.\n",
+                 "has left a member behind, it says so, and at a terminal offers to remove it.\n"
+                 "It asks before it ends a node that may be the original of a clone. If the code\n"
+                 "is refused, the host stays as it was.\n",
         .notes = "--json: name, role (voter, witness, guest), votes, address, unit, file, member,\n"
                  "join, changed. With --print: only changed.\n",
 };

@@ -16,6 +16,9 @@
 #include "dlockctl/host/program.h"
 #include "format/lineage.h"
 
+/* dlockd exits with this if it does not know an option. */
+#define DLOCKD_EXIT_USAGE 2
+
 /* The words that dlockd/join/member_query.c prints. */
 static const char *const standing_words[] = {
         [STANDING_MEMBER] = "member",
@@ -105,6 +108,8 @@ static struct local_node parse_node(const char *output, unsigned number)
                 .standing = parse_standing(output),
                 .runs = strcmp(fields_get(output, "runs"), "yes") == 0,
                 .address = fields_get(output, "address"),
+                .twin_address = fields_get(output, "twin"),
+                .contact_address = fields_get(output, "join"),
                 .own_cluster = fields_get(output, "own_cluster"),
                 .inviting_cluster = fields_get(output, "cluster"),
                 .output = output,
@@ -176,13 +181,28 @@ struct join_member join_dlockd_describe_member(const struct local_node *node)
         return member;
 }
 
-struct join_member join_dlockd_make_member(const struct join_request *request)
+const char *join_dlockd_check_code(const struct join_request *request)
+{
+        const char *output;
+        const int r = run_dlockd(request, (struct node_arguments){ .option = "--offer" }, &output);
+
+        if (r == DLOCKD_EXIT_USAGE)
+                return "";
+        node_require_success(r);
+        return fields_get(output, "cluster");
+}
+
+int join_dlockd_make_member(const struct join_request *request, const char **ret_output)
 {
         const struct node_arguments no_arguments = { .option = NULL };
-        const char *output;
+
+        return run_dlockd(request, no_arguments, ret_output);
+}
+
+struct join_member join_dlockd_describe_made(const char *output)
+{
         uint64_t number;
 
-        node_require_success(run_dlockd(request, no_arguments, &output));
         if (!parse_u64(fields_get(output, "number"), &number))
                 die_of_missing_field();
 

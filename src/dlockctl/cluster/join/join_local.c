@@ -79,6 +79,14 @@ static uint32_t choose_timeout_ms(void)
         return may_have_trial() ? SETTLE_MS : LISTEN_MS;
 }
 
+static bool has_any_node(void)
+{
+        for (unsigned number = 0; number < UNITS_NODES; number++)
+                if (access(units_directory(number), F_OK) == 0 || units_is_enabled(number))
+                        return true;
+        return false;
+}
+
 /* Returns false if libdlock remembers no cluster, or cannot forget it. */
 static bool forget_remembered_cluster(struct dlock *dlock)
 {
@@ -112,6 +120,10 @@ struct local_cluster local_cluster_adopt(const struct tool *tool)
 
         const uint32_t timeout_ms = choose_timeout_ms();
         if (!wait_for_status(cluster.dlock, timeout_ms, &answer)) {
+                /* A host without a node may use a remote cluster. It must still know that one if the join is refused.
+                 */
+                if (!tool->servers && !has_any_node())
+                        return cluster;
                 if (!forget_remembered_cluster(cluster.dlock))
                         return cluster;
                 if (!wait_for_status(cluster.dlock, timeout_ms, &answer))

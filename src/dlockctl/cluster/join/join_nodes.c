@@ -1,4 +1,4 @@
-/* join_nodes.c - decides which node of this host is kept when the host joins a cluster, and ends the others.
+/* join_nodes.c - decides which node of this host is kept when the host joins a cluster, and which are ended.
  *
  * choose_fate() decides by the node's "standing", which is what the inviting cluster says of its key. Where that is not
  * enough, it uses the "activity", which is what the node says of itself. An "idle" node runs, but is in no cluster. */
@@ -11,7 +11,7 @@
 
 /* --- deciding about one node --- */
 
-static enum join_fate choose_fate_of_stranger(enum activity activity)
+static enum join_fate choose_fate_of_stranger(enum activity activity, bool ends_trial)
 {
         if (activity == ACTIVITY_STOPPED)
                 return JOIN_END_LATER;
@@ -19,10 +19,10 @@ static enum join_fate choose_fate_of_stranger(enum activity activity)
         if (activity == ACTIVITY_IDLE)
                 return JOIN_STOP_FIRST;
         /* It serves another cluster, so only a person may end it. */
-        return JOIN_STAYS;
+        return ends_trial ? JOIN_STOP_FIRST : JOIN_STAYS;
 }
 
-static enum join_fate choose_fate(enum standing standing, enum activity activity)
+static enum join_fate choose_fate(enum standing standing, enum activity activity, bool ends_trial)
 {
         switch (standing) {
         case STANDING_MEMBER:
@@ -41,7 +41,7 @@ static enum join_fate choose_fate(enum standing standing, enum activity activity
 
         case STANDING_REMOVED:
         case STANDING_COPY:
-                /* It can never take part again, so nothing is lost if the code is then refused. */
+                /* If it once joined with the same code, dlockd would take its files for those of the new node. */
                 return JOIN_END_FIRST;
 
         case STANDING_STRANGER:
@@ -50,7 +50,7 @@ static enum join_fate choose_fate(enum standing standing, enum activity activity
                 /* The inviting cluster does not know it. */
                 break;
         }
-        return choose_fate_of_stranger(activity);
+        return choose_fate_of_stranger(activity, ends_trial);
 }
 
 /* Most codes admit any node. Returns true if this one is meant for the given node. */
@@ -79,23 +79,6 @@ static void refuse_if_key_is_hidden(const struct local_node *node)
                          unit, unit);
 }
 
-/* If the old cluster still has a majority, the restored one may be only a copy for staging. So a person must agree
- * before such a node is ended (SAFETY.md B4). */
-static bool needs_consent(const struct local_node *node, enum activity activity)
-{
-        return node->standing == STANDING_OLD_CLUSTER && activity == ACTIVITY_WORKS;
-}
-
-/* Warns, and exits unless the user has agreed before or agrees now. */
-static void require_consent(const struct tool *tool, const struct local_node *node, bool has_agreed)
-{
-        tool_warn(
-                "this ends %s, whose cluster still has a majority; "
-                "the cluster of this code was restored or recovered from it",
-                units_of(node->number).service);
-        tool_require(host_ask_to_go_on(tool, has_agreed));
-}
-
 /* --- making the plan --- */
 
 /* Of several members, the command goes on with the first running one, or else with the first stopped one. */
@@ -109,9 +92,17 @@ static bool is_best_member_so_far(const struct join_plan *plan, const struct loc
         return plan->member.origin == JOIN_STOPPED_MEMBER && node->runs;
 }
 
-static void add_to_plan(struct join_plan *plan, const struct local_node *node, enum join_fate fate)
+static void add_to_plan(struct join_plan *plan, const struct tool *tool, const struct local_node *node,
+                        enum activity activity)
 {
-        plan->nodes[node->number] = (struct join_old_node){ .fate = fate, .directory = node->directory };
+        const enum join_fate fate = choose_fate(node->standing, activity, plan->ends_trial);
+        const bool has_own_log = fate != JOIN_STAYS && join_probe_has_own_log(tool, node, activity);
+
+        plan->nodes[node->number] = (struct join_old_node){
+                .fate = fate, .found = *node, .activity = activity, .has_own_log = has_own_log
+        };
+        if (has_own_log)
+                plan->has_own_log = true;
 
         if (fate == JOIN_STAYS && is_best_member_so_far(plan, node)) {
                 plan->has_member = true;
@@ -133,10 +124,11 @@ static void note_findings(struct join_plan *plan, const struct join_request *req
                 plan->inviting_cluster = node->inviting_cluster;
 }
 
-struct join_plan join_nodes_plan(const struct join_request *request, const char *local_cluster)
+struct join_plan join_nodes_plan(const struct join_request *request, const char *local_cluster, bool ends_trial)
 {
-        struct join_plan plan = { .inviting_cluster = "" };
-        bool has_agreed = request->has_yes; /* one yes counts for all nodes */
+        struct join_plan plan = { .inviting_cluster = "",
+                                  .ends_trial = ends_trial,
+                                  .replaces_local_cluster = ends_trial };
 
         for (unsigned number = 0; number < UNITS_NODES; number++) {
                 if (!units_may_run(number))
@@ -151,12 +143,8 @@ struct join_plan join_nodes_plan(const struct join_request *request, const char 
 
                 if (node.standing == STANDING_KEYLESS)
                         refuse_if_key_is_hidden(&node);
-                if (needs_consent(&node, activity)) {
-                        require_consent(request->tool, &node, has_agreed);
-                        has_agreed = true;
-                }
 
-                add_to_plan(&plan, &node, choose_fate(node.standing, activity));
+                add_to_plan(&plan, request->tool, &node, activity);
                 note_findings(&plan, request, &node, local_cluster);
         }
         return plan;
@@ -168,30 +156,22 @@ bool join_nodes_keep_member(const struct join_plan *plan)
         return plan->has_member && !plan->is_code_for_one_node;
 }
 
-/* --- carrying it out --- */
-
-void join_nodes_clear_way(const struct join_plan *plan)
+bool join_nodes_need_code_check(const struct join_plan *plan)
 {
+        bool disturbs_node = false;
+
         for (unsigned number = 0; number < UNITS_NODES; number++) {
                 const struct join_old_node *node = &plan->nodes[number];
+                const bool must_stop = node->fate == JOIN_STOP_FIRST && node->found.runs;
+                const bool is_member =
+                        node->found.standing == STANDING_MEMBER || node->found.standing == STANDING_REPLACED;
 
-                if (node->fate == JOIN_STOP_FIRST)
-                        tool_require(units_stop(number));
-                else if (node->fate == JOIN_END_FIRST)
-                        tool_require(units_end(number, node->directory, /* spared= */ NULL));
+                /* A check would refuse a good code in two cases: a node of this host has used it up already, or the new
+                 * node takes the place of a member, which the cluster gives away only when that has stopped. */
+                if (node->found.standing == STANDING_HALF_JOINED || (must_stop && is_member))
+                        return false;
+                if (must_stop || node->fate == JOIN_END_FIRST)
+                        disturbs_node = true;
         }
-}
-
-void join_nodes_end_others(const struct join_plan *plan, const struct join_member *member, const char *member_directory)
-{
-        for (unsigned number = 0; number < UNITS_NODES; number++) {
-                const struct join_old_node *node = &plan->nodes[number];
-
-                if (node->fate == JOIN_STAYS || number == member->number)
-                        continue;
-
-                /* A node that join_nodes_clear_way() has ended is only disabled once more. */
-                const bool is_renamed = node->fate == JOIN_END_FIRST && member->origin == JOIN_NEW_NODE;
-                tool_require(units_end(number, is_renamed ? NULL : node->directory, member_directory));
-        }
+        return disturbs_node;
 }

@@ -60,15 +60,18 @@ enum activity join_probe_activity(const struct tool *tool, const struct local_no
  * a node is that member (SAFETY.md K8). dlockd recognizes a copy only if it can connect to the original. Two cases in
  * which it cannot are recognized here. */
 
+const char *join_probe_read_facts(unsigned number)
+{
+        const char *arguments[] = { "--recover", "--facts", NULL }; /* only prints */
+        const char *facts;
+
+        return node_run_dlockd(arguments, number, &facts) == 0 ? facts : "";
+}
+
 /* Returns true if the database of the unit dlock-leader lists no other member, and no process is using it. */
 static bool is_leader_alone_and_stopped(void)
 {
-        const char *arguments[] = { "--recover", "--facts", NULL }; /* only prints KEY=VALUE lines */
-        const char *facts;
-
-        if (node_run_dlockd(arguments, JOIN_LEADER_UNIT, &facts) != 0)
-                return false;
-
+        const char *facts = join_probe_read_facts(JOIN_LEADER_UNIT);
         const bool is_alone = strcmp(fields_get(facts, "members"), "1") == 0;
         const bool is_stopped = strcmp(fields_get(facts, "node_runs"), "0") == 0;
         return is_alone && is_stopped;
@@ -88,6 +91,40 @@ bool join_probe_is_hidden_copy(const struct local_node *node, bool is_known_clon
          * another node here is a copy, this one was copied with it. */
         const bool is_on_loopback = text_after(node->address, "127.") != NULL;
         return is_known_clone && is_on_loopback;
+}
+
+/* A node that was removed a moment ago may still name a leader, but that leader confirms no read. */
+static bool is_confirmed_by_leader(const struct tool *tool, const struct local_node *node)
+{
+        _cleanup_dlock_ struct dlock *dlock = NULL;
+
+        return node->socket && tool_new_handle(tool, node->socket, &dlock) == 0 && node_has_caught_up(dlock);
+}
+
+/* dlock-leader notes its fellow members in a file. That spares most hosts the slow look into the database. */
+static bool is_lone_first_node(const struct local_node *node)
+{
+        if (node->number != JOIN_LEADER_UNIT || node_read_file("cluster/members")[0] != '\0')
+                return false;
+        return fields_get_number(join_probe_read_facts(node->number), "members") == 1;
+}
+
+bool join_probe_has_own_log(const struct tool *tool, const struct local_node *node, enum activity activity)
+{
+        const bool has_same_id = node->own_cluster[0] != '\0' && strcmp(node->own_cluster, node->inviting_cluster) == 0;
+
+        if (node->standing == STANDING_COPY)
+                return true;
+        if (!has_same_id || activity == ACTIVITY_IDLE)
+                return false;
+        /* It has joined a cluster with this id, but not the inviting one. */
+        if (node->standing == STANDING_STRANGER)
+                return true;
+        /* The inviting cluster has removed or replaces a member with its key. That was another node, if this one still
+         * takes part in a cluster, or knows no other member. */
+        if (node->standing == STANDING_REMOVED && activity == ACTIVITY_WORKS && is_confirmed_by_leader(tool, node))
+                return true;
+        return is_lone_first_node(node);
 }
 
 /* --- keys --- */

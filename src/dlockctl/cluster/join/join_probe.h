@@ -19,5 +19,13 @@ enum activity join_probe_activity(const struct tool *tool, const struct local_no
  * is_known_clone: another node of this host has turned out to be a copy. */
 bool join_probe_is_hidden_copy(const struct local_node *node, bool is_known_clone);
 
+/* Returns true if the node has the id of the inviting cluster, but may have a log that went another way. Then one of
+ * the two comes from a clone. */
+bool join_probe_has_own_log(const struct tool *tool, const struct local_node *node, enum activity activity);
+
+/* Returns the KEY=VALUE lines that dlockd prints about the database of a node, or "" after a message. This takes some
+ * seconds if the node has fellow members. */
+const char *join_probe_read_facts(unsigned number);
+
 /* Returns true if the unit of the node gets its key from systemd, as a credential. */
 bool join_probe_has_key_credential(const struct local_node *node);
