@@ -50,7 +50,7 @@ const struct config_key config_keys[] = {
           "Members to ask for admission at the first start. One that answers is enough",
           { "none", "127.0.0.1:7402" }, &config_kind_addresses, .port = INI_PORT_PEERS },
         { KEY("cluster", "bootstrap", VALUE_WORD, bootstrap_now, .expected = "auto or now", words_bootstrap),
-          "When this node makes a new cluster. auto: if join is none and no member connects in 3 s. now: at once",
+          "When this node makes a new cluster. auto: if join is none and no member connects in 3 s. now: unless join finds one",
           .defaults = { "auto", NULL } },
         { KEY("cluster", "max_voters", VALUE_NUMBER, max_voters, 1, LIMIT_VOTERS),
           "Maximum number of voting nodes; further nodes replicate without a vote", .defaults = BOTH("5") },

@@ -242,7 +242,7 @@ static void yield_to_other_node(struct daemon *daemon, const char *other_directo
  * its clients use any of its nodes, and would get locks from either cluster. */
 static void create_cluster_unless_host_has_one(struct daemon *daemon)
 {
-        const bool is_demanded = discovery_must_create_at_once(&daemon->discovery);
+        const bool is_demanded = discovery_is_cluster_demanded(&daemon->discovery);
         char other_directory[JOINED_DIRECTORY_BYTES];
 
         if (!is_demanded && joined_beside(daemon->config.directory, other_directory))

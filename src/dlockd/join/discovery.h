@@ -53,7 +53,9 @@ void discovery_start(struct discovery *discovery, const struct config *config, c
 
 /* Returns true if the node will create a cluster, provided that it finds none. */
 bool discovery_may_create(const struct discovery *discovery);
-/* Returns true if the node is to create a cluster without any search, because a person has demanded that. */
+/* Returns true if a person seems to have demanded a new cluster, with "bootstrap = now". */
+bool discovery_is_cluster_demanded(const struct discovery *discovery);
+/* Returns true if the node is to create a cluster without any search: one is demanded, and [cluster] join is empty. */
 bool discovery_must_create_at_once(const struct discovery *discovery);
 /* Returns true if the search has found nothing, and the node is to create a cluster now. is_asking says whether the
  * attempt at the last address is still running. */

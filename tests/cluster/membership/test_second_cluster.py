@@ -7,6 +7,8 @@ import socket
 import wire
 from hosts import Hosts
 from kinds import needs_root, takes_long
+from machines import Machines, make_cluster
+from network import address
 from nodes import Cluster, empty, wait_until
 from sites import Site, let_it_listen
 from stranger import Key, Link, greet
@@ -31,6 +33,24 @@ def test_bootstrap_now_that_is_left_in_the_file_makes_no_second_cluster():
         lose_disk(leader)
         leader.bring_up()
         assert leader.status()["cluster"] == first and CREATED not in leader.log(), leader.log()
+
+
+@needs_root
+def test_a_reinstalled_host_with_bootstrap_now_asks_the_hosts_of_join():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b)
+        a.systemctl("stop", "dlock-leader")  # so the other does not dial it
+        settings = (a.config / "leader.ini").read_text()
+        a.reinstall()
+        (a.config / "leader.ini").write_text(f"{settings}join = {address(c.number)}:7402, {address(b.number)}:7402\n")
+        a.systemctl("start", "dlock-leader")
+        wait_until(lambda: CREATED in a.logs() or 'run "dlockctl invite leader"' in a.logs(), a.logs)
+        assert CREATED not in a.logs() and "bootstrap = now and join = none, and restart" in a.logs(), a.logs()
+
+        (a.config / "leader.ini").write_text(f"{settings}join = none\n")
+        a.cut_power()
+        a.systemctl("start", "dlock-leader")
+        a.wait_for_voters("leader")
 
 
 @takes_long
