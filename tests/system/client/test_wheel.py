@@ -16,11 +16,13 @@ print(*{{line.split()[-1] for line in open("/proc/self/maps") if any(name in lin
 def test_the_wheel_needs_no_package_and_the_package_bundles_nothing(labs):
     (a,) = labs.boot("a").hosts
     (wheel,) = (BUILD / "wheel").glob("*.whl")
-    # pip runs from its own wheel, which python3-venv has installed on this machine.
+    # The host has no pip, and that of Debian 12 cannot install with a newer Python. But it can tell which wheels the host accepts.
     (pip,) = pathlib.Path("/usr/share/python-wheels").glob("pip-*.whl")
     for file in wheel, pip:
         a.push(file, f"/var/tmp/{file.name}")
-    a.run(f"python3 -m venv --without-pip /opt/app && /opt/app/bin/python /var/tmp/{pip.name}/pip install --no-index /var/tmp/{wheel.name}", bound=BOUND_S)
+    tags = a.out(f"PYTHONPATH=/var/tmp/{pip.name} python3 -c 'from pip._vendor.packaging.tags import sys_tags; print(*sys_tags())'")
+    assert wheel.stem.split("-", 2)[2] in tags.split()
+    a.run(f"python3 -m venv --without-pip /opt/app && python3 -m zipfile -e /var/tmp/{wheel.name} /opt/app/lib/*/site-packages", bound=BOUND_S)
     a.run("/opt/app/bin/python -c 'import dlock'")
 
     a.install_debs(debs(names=["dlock-server", "dlockctl"]))
