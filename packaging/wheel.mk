@@ -3,9 +3,12 @@
 # Debian's Python comes first, because another one does not see the packages that apt installs.
 WHEEL_PYTHON ?= $(or $(wildcard /usr/bin/python3),python3)
 WHEEL_WORK = $(BUILD)/wheel-work
+lacks_module = $(call fails,$(WHEEL_PYTHON) -c 'import $(1)')
+# Since version 70.1, setuptools builds wheels by itself.
 MISSING_FOR_WHEEL = $(if $(call fails,$(CC) --version),gcc) $(if $(call lacks_header,stdio.h),libc6-dev) \
 	$(if $(call lacks_header,ini.h),libinih-dev) $(if $(call lacks_header,sha2.h),libmd-dev) \
-	$(foreach module,setuptools wheel,$(if $(call fails,$(WHEEL_PYTHON) -c 'import $(module)'),python3-$(module)))
+	$(if $(call lacks_module,setuptools),python3-setuptools) \
+	$(and $(call lacks_module,wheel),$(call lacks_module,setuptools.command.bdist_wheel),python3-wheel)
 
 # Builds an "sdist" or a "wheel" in dist/, by the same call as pip.
 python_build = $(WHEEL_PYTHON) -W ignore -c 'from setuptools import build_meta; build_meta.build_$(1)("dist")' $(if $(Q),>/dev/null)
