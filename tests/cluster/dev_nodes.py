@@ -18,7 +18,7 @@ class Programmer(contextlib.ExitStack):
         self.tmp = self.home / "tmp"
         self.tmp.mkdir()
         self.variables = {"PATH": f"{BUILD}:{os.environ['PATH']}", "HOME": str(self.home), "TMPDIR": str(self.tmp),
-                          "DLOCK_SERVER": str(self.home / "none.sock")}
+                          "DLOCK_SERVER": str(self.home / "none.sock"), "MUTATION": os.environ.get("MUTATION", "")}
 
     def start(self, *command):
         process = self.enter_context(subprocess.Popen(
