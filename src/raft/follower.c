@@ -172,6 +172,8 @@ bool raft_hear_leader(struct raft *raft, const struct raft_message *message)
         }
         if (raft->role == RAFT_LEADER && message->term == raft->hard.term)
                 return false;                /* a forgery: this node leads the term */
+        if (message->term > raft->hard.term)
+                raft_explain_later_term(raft, message);
         if (message->term > raft->hard.term || raft->role != RAFT_FOLLOWER || raft->leader != message->node)
                 raft_become_follower(raft, message->term, message->node);
         raft->heard_leader = true;

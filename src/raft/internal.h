@@ -102,6 +102,7 @@ struct raft {
         size_t configuration_count;
 
         struct rollback_guard guard;
+        struct raft_evidence evidence;
         bool is_damaged;                     /* repair.h */
 
         /* candidates */
@@ -128,7 +129,8 @@ struct raft {
         struct {
                 uint64_t target;             /* 0: none */
                 uint64_t give_up_ms;
-                bool holds, sent, returns;   /* RETURNS: to the preferred leader, by itself */
+                enum raft_motive motive;
+                bool holds, sent;
         } transfer;
         /* any role: leadership goes back to the preferred leader, but not to one that cannot keep it */
         uint64_t handed_term;                /* the newest that began by a transfer */
@@ -186,6 +188,8 @@ uint64_t raft_random(struct raft *raft, uint64_t below);
 void *raft_scratch(struct raft *raft, size_t count, size_t size);
 void raft_send(struct raft *raft, const struct raft_message *message);
 void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader);
+/* A leader becomes a follower in its own term. */
+void raft_step_down(struct raft *raft, enum raft_loss_cause cause, uint64_t lasted_ms);
 void raft_append_own(struct raft *raft, struct raft_entry *entry);
 void raft_push_configuration(struct raft *raft, struct raft_configuration *configuration);
 void raft_roll_back_configurations(struct raft *raft, uint64_t from);
@@ -195,7 +199,7 @@ void raft_commit_to(struct raft *raft, uint64_t index);
 void raft_election_tick(struct raft *raft);
 void raft_election_arm(struct raft *raft);
 void raft_election_hurry(struct raft *raft);
-void raft_hear_higher_term(struct raft *raft, uint64_t term);
+void raft_hear_higher_term(struct raft *raft, const struct raft_message *message);
 /* The first entry of a leader. */
 void raft_open_term(struct raft *raft);
 void raft_vote_request(struct raft *raft, const struct raft_message *message);

@@ -81,6 +81,8 @@ void raft_become_leader(struct raft *raft)
         assert(raft->durable_hard.vote == raft->id);
         raft->role = RAFT_LEADER;
         raft->leader = raft->id;
+        if (!raft->heard_leader)
+                raft->effects.reasons.term_won_after_start = raft->hard.term;
         raft->heard_leader = true;
         raft_trust_log(raft);
         raft->round = raft->round_confirmed = 0;
@@ -159,7 +161,7 @@ void raft_leader_advance(struct raft *raft)
         raft_commit_to(raft, index);
         /* M4: a leader that is no voter any more leaves once that is committed. */
         if (raft_configuration(raft)->index <= raft->commit && !raft_configuration_votes(raft_configuration(raft), raft->id))
-                raft_become_follower(raft, raft->hard.term, 0);
+                raft_step_down(raft, RAFT_LOSS_NO_VOTE, 0);
 }
 
 void raft_progress_heard(struct raft *raft, struct progress *progress, uint64_t round)
@@ -209,8 +211,10 @@ void raft_leader_tick(struct raft *raft)
                 progress = raft_progress_of(raft, member->id);
                 heard += member->id == raft->id || (progress && raft->now - progress->contact_ms < raft->settings.election_timeout_ms);
         }
-        if (heard <= raft_configuration_voters(configuration) / 2 && raft_configuration_voters(configuration) > 0)
+        if (heard <= raft_configuration_voters(configuration) / 2 && raft_configuration_voters(configuration) > 0) {
+                raft_explain_no_majority(raft);
                 raft_become_follower(raft, raft->hard.term, 0);
+        }
 }
 
 void raft_leader_link(struct raft *raft, uint64_t node, bool up)

@@ -44,6 +44,7 @@ struct raft *raft_free(struct raft *raft)
         raft_effects_clear(raft);
         raft_leader_drop(raft);
         raft_log_done(&raft->log);
+        raft_reasons_done(raft);
         for (size_t i = 0; i < raft->configuration_count; i++)
                 free(raft->configurations[i]);
         free(raft->configurations);
@@ -169,6 +170,12 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
         raft_election_arm(raft);
 }
 
+void raft_step_down(struct raft *raft, enum raft_loss_cause cause, uint64_t lasted_ms)
+{
+        raft_explain_loss(raft, (struct raft_loss){ .cause = cause, .lasted_ms = lasted_ms });
+        raft_become_follower(raft, raft->hard.term, 0);
+}
+
 /* --- events --- */
 
 void raft_tick(struct raft *raft, uint64_t now, uint64_t wall)
@@ -186,11 +193,13 @@ void raft_tick(struct raft *raft, uint64_t now, uint64_t wall)
                 raft_election_hurry(raft);
                 return;
         }
+        raft_reasons_tick(raft, gap);
         /* E4: this process did not run; what it knows about time and others is stale. */
         if (gap > raft->settings.election_timeout_ms) {
                 raft_election_arm(raft);
                 if (raft->role == RAFT_LEADER && raft_configuration_voters(raft_configuration(raft)) > 1)
-                        raft_become_follower(raft, raft->hard.term, 0);
+                        raft_step_down(raft, RAFT_LOSS_PAUSED, gap);
+                raft_blame_absence(raft, RAFT_LOSS_PAUSED, gap);
                 return;
         }
         if (raft->role == RAFT_LEADER)
@@ -224,7 +233,7 @@ void raft_receive(struct raft *raft, const struct raft_message *message)
         case RAFT_APPEND_REPLY:
         case RAFT_SNAPSHOT_REPLY:
                 if (message->term > raft->hard.term)
-                        raft_hear_higher_term(raft, message->term);
+                        raft_hear_higher_term(raft, message);
                 /* P2: what was said in another term says nothing in this one. */
                 if (raft->role != RAFT_LEADER || message->term != raft->hard.term)
                         return;

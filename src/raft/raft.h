@@ -16,6 +16,7 @@
 
 #include "raft/configuration.h"
 #include "raft/entry.h"
+#include "raft/reasons.h"
 
 struct raft;
 
@@ -118,6 +119,7 @@ struct raft_effects {
         size_t chunk_request_count;
         bool make_snapshot;                  /* then raft_snapshot_made */
         uint64_t drop_snapshot;              /* id; 0: none */
+        struct raft_reasons reasons;         /* for the journal */
 };
 
 struct raft *raft_new(const struct raft_settings *settings, const struct raft_start *start);
@@ -165,7 +167,7 @@ uint64_t raft_round_confirmed(const struct raft *raft);
  * for as long as it can, although another node may be preferred. False: not now, or not to that node. */
 bool raft_transfer(struct raft *raft, uint64_t target, bool holds);
 /* The same, to whom it costs least: a linked voter that is no witness where there is one, with the longest log; to none of except. */
-bool raft_transfer_to_best(struct raft *raft, const uint64_t *except, size_t except_count);
+bool raft_transfer_to_best(struct raft *raft, enum raft_motive motive, const uint64_t *except, size_t except_count);
 /* A leader keeps leadership from now on, although another node may be preferred. */
 void raft_hold(struct raft *raft);
 /* The preferred leader, if leadership is due to go back to it; otherwise 0. Raft knows no leases, so the caller decides when, by raft_return.
@@ -246,8 +248,8 @@ uint64_t raft_cluster_ms(const struct raft *raft);
 
 /* How old the cluster is now, as far as this node can tell. It says so with its vote, and a new leader in its first entry. */
 void raft_set_age(struct raft *raft, uint64_t age_ms);
-/* A leader gives up its term. Only an election brings a higher age into the log. */
-void raft_resign(struct raft *raft);
+/* The host was suspended, so a leader gives up its term. Only an election brings a higher age into the log. */
+void raft_resign(struct raft *raft, uint64_t suspended_ms);
 /* The body of the first entry of a term. 0: it does not say. */
 struct raft_noop {
         uint64_t age_ms;

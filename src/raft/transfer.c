@@ -16,7 +16,7 @@ bool raft_keeps_up(const struct raft *raft, const struct progress *progress)
                raft->now >= progress->damaged_until_ms;
 }
 
-static bool begin(struct raft *raft, uint64_t target, bool holds, bool returns)
+static bool begin(struct raft *raft, uint64_t target, bool holds, enum raft_motive motive)
 {
         const struct raft_member *member = raft_configuration_find(raft_configuration(raft), target);
         const struct progress *progress = raft->role == RAFT_LEADER ? raft_progress_of(raft, target) : NULL;
@@ -29,14 +29,14 @@ static bool begin(struct raft *raft, uint64_t target, bool holds, bool returns)
         raft->transfer.target = target;
         raft->transfer.give_up_ms = raft->now + raft->settings.election_timeout_ms;
         raft->transfer.holds = holds;
-        raft->transfer.returns = returns;
+        raft->transfer.motive = motive;
         raft->transfer.sent = false;
         return true;
 }
 
 bool raft_transfer(struct raft *raft, uint64_t target, bool holds)
 {
-        return begin(raft, target, holds, false);
+        return begin(raft, target, holds, RAFT_MOTIVE_OPERATOR);
 }
 
 static bool is_among(uint64_t node, const uint64_t *nodes, size_t count)
@@ -47,7 +47,7 @@ static bool is_among(uint64_t node, const uint64_t *nodes, size_t count)
         return false;
 }
 
-bool raft_transfer_to_best(struct raft *raft, const uint64_t *except, size_t except_count)
+bool raft_transfer_to_best(struct raft *raft, enum raft_motive motive, const uint64_t *except, size_t except_count)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
         const struct raft_member *best = NULL;
@@ -64,7 +64,7 @@ bool raft_transfer_to_best(struct raft *raft, const uint64_t *except, size_t exc
                         best_match = progress->match;
                 }
         }
-        return best && begin(raft, best->id, false, false);
+        return best && begin(raft, best->id, false, motive);
 }
 
 void raft_hold(struct raft *raft)
@@ -87,7 +87,7 @@ static void put_off_return(struct raft *raft)
 
 static void give_up(struct raft *raft)
 {
-        if (raft->transfer.returns)
+        if (raft->transfer.motive == RAFT_MOTIVE_PREFERRED || raft->transfer.motive == RAFT_MOTIVE_WITNESS)
                 put_off_return(raft);
         raft_transfer_drop(raft);
 }
@@ -193,7 +193,7 @@ uint64_t raft_return_target(struct raft *raft, uint64_t *ret_contact_changed_ms)
 
 void raft_return(struct raft *raft, uint64_t target)
 {
-        (void)begin(raft, target, false, true);
+        (void)begin(raft, target, false, RAFT_MOTIVE_PREFERRED);
 }
 
 static void watch_member(struct raft *raft, struct progress *progress)
@@ -221,7 +221,7 @@ void raft_transfer_tick(struct raft *raft)
                 return;
         }
         if (raft->is_damaged)
-                (void)raft_transfer_to_best(raft, NULL, 0);
+                (void)raft_transfer_to_best(raft, RAFT_MOTIVE_DAMAGE, NULL, 0);
         else if ((successor = find_successor(raft, true)))
-                raft_return(raft, successor->id);
+                (void)begin(raft, successor->id, false, RAFT_MOTIVE_WITNESS);
 }

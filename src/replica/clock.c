@@ -93,7 +93,7 @@ void replica_count_suspend(struct replica *replica, uint64_t suspended_ms)
 {
         replica->age.ms += suspended_ms;
         replica->age.doubt_until_ms = replica->now + replica->settings.raft.election_timeout_ms;
-        raft_resign(replica->raft);
+        raft_resign(replica->raft, suspended_ms);
 }
 
 uint64_t replica_age_ms(const struct replica *replica)

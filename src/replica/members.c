@@ -141,7 +141,7 @@ static void hand_over(struct replica *replica)
         for (size_t i = 0; i < replica->leaver_count; i++)
                 if (replica->now - replica->leavers[i].heard < LEAVER_MS)
                         leaving[count++] = replica->leavers[i].node;
-        (void)raft_transfer_to_best(replica->raft, leaving, count);
+        (void)raft_transfer_to_best(replica->raft, RAFT_MOTIVE_STOP, leaving, count);
 }
 
 /* M5: the vote is handed back from two voters to one only, so that one stopped node does not stall the other. */

@@ -45,6 +45,7 @@ void node_crash(struct sim *sim, struct sim_node *node, enum crash crash)
         if (sim->programs)
                 front_stop(sim, node);
         node->replica = replica_free(node->replica);
+        node->reasons = (struct sim_reasons){ 0 };
         node->life++;
         node->awake = false;
         disk_crash(sim, node, crash == CRASH_POWER ? 0 : sim->script ? sim->keep_writes : sim_random(sim, 6));
@@ -135,6 +136,7 @@ void node_turn(struct sim *sim, struct sim_node *node)
                 carry_out(sim, node);
         }
         replica_turn(node->replica);
+        reasons_watch(sim, node);
         carry_out(sim, node);
         replica_apply(node->replica);
         watch_node(sim, node);

@@ -80,6 +80,14 @@ struct disk {
 
 /* --- one node --- */
 
+/* What a node has told since its start (reasons.c). */
+struct sim_reasons {
+        uint64_t leader, term;               /* after its last turn */
+        struct raft_loss last_loss;
+        unsigned verdicts;                   /* a bit for each enum raft_verdict */
+        bool has_blamed_disk;
+};
+
 struct sim_node {
         unsigned number;                     /* from 0: its place in the machine room; ids are given by the cluster */
         struct replica *replica;             /* NULL: down */
@@ -110,6 +118,7 @@ struct sim_node {
         bool was_damaged;                    /* after its last turn */
         /* watch.c */
         uint64_t commit_seen, commit_before, hashed, lead_term;
+        struct sim_reasons reasons;
 };
 
 /* --- the network --- */
@@ -562,6 +571,9 @@ void watch_base(struct sim *sim, const struct sim_node *node, const struct raft_
 /* Before the turn: what is committed may leave memory in it. */
 void watch_commit(struct sim *sim, struct sim_node *node);
 void watch_node(struct sim *sim, struct sim_node *node);
+
+/* reasons.c - after replica_turn */
+void reasons_watch(struct sim *sim, struct sim_node *node);
 
 /* follower.c - who watches what becomes of locks */
 void follower_begin(struct sim *sim);

@@ -90,8 +90,8 @@ TEST(leader_that_steps_down_knows_when_it_last_heard_a_majority)
 
 TEST(leader_hands_over_to_no_node_that_stops)
 {
-        ck_assert(!raft_transfer_to_best(raft(1), (const uint64_t[]){ 3, 2 }, 2));
-        ck_assert(raft_transfer_to_best(raft(1), (const uint64_t[]){ 2 }, 1));
+        ck_assert(!raft_transfer_to_best(raft(1), RAFT_MOTIVE_STOP, (const uint64_t[]){ 3, 2 }, 2));
+        ck_assert(raft_transfer_to_best(raft(1), RAFT_MOTIVE_STOP, (const uint64_t[]){ 2 }, 1));
         ck_assert_uint_eq(raft_transfer_target(raft(1)), 3);
 }
 
