@@ -326,6 +326,7 @@ def follow_operations(story):
     for text in (*section("dlock-operations", "LOOK AT THE CLUSTER"), *section("dlock-operations", "MONITOR"),
                  *section("dlock-troubleshooting", "BEGIN HERE"), *section("dlock-operations", "WORK ON A HOST")):
         type_in(second, text)
+    assert " leads in term " in type_in(second, *section("dlock-troubleshooting", "Why did the leader change?"))
     keys = type_in(second, *section("dlock-operations", "Compare keys"))
     stop, replace = section("dlock-operations", "Replace a node")
     type_in(first, stop)
@@ -425,6 +426,7 @@ LEFT_OUT = {
     "THREE HOSTS": "its lines are those of the README",
     "CONTAINERS": "Docker needs hosts that boot in another way",
     "LUKS, LVM OR DRBD": "these devices need a host with its own kernel",
+    "SHRINK A DATABASE": "its host has to be drained",
     "Undo a recovery": "it is only for a cluster that nobody has used",
 }
 
