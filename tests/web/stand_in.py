@@ -34,7 +34,7 @@ def explained(row):
     """With the fields that dlock-web adds for the page."""
     number = row["user"].partition("@")[0]
     by = {"name": "root"} if number == "uid:0" else {"name": number, "id": f"{number}@{row['host']}"}
-    return {"by": by, "of_service": False} | row
+    return {"by": by, "of_service": False, "owner_generated": True} | row
 
 
 def hold(lock, token=1, held_ms=60000, **more):
@@ -159,7 +159,7 @@ class StandIn:
 
     def change(self, kind, lock, token, **more):
         data = {"owner": f"client-{token}", "slots": 1, "session": token, "ttl_ms": 30000, "host": None, "host_verified": True,
-                "unit": None, "pid": None, "note": None, **more}
+                "owner_generated": True, "unit": None, "pid": None, "note": None, **more}
         self.send("change", kind=kind, lock=lock, token=token, index=token, wall_ms=round(time.time() * 1000), after=token, **data)
 
     # --- the paths ---

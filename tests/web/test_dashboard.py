@@ -11,6 +11,7 @@ from kinds import needs_browser
 from nodes import STEADY, Cluster
 from serving import Web
 from stand_in_holds import ask_as_hold
+from waiters import started
 
 
 @needs_browser
@@ -38,6 +39,19 @@ def test_it_stays_right_through_a_failover():
         cluster.leader.start()
         cluster.followers[0].start()
         page.wait_for("h1", "The cluster is healthy")
+
+
+@needs_browser
+def test_the_first_page_names_only_a_client_id_that_a_person_has_chosen() -> None:
+    with Cluster(followers=0, settings=STEADY) as cluster, Web(cluster) as web, Browser() as page:
+        assert tool(cluster, "--client", "alice", "lock", "chosen")[0] == tool(cluster, "lock", "assigned")[0] == 0
+        with started(cluster, "--client", "bob", "lock", "--wait", "chosen"):
+            page.open(f"http://127.0.0.1:{web.port}/")
+            page.wait_for("#blocked", " as alice for ")
+            page.wait_for("#blocked", " as bob for ")
+            for part in "#locks", "#changes":
+                page.wait_for(part, "assigned")
+                assert page.text(part).count(" as ") == page.text(part).count(" as alice") == 1, page.text(part)
 
 
 @needs_browser

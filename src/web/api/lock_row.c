@@ -14,5 +14,6 @@ struct json_object *lock_row_explain(struct json_object *object, const struct dl
         if (holder)
                 JSON_ADD(object, { "for", tool_json_user(principal_of_uid(uid).text, host) },
                          JSON_TEXT("holder", holder));
-        return JSON_ADD(object, JSON_BOOL("of_service", services_looks_like_hold(row)));
+        return JSON_ADD(object, JSON_BOOL("of_service", services_looks_like_hold(row)),
+                        JSON_BOOL("owner_generated", client_id_is_generated(row->owner)));
 }
