@@ -45,8 +45,12 @@ static void print_life(const struct dlock_row *row)
                 print_fixed_lease(row);
                 return;
         }
-        if (row->session == 0)
+        if (row->session == 0) {
+                /* A script may take any line "lease" for a lease. */
+                if (isatty(STDOUT_FILENO))
+                        print_line("lease", "none: the lock never expires, and stays held until it is released");
                 return;
+        }
         if (row->lease)
                 (void)printf("  %-8s", "lease");
         else
@@ -345,7 +349,8 @@ const struct command show_command = {
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "For a held lock, shows the client id, token, user, host, unit and process of\n"
                  "each holder, since when it has held the lock, its note and state, and the rest\n"
-                 "of its lease. Then follow the waiters, in their order.\n"
+                 "of its lease. On a terminal, it also says if the lock never expires.\n"
+                 "Then follow the waiters, in their order.\n"
                  "For a free lock, shows the last holder, if the log still has it, and when\n"
                  "--once-per allows the lock again.\n"
                  "A host with a question mark is what the client reported: no node verified it.\n",
