@@ -24,3 +24,5 @@ bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_co
  * entry_describe knows. marks_hosts: in a request, "web1?" is what only the client says. */
 void entry_detail(const struct raft_entry *entry, const struct raft_configuration *members, const struct lock_name *about, bool marks_hosts,
                   char detail[LIMIT_REASON_BYTES + 1]);
+/* The user, host and note of a request for several locks, as the detail has them for one lock. "" for any other entry. */
+void entry_requester(const struct raft_entry *entry, const struct entry_columns *columns, char text[LIMIT_REASON_BYTES + 1]);

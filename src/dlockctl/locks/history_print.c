@@ -11,6 +11,17 @@
 #define KIND_COLUMNS 13
 #define LOCK_COLUMNS 32
 
+static size_t get_position(const struct history_entry *entry)
+{
+        return (size_t)(entry->event - entry->answer->events);
+}
+
+/* Returns the user, host and note of a request for several locks, whose detail names the other locks. Otherwise "". */
+static const char *get_requester_of_several(const struct history_entry *entry)
+{
+        return dlock_answer_requester(entry->answer, get_position(entry));
+}
+
 /* --- lines --- */
 
 /* In an event that opens or ends a session, the token is the id of that session. */
@@ -25,8 +36,8 @@ static bool is_of_session(const struct dlock_event *event)
 /* Prints one of these lines, without the parts that the event lacks:
  *
  *   INDEX  TIME  KIND  DETAIL  CLIENT  token N          if it has no lock
- *   INDEX  TIME  KIND  LOCK    CLIENT  token N  DETAIL */
-static void print_event(const struct dlock_event *event)
+ *   INDEX  TIME  KIND  LOCK    CLIENT  token N  DETAIL  REQUESTER */
+static void print_event(const struct dlock_event *event, const char *requester)
 {
         const bool has_lock = event->lock[0] != '\0';
         const bool has_client = event->client[0] != '\0';
@@ -52,6 +63,8 @@ static void print_event(const struct dlock_event *event)
                 phrase_add(&rest, "  %s %" PRIu64, is_of_session(event) ? "session" : "token", event->token);
         if (has_lock && has_detail)
                 phrase_add(&rest, "  %s", event->detail);
+        if (requester[0] != '\0')
+                phrase_add(&rest, "  %s", requester);
         tool_print_line(rest);
 }
 
@@ -72,7 +85,7 @@ static void print_grant(const struct dlock_event *event, const struct history_gr
 
 static void print_lines(const struct history_entry *entry)
 {
-        print_event(entry->event);
+        print_event(entry->event, get_requester_of_several(entry));
         for (size_t i = 0; i < entry->grant_count; i++)
                 print_grant(entry->event, &entry->grants[i]);
 }
@@ -91,7 +104,7 @@ static const char *describe_requester(const struct requester *who, const char *c
  * entry. Without one, it returns the client's id. */
 static const char *name_client(const struct history_entry *entry, const char *client)
 {
-        const size_t events_so_far = (size_t)(entry->event - entry->answer->events) + 1;
+        const size_t events_so_far = get_position(entry) + 1;
         struct requester who;
 
         if (!user_text_find(entry->answer, events_so_far, client, &who))
@@ -114,17 +127,22 @@ static const char *add_host_name(struct history_printer *printer, const char *de
         return phrase("%s%s", members_label(printer->members, name), rest);
 }
 
-static const char *describe_detail(struct history_printer *printer, const struct dlock_event *event)
+static const char *describe_detail(struct history_printer *printer, const struct history_entry *entry)
 {
+        const struct dlock_event *event = entry->event;
         struct requester who;
 
         if (strcmp(event->kind, "address") == 0)
                 return add_host_name(printer, event->detail);
-        /* The user and the host of a request are in the column WHO already. */
-        if (user_text_read_event(event, &who))
-                return who.note;
+        if (!user_text_read_event(entry->answer, get_position(entry), &who))
+                return user_text_name_in(event->detail);
 
-        return user_text_name_in(event->detail);
+        /* The user and the host of a request are in the column WHO already. */
+        if (get_requester_of_several(entry)[0] == '\0')
+                return who.note;
+        if (who.note[0] == '\0')
+                return event->detail;
+        return phrase("%s (%s)", who.note, event->detail);
 }
 
 /* An operator takes a lock away with a "break". Its detail ends like "uid:0 on web1: disk is dead". Returns where that
@@ -155,7 +173,7 @@ static void add_event_row(struct history_printer *printer, const struct history_
                 who = describe_requester(&breaker, event->client);
                 note = phrase("%.*s%s", (int)(breaker_text - event->detail), event->detail, breaker.note);
         } else {
-                note = describe_detail(printer, event);
+                note = describe_detail(printer, entry);
         }
 
         table_add(&printer->table,
@@ -202,9 +220,10 @@ static void print_json(const struct history_entry *entry)
         for (size_t i = 0; i < entry->grant_count; i++)
                 (void)json_object_array_add(granted, make_grant_json(&entry->grants[i]));
 
-        /* The detail of a request is split into its user, host and note. */
-        const bool is_request = user_text_read_event(event, &who);
-        struct json_object *detail = is_request ? NULL : tool_json_text(event->detail);
+        /* The detail of a request for one lock is split into its user, host and note. */
+        const bool is_request = user_text_read_event(entry->answer, get_position(entry), &who);
+        const bool is_split = is_request && get_requester_of_several(entry)[0] == '\0';
+        struct json_object *detail = is_split ? NULL : tool_json_text(event->detail);
         struct json_object *object = JSON_OBJECT(JSON_NUMBER("index", event->index), JSON_NUMBER("term", event->term));
 
         JSON_ADD(object, JSON_STRING("kind", event->kind), JSON_TEXT("lock", event->lock));

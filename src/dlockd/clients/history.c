@@ -81,6 +81,12 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
                 entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock,
                              request->version >= WIRE_VERSION_HOSTS, row.detail);
                 wire_write_event(out, &row);
+                if (request->version >= WIRE_VERSION_REQUESTER) {
+                        struct wire_requester requester;
+
+                        entry_requester(entry, &columns, requester.text);
+                        wire_write_requester(out, &requester);
+                }
         }
         if (request->exact)
                 write_exact_history(out, event);

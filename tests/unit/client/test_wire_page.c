@@ -316,6 +316,8 @@ TEST(largest_pages_fit_their_limit)
         for (unsigned i = 0; i < LIMIT_PAGE_ROWS; i++)
                 wire_write_row(&out, &row);
         wire_write_page_end(&out, frame);
+        /* Clients of the protocols 3 to 5 read no larger page. */
+        ck_assert_uint_le(out.size, LIMIT_CLIENT_REPLY_BYTES + LIMIT_PAGE_ROWS * (1 + LIMIT_STATE_BYTES));
         ck_assert(reads_page(only_frame()));
         bytes_clear(&out);
         frame = wire_write_page_begin(&out, WIRE_EVENTS, &page);
@@ -324,6 +326,20 @@ TEST(largest_pages_fit_their_limit)
         wire_write_page_end(&out, frame);
         ck_assert(reads_page(only_frame()));
         bytes_done(&bytes);
+}
+
+TEST(a_requester_is_read_only_if_it_is_whole)
+{
+        struct wire_requester requester = { "" }, seen;
+
+        memset(requester.text, 'r', LIMIT_REASON_BYTES);
+        wire_write_requester(&out, &requester);
+        for (size_t size = 0; size <= out.size; size++) {
+                struct bytes_reader reader = bytes_reader_of(out.data, size);
+
+                ck_assert(wire_read_requester(&reader, &seen) == (size == out.size));
+        }
+        ck_assert_str_eq(seen.text, requester.text);
 }
 
 TEST(any_flipped_bit_is_refused_or_read_within_bounds)

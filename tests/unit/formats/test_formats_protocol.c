@@ -1,4 +1,4 @@
-/* The bytes of the client protocol: each request and each answer, as version 5 has them. */
+/* The bytes of the client protocol: each request and each answer. */
 #include "unit/formats_kit.h"
 #include "wire/wire.h"
 
@@ -134,8 +134,22 @@ static void expect_greetings(void)
         EXPECT_FRAME(WIRE_REFUSAL, "", refusal, .code = WIRE_REFUSAL_BUSY, .cluster = BYTES(11), .reason = "why");
 }
 
+/* From version 6 on, these bytes follow each event of a page. */
+static void expect_requester(void)
+{
+        struct wire_requester sample = { "uid:1 on host: note" }, copy;
+        struct bytes written = { 0 }, again = { 0 };
+
+        wire_write_requester(&written, &sample);
+        struct bytes_reader reader = bytes_reader_of(written.data, written.size);
+        ck_assert(wire_read_requester(&reader, &copy));
+        wire_write_requester(&again, &copy);
+        expect_both("WIRE_EVENTS", "requester", &written, &again);
+}
+
 static void expect_answers(void)
 {
+        expect_requester();
         EXPECT_FRAME(WIRE_RESULT, "", result, ANSWER, .token = 14, .slots = 17, .holders = 16, .owner = TEXT("client"));
         EXPECT_FRAME(WIRE_RESULT, "lock-delay", result, .tag = 11, .outcome = WIRE_NO, .token = 14, .free_in_ms = 15,
                      .cause = 3);

@@ -1,0 +1,69 @@
+"""The history has the user, host and note of a request for several locks, as it has them for one lock."""
+import json
+import os
+import re
+import subprocess
+
+from builds import LEVELS, last_dlockd, programs_of
+from commands import tool, variables_of
+from kinds import needs_history, takes_long
+from nodes import PATIENCE, Cluster, wait_until
+from screen import on_terminal
+from waiters import started
+
+NOTE = "move, with care: now"
+WHO = ("user", "host", "host_verified", "note")
+
+
+def requests(cluster: Cluster, lock: str) -> list[dict]:
+    events = map(json.loads, tool(cluster, "--json", "history", lock)[1].splitlines())
+    return [event for event in events if event["kind"] in ("preempt", "wait")]
+
+
+def run_with_one_and_several(cluster: Cluster) -> None:
+    assert tool(cluster, "run", "--note", NOTE, "single", "true")[0] == 0
+    assert tool(cluster, "run", "--note", NOTE, "--also", "disk/b", "disk/a", "true")[0] == 0
+
+
+def test_each_lock_of_run_also_has_its_user_host_and_note_in_each_format() -> None:
+    with Cluster(followers=0) as cluster:
+        run_with_one_and_several(cluster)
+        (single,) = requests(cluster, "single")
+        assert (single["user"], single["note"]) == (f"uid:{os.getuid()}", NOTE)
+        for lock, other in ("disk/a", "disk/b"), ("disk/b", "disk/a"):
+            (event,) = requests(cluster, lock)
+            assert [event[name] for name in WHO] == [single[name] for name in WHO]
+            assert event["detail"] == f"with {other}"
+            assert f"  with {other}  {single['user']} on {single['host']}: {NOTE}\n" in tool(cluster, "history", lock)[1]
+            table = on_terminal(cluster, "history", lock, node=cluster.leader, columns=200)
+            assert re.search(rf"{lock} +\S+@{single['host']} +\d+ +{NOTE} \(with {other}\)", table), table
+            assert json.loads(tool(cluster, "--json", "show", lock)[1])["last"]["user"] == single["user"]
+
+
+def test_long_names_leave_room_for_the_user_of_a_wait() -> None:
+    first, second = "a" * 255, "b" * 255
+    with Cluster(followers=0) as cluster:
+        assert tool(cluster, "--client", "ann", "lock", first)[0] == 0
+        with started(cluster, "run", "--wait", "--note", NOTE, "--also", second, first, "true"):
+            (event,) = wait_until(lambda: requests(cluster, second), "the command waits")
+        assert (event["kind"], event["user"], event["note"]) == ("wait", f"uid:{os.getuid()}", NOTE)
+
+
+@needs_history
+def test_the_history_of_a_released_node_is_read() -> None:
+    cluster = Cluster(followers=0)
+    cluster.leader.program = last_dlockd()
+    with cluster:
+        run_with_one_and_several(cluster)
+        assert [event["detail"] for event in requests(cluster, "disk/a")] == ["with disk/b"]
+        assert [event["note"] for event in requests(cluster, "single")] == [NOTE]
+
+
+@takes_long
+def test_released_clients_still_get_the_other_locks() -> None:
+    with Cluster(followers=0) as cluster:
+        run_with_one_and_several(cluster)
+        for version in LEVELS:
+            command = [programs_of(version) / "dlockctl", "--json", "history", "disk/a"]
+            output = subprocess.check_output(command, env=variables_of(cluster, cluster.directory, None), text=True, timeout=PATIENCE)
+            assert json.loads(output.splitlines()[0])["detail"] == "with disk/b", version
