@@ -1,7 +1,10 @@
 /* One batch as statements, in the order of its fields, inside the writer's transaction. */
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
+#include "base/alloc.h"
 #include "format/rule.h"
 #include "raft/configuration.h"
 #include "store/internal.h"
@@ -164,13 +167,50 @@ static int trim_log(struct writer *writer, uint64_t to, uint64_t rows_max)
         return database_run_with(&writer->database, STATEMENT_LOG_TRIM, SQL_WITH(SQL_NUMBER(to)));
 }
 
+static int compare_keys(const struct raft_record *one, const struct raft_record *other)
+{
+        if (one->table != other->table)
+                return one->table < other->table ? -1 : 1;
+        return strcmp(one->key, other->key);
+}
+
+/* Records of one key keep their order, which qsort(3) alone does not promise. */
+static int compare_records(const void *a, const void *b)
+{
+        const struct raft_record *one = *(const struct raft_record *const *)a;
+        const struct raft_record *other = *(const struct raft_record *const *)b;
+        const int order = compare_keys(one, other);
+
+        return order != 0 ? order : (one > other) - (one < other);
+}
+
+/* The records come in the order in which they changed. With random names, each is then on another page than the one
+ * before, and SQLite's small cache would write a page, read it back and write it again. So they are sorted first. */
+static int put_records(struct database *database, const struct raft_record *records, size_t count)
+{
+        _cleanup_free_ const struct raft_record **sorted = alloc_zeroed(count, sizeof(sorted[0]));
+        int rc = SQLITE_OK;
+
+        for (size_t i = 0; i < count; i++)
+                sorted[i] = &records[i];
+        qsort(sorted, count, sizeof(sorted[0]), compare_records);
+
+        for (size_t i = 0; rc == SQLITE_OK && i < count; i++) {
+                /* A lock that was released and acquired again has a deletion and then a new row. The last one counts. */
+                const bool is_replaced = i + 1 < count && compare_keys(sorted[i], sorted[i + 1]) == 0;
+
+                if (!is_replaced)
+                        rc = batch_put_record(database, sorted[i]->body ? STATE_PUT : STATE_DELETE, sorted[i]);
+        }
+        return rc;
+}
+
 static int apply_records(struct writer *writer, const struct store_batch *batch)
 {
         int rc = SQLITE_OK;
 
-        for (size_t i = 0; rc == SQLITE_OK && i < batch->record_count; i++)
-                rc = batch_put_record(&writer->database, batch->records[i].body ? STATE_PUT : STATE_DELETE,
-                                      &batch->records[i]);
+        if (batch->record_count > 0)
+                rc = put_records(&writer->database, batch->records, batch->record_count);
         if (rc == SQLITE_OK && batch->base) {
                 assert(batch->base->index <= writer->log_last);
                 rc = batch_set_base(writer, batch->base);

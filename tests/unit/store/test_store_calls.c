@@ -1,5 +1,6 @@
 /* store: transactions that the caller writes in its own thread. */
 #include <sqlite3.h>
+#include <stdio.h>
 
 #include "unit/store_kit.h"
 
@@ -64,6 +65,53 @@ TEST(readers_see_each_commit)
                 ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM log"), (long long)last);
         }
         ck_assert_int_eq(ask("dlock.db", "SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
+        store_close(store);
+}
+
+static void write_records_here(struct store *store, const struct raft_record *records, size_t count)
+{
+        const struct raft_base base = base_of(1, 1);
+
+        ck_assert(store_claim(store));
+        (void)store_write(store, &(struct store_batch){ .base = &base, .records = records, .record_count = count });
+        store_work(store);
+}
+
+TEST(rows_in_any_order_write_each_page_about_once)
+{
+        enum { ROWS = 10000, STRIDE = 3571 }; /* more than the cache holds; the stride reaches each number */
+        static struct raft_record records[ROWS];
+        static char keys[ROWS][201];
+        struct store *store = open_and_write();
+
+        for (unsigned i = 0; i < ROWS; i++) {
+                (void)snprintf(keys[i], sizeof(keys[i]), "%0200u", i * STRIDE % ROWS);
+                records[i] = record_of(RAFT_TABLE_LOCK, keys[i], "ann", 1, "body");
+        }
+        real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name(), (sqlite3_syscall_ptr)count_pwrite);
+        bytes_of_thread = 0;
+        write_records_here(store, records, ROWS);
+        ck_assert_uint_gt(bytes_of_thread, sizeof(keys));
+        ck_assert_uint_lt(bytes_of_thread, 2 * sizeof(keys));
+        store_close(store);
+        (void)exchange(pwrite_name(), (sqlite3_syscall_ptr)real_pwrite);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM lock"), ROWS);
+}
+
+TEST(last_record_of_a_key_counts)
+{
+        const struct raft_record records[] = {
+                { .table = RAFT_TABLE_LOCK, .key = "again" },
+                record_of(RAFT_TABLE_LOCK, "gone", "ann", 1, "body"),
+                record_of(RAFT_TABLE_CLIENT, "again", "uid:1", 1, "body"),
+                record_of(RAFT_TABLE_LOCK, "again", "ann", 1, "body"),
+                { .table = RAFT_TABLE_LOCK, .key = "gone" },
+        };
+        struct store *store = open_and_write();
+
+        write_records_here(store, records, sizeof(records) / sizeof(records[0]));
+        ck_assert_int_eq(ask("dlock.db", "SELECT group_concat(name) = 'again' FROM lock"), 1);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM client"), 1);
         store_close(store);
 }
 
