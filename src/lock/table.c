@@ -186,6 +186,13 @@ void lock_table_mark_dirty(struct lock_table *table, struct record *record)
         ARRAY_RESERVE(dirty->records, dirty->capacity, dirty->end + 1);
         dirty->records[dirty->end++] = record;
         dirty->count++;
+        if (record->kind == LOCK_IMAGE_LOCK)
+                dirty->locks++;
+}
+
+size_t lock_table_dirty_lock_count(const struct lock_table *table)
+{
+        return table->dirty.locks;
 }
 
 static void mark_clean(struct lock_table *table, struct record *record)
@@ -196,8 +203,10 @@ static void mark_clean(struct lock_table *table, struct record *record)
         record->is_dirty = false;
         record->hash = 0;
         dirty->count--;
+        if (record->kind == LOCK_IMAGE_LOCK)
+                dirty->locks--;
         if (dirty->count == 0)
-                dirty->first = dirty->end = 0;
+                dirty->first = dirty->end = dirty->busy_clients = 0;
 }
 
 struct record *lock_table_take_dirty(struct lock_table *table)

@@ -111,6 +111,7 @@ struct replica {
 
         /* the base */
         uint64_t base_index, log_first, last_flush_ms;
+        uint64_t backlog_bytes;              /* of the entries from there up to applied (rows/backlog.h) */
         struct bytes base_configuration;
         struct raft_base base;               /* as it was loaded, or last taken */
         struct stored_rows stored;

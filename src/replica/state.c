@@ -7,9 +7,9 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "replica/internal.h"
+#include "replica/rows/backlog.h"
 
-/* The base follows the applied index at this distance, or after this time. */
-#define FLUSH_ENTRIES 4096
+/* The base follows the applied index after this time, or earlier if the backlog is full. */
 #define FLUSH_MS 1000
 
 /* Each deletion changes several pages, however few rows it removes. So a transaction that adds entries deletes old rows
@@ -146,15 +146,30 @@ static bool apply_entry(struct replica *replica, const struct raft_entry *entry)
 static const struct raft_entry *apply_next(struct replica *replica)
 {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->applied + 1);
+        const size_t records_before = lock_table_dirty_count(replica->table);
 
         assert(entry);
         assert(entry->index == replica->applied + 1);
         if (!apply_entry(replica, entry))
                 return NULL;
+        replica->backlog_bytes += backlog_weigh_entry(entry->size, records_before, lock_table_dirty_count(replica->table));
         replica->applied = entry->index;
         replica->applied_term = entry->term;
         replica->applied_cluster_ms = entry->cluster_ms;
         return entry;
+}
+
+static bool has_full_backlog(const struct replica *replica)
+{
+        const struct backlog backlog = {
+                .entries = replica->applied - replica->base_index,
+                .records = lock_table_dirty_count(replica->table),
+                .locks = lock_table_dirty_lock_count(replica->table),
+                .busy_clients = lock_table_busy_client_count(replica->table),
+                .bytes = replica->backlog_bytes,
+        };
+
+        return backlog_is_full(&backlog);
 }
 
 void replica_apply_committed(struct replica *replica)
@@ -173,7 +188,7 @@ void replica_apply_committed(struct replica *replica)
                 lock_flight_applied(replica->flight, entry->index);
                 if (entry->term == raft_term(replica->raft) && raft_leader(replica->raft) != 0)
                         replica->settled = true;
-                if (lock_table_dirty_count(replica->table) >= LIMIT_DIRTY_RECORDS)
+                if (has_full_backlog(replica))
                         break;               /* first hand these to the writer */
         }
         /* A follower of an idle cluster may have had everything when it started. */
@@ -298,17 +313,13 @@ void replica_trim_log(struct replica *replica)
                 trim_log(replica, TRIM_ROWS, MIN(rows, most));
 }
 
-static bool is_busy(const struct replica *replica)
-{
-        return replica->applied - replica->base_index >= FLUSH_ENTRIES || lock_table_dirty_count(replica->table) >= LIMIT_DIRTY_RECORDS;
-}
-
 /* The state as of applied is the base from here on. */
 static void take_base(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
 
         replica->base_index = replica->applied;
+        replica->backlog_bytes = 0;
         bytes_clear(&replica->base_configuration);
         raft_configuration_put(&replica->base_configuration, configuration);
         replica->base = (struct raft_base){
@@ -346,7 +357,7 @@ uint64_t replica_apply_log(struct replica *replica, int64_t quiet_ms)
 
 void replica_flush_base(struct replica *replica)
 {
-        bool busy = is_busy(replica);
+        bool busy = has_full_backlog(replica);
         bool is_due = replica->applied != replica->base_index && (busy || replica->now - replica->last_flush_ms >= FLUSH_MS);
 
         is_due = is_due || replica->acked_row.is_due;
@@ -484,6 +495,7 @@ void replica_staged(struct replica *replica)
         lock_events_clear(replica->events, raft_installed(replica->raft));
         replica->directory = replica->staged_directory;
         replica->applied = replica->base_index = raft_installed(replica->raft);
+        replica->backlog_bytes = 0;
         replica->applied_term = raft_base_term(replica->raft);
         replica->applied_cluster_ms = raft_base_cluster_ms(replica->raft);
         replica->log_first = replica->base_index + 1;
