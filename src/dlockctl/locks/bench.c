@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "dlockctl/lease/terms_rows.h"
 #include "locks.h"
 
 #define CLIENTS_MAX 10000
@@ -24,7 +25,7 @@
 
 struct options {
         const char *clients, *prefix;
-        uint64_t seconds_ms;
+        uint64_t seconds_ms, ttl_ms;
         bool spread;
 };
 
@@ -109,7 +110,9 @@ static int fail_call(struct bench *bench, const struct runner *runner)
 static int ask(struct bench *bench, struct runner *runner)
 {
         struct dlock_request request = { .operation = runner->holds ? DLOCK_OP_RELEASE : DLOCK_OP_PREEMPT, .lock = runner->lock, .token = runner->holds ? runner->token : 0 };
+        const struct options *options = bench->tool->options;
 
+        request.ttl_ms = runner->holds ? 0 : (uint32_t)options->ttl_ms;
         request.timeout_ms = runner->tried_again ? LAST_MS : 0;
         runner->began = clock_monotonic_ns();
         if (dlock_submit(runner->dlock, &request) < 0 || dlock_process(runner->dlock) < 0) {
@@ -254,11 +257,12 @@ static void run(struct bench *bench)
                         continue;
                 look = clock_monotonic_ns() + LOOK_MS * UINT64_C(1000000);
                 for (unsigned i = 0; i < bench->count; i++)
-                        turn(bench, &bench->runners[i]);
+                        if (dlock_get_timeout(bench->runners[i].dlock) == 0)
+                                turn(bench, &bench->runners[i]);
         }
 }
 
-/* The locks have no lease. So a signal ends the measurement, and ends the program when they are released. */
+/* The locks may have no lease. So a signal ends the measurement, and ends the program when they are released. */
 static void run_and_release(struct bench *bench)
 {
         struct epoll_event event = { .events = EPOLLIN | EPOLLONESHOT, .data.u32 = SIGNAL_EVENT };
@@ -373,6 +377,8 @@ static const struct command_option option_table[] = {
                "how many clients run at the same time, with one measurement for each N (default: 1,16,64,256)"),
         OPTION({ "seconds", VALUE_DURATION, IN(seconds_ms), 100, 3600000, "a duration from 100ms to 1h" }, "TIME",
                "how long each measurement takes (default: 5s)"),
+        OPTION({ "ttl", VALUE_DURATION, IN(ttl_ms), TTL_RANGE }, "TIME",
+               "take each lock as a lease of this time, as most programs do (default: no lease)", .since = 8),
         OPTION({ "prefix", VALUE_POINTER, IN(prefix) }, "TEXT",
                "how the names of the locks begin (default: bench and a number)"),
         OPTION({ "spread", VALUE_FLAG, IN(spread) }, .help = "let clients begin with different servers of --server"),

@@ -130,6 +130,14 @@ def test_an_interrupted_bench_leaves_no_locks():
             assert "b/" not in tool(cluster, "list")[1]
 
 
+def test_a_killed_bench_with_leases_leaves_no_locks():
+    with Cluster(followers=0) as cluster:
+        with started(cluster, "bench", "--clients", "32", "--seconds", "1min", "--prefix", "b", "--ttl", "2s") as bench:
+            wait_until(lambda: '"ttl_ms":2000' in tool(cluster, "--json", "list")[1], "it holds leases")
+            bench.kill()
+        wait_until(lambda: "b/" not in tool(cluster, "list")[1], "its leases have expired")
+
+
 def test_a_waiter_is_dead_if_a_thread_has_its_number():
     cluster = Cluster(followers=0)
     cluster.leader.environment = at_moment(cluster, "thread")
