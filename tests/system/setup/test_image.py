@@ -108,6 +108,7 @@ def test_the_units_of_a_used_clone_work_after_it_has_joined(labs):
     join = create(a)
     a.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
     a.write("/etc/dlock/watch.d/all", "PREFIX=seen/\nCOMMAND=env\n")
+    a.run("dlockctl allow redis-key/ dlock-redis")
     a.run("systemctl enable dlock-web.socket dlock-watch@all && dlockctl service add app")
     a.poweroff()
     clone_disk(a, b, "etc/machine-id", "etc/hostname")
