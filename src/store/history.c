@@ -123,6 +123,37 @@ static int collect_audit(const struct page *page, uint64_t until)
         return rc == SQLITE_OK ? collect(page, STATEMENT_AUDIT_HISTORY, MIN(end, until)) : rc;
 }
 
+/* As collect, but it reads only the parts of the log that may name the lock. */
+static int collect_named(const struct page *page, const struct row_bounds *bounds, uint64_t until)
+{
+        struct database *database = &page->store->history_database;
+        struct name_index *index = &page->store->name_index;
+        uint64_t *looked_until = &page->event->event.looked_until;
+        int rc = name_index_follow_log(index, database, bounds);
+
+        while (rc == SQLITE_OK && *looked_until < until && has_room(page)) {
+                const struct log_range rest = { .after = *looked_until, .until = until };
+                struct log_range part;
+
+                rc = name_index_find(index, database, page->job->lock, rest, &part);
+                if (rc != SQLITE_OK)
+                        return rc;
+                *looked_until = part.after;
+                rc = collect(page, STATEMENT_LOG_HISTORY, part.until);
+        }
+        return rc;
+}
+
+static int collect_log(const struct page *page, const struct row_bounds *bounds, uint64_t until)
+{
+        /* An exact history also has the entries that granted the lock without naming it. */
+        if (page->job->exact)
+                return collect(page, STATEMENT_GRANTED_HISTORY, until);
+        if (page->job->lock)
+                return collect_named(page, bounds, until);
+        return collect(page, STATEMENT_LOG_HISTORY, until);
+}
+
 static int read_history(struct store *store, const struct read_job *job, struct event *event,
                         char reason[ROW_REASON_BYTES])
 {
@@ -141,8 +172,7 @@ static int read_history(struct store *store, const struct read_job *job, struct 
         if (job->exact)
                 rc = collect_audit(&page, MIN(bounds.first - 1, last));
         if (rc == SQLITE_OK && event->event.looked_until >= after)
-                rc = collect(&page, job->exact ? STATEMENT_GRANTED_HISTORY : STATEMENT_LOG_HISTORY,
-                             after < last && last - after > LOOK_ROWS ? after + LOOK_ROWS : last);
+                rc = collect_log(&page, &bounds, after < last && last - after > LOOK_ROWS ? after + LOOK_ROWS : last);
         event->event.more = event->event.looked_until < last;
         return rc;
 }
