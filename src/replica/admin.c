@@ -340,9 +340,11 @@ bool replica_admins_have_more(const struct replica *replica)
 {
         struct question *question = replica_may_decide(replica) ? question_first(replica, FOR_LEADER, 0) : NULL;
 
-        while (question && !(question->goes_on && replica_eviction_has_more(replica, ((struct waiting_admin *)question)->eviction)))
-                question = question_next(question);
-        return question;
+        /* An eviction is in lap 0. This runs in each iteration, and thousands of requests may wait in later laps (SAFETY.md F11). */
+        for (; question && question->number == 0; question = question_next(question))
+                if (question->goes_on && replica_eviction_has_more(replica, ((struct waiting_admin *)question)->eviction))
+                        return true;
+        return false;
 }
 
 /* --- the others' part --- */

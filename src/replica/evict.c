@@ -5,13 +5,13 @@
 
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "format/principal.h"
 #include "format/rule.h"
 #include "replica/internal.h"
 
-/* The most work that one iteration does. Looking at 4,096 records takes about 1 ms. */
+/* Looking at 4,096 records takes about 1 ms. chores.h limits the entries. */
 #define LOOKS_PER_ITERATION 4096
-#define ENTRIES_PER_ITERATION 256
 
 #define NOT_FINISHED ((enum admin_outcome)0)
 
@@ -19,6 +19,7 @@
 struct target {
         const char *client;
         uint64_t session;      /* only for a session */
+        uint64_t held;         /* only for a session: how many locks and waiters end with it */
         uint64_t token;        /* the token of a hold or a period, or the id of a waiter */
         struct lock_name name; /* only for a hold or a period */
 };
@@ -44,7 +45,8 @@ static bool is_paused(const struct replica *replica, const struct eviction *evic
 
 static bool can_scan(const struct replica *replica, const struct eviction *eviction)
 {
-        return eviction->stage != EVICTION_COMMIT && !is_paused(replica, eviction);
+        return eviction->stage != EVICTION_COMMIT && !is_paused(replica, eviction) &&
+               chores_may_append(&replica->chores, CHORE_EVICT);
 }
 
 bool replica_eviction_has_more(const struct replica *replica, const struct eviction *eviction)
@@ -61,7 +63,8 @@ static void propose_eviction(struct replica *replica, struct eviction *eviction,
         change.session = target->session;
         change.token = target->token;
         change.name = target->name;
-        (void)replica_append(replica, &change);
+        chores_note_entry(&replica->chores, CHORE_EVICT, replica_append(replica, &change),
+                          MAX(target->held, UINT64_C(1)));
         eviction->entry_count++;
 }
 
@@ -99,9 +102,10 @@ static enum step evict_next_session(struct replica *replica, struct eviction *ev
                 return STEP_ADVANCED;
 
         const bool ends_anyway = session.ended || lock_flight_ends(replica->flight, session.id);
+        const struct target target = { .client = session.client, .session = session.id, .held = session.held };
+
         if (!ends_anyway)
-                propose_eviction(replica, eviction,
-                                 &(struct target){ .client = session.client, .session = session.id });
+                propose_eviction(replica, eviction, &target);
         return STEP_ADVANCED;
 }
 
@@ -205,10 +209,8 @@ static enum step evict_next(struct replica *replica, struct eviction *eviction)
 
 static void scan_batch(struct replica *replica, struct eviction *eviction)
 {
-        const uint64_t entry_limit = eviction->entry_count + ENTRIES_PER_ITERATION;
-
         for (unsigned i = 0; i < LOOKS_PER_ITERATION; i++) {
-                if (eviction->entry_count >= entry_limit || !can_scan(replica, eviction))
+                if (!can_scan(replica, eviction))
                         return;
 
                 switch (evict_next(replica, eviction)) {
@@ -216,7 +218,7 @@ static void scan_batch(struct replica *replica, struct eviction *eviction)
                         break;
                 case STEP_BLOCKED:
                         eviction->awaited_index = raft_last(replica->raft);
-                        break;
+                        return;
                 case STEP_STAGE_DONE:
                         begin_stage(replica, eviction, eviction->stage + 1);
                         break;

@@ -3,7 +3,7 @@
  * A user can have millions of records, so an eviction takes many iterations. It has four stages, which scan the
  * sessions, the waiters, the holds and the periods. Each iteration looks at a batch of records, and proposes one entry
  * for each that belongs to the user. A session that the user opens after the start of the eviction stays, and so do its
- * locks.
+ * locks. Only a few of these entries are in flight at a time, so other users still get their locks (chores.h).
  *
  * A stage begins only when all entries that were appended before it are applied. So it also finds records that have
  * escaped an earlier stage. For example, a waiter may get its lock just before the eviction removes that waiter. The

@@ -5,6 +5,7 @@
 #include "lock/events.h"
 #include "lock/flight.h"
 #include "lock/rules.h"
+#include "replica/chores/chores.h"
 #include "replica/clock.h"
 #include "replica/compare.h"
 #include "replica/damage.h"
@@ -97,7 +98,8 @@ struct replica {
         struct due_tree timers_due;
         uint64_t return_next;                /* when a leader that is due to hand back looks at the leases again (T19) */
         uint64_t timed_term;                 /* the term of this node's leadership in which all sessions have a timer; 0: none */
-        uint64_t own_last;                   /* the newest entry that ends a session or grants a lock unasked; 0: none */
+        struct chores chores;
+        uint64_t freed_last;                 /* the ended session that had its turn last; 0: the first one is next */
         uint64_t expiry_round, expiry_asked; /* the proof of leadership that is waited for, and when it was asked for; ROUND 0: none */
         struct bytes join_configuration;     /* of the replies to joins in this turn */
         struct roster roster;

@@ -14,7 +14,7 @@
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
-/* Entries that end sessions, or free what they held, in one turn, so that a host of them delays nobody. */
+/* Sessions that one iteration looks at, to end them or to free what they held. chores.h limits the entries. */
 #define END_PER_TURN 256
 /* Entries for one session that holds more than an entry may free. */
 #define FREE_PER_TURN 16
@@ -86,7 +86,7 @@ void replica_sessions_done(struct replica *replica)
 void replica_sessions_leader_changed(struct replica *replica)
 {
         replica_sessions_done(replica);
-        replica->timed_term = replica->expiry_round = replica->own_last = 0;
+        replica->timed_term = replica->expiry_round = replica->freed_last = 0;
 }
 
 static uint64_t fixed_left_ms(const struct lock_session_view *lease, uint64_t cluster_ms)
@@ -159,13 +159,7 @@ void replica_sessions_stalled(struct replica *replica, uint64_t gap_ms)
                         set_due(replica, timer, replica->now + gap_ms + timer->ttl_ms);
 }
 
-/* F7: one user can let many sessions end at once. Requests of the others would wait for all these entries. */
-static bool has_room(const struct replica *replica)
-{
-        return replica->own_last <= raft_commit(replica->raft) + LIMIT_USER_AHEAD;
-}
-
-static void propose_end(struct replica *replica, const struct lock_session_view *session)
+static uint64_t propose_end(struct replica *replica, const struct lock_session_view *session)
 {
         struct lock_change change = { .kind = LOCK_CHANGE_EXPIRE, .session = session->id };
 
@@ -174,30 +168,51 @@ static void propose_end(struct replica *replica, const struct lock_session_view 
         (void)principal_set(&change.principal, session->principal, strlen(session->principal));
         if (session->lock_size > 0)
                 (void)lock_name_set(&change.name, session->lock, session->lock_size);
-        replica->own_last = replica_append(replica, &change);
+        return replica_append(replica, &change);
 }
 
 /* The rest of one that held more than an entry may free, whoever ended it.
  * T7: a leader of version 1.2.0 or older may have left one that holds nothing. Only an EXPIRE removes it. */
-static void free_ended(struct replica *replica)
+static void free_some(struct replica *replica, const struct lock_session_view *session)
 {
-        struct lock_session_view session = { .id = 0 };
-        unsigned looked = 0, proposed = 0;
+        for (uint64_t i = 0; i < FREE_PER_TURN && i * LOCK_FREED_PER_ENTRY < MAX(session->held, UINT64_C(1)); i++)
+                if (chores_may_append(&replica->chores, CHORE_FREE))
+                        chores_note_entry(&replica->chores, CHORE_FREE, propose_end(replica, session), session->held - i * LOCK_FREED_PER_ENTRY);
+}
 
-        for (; looked < END_PER_TURN && proposed < END_PER_TURN && lock_table_next_ended(replica->table, session.id, &session); looked++) {
+/* Serves the ended sessions after this one. 0: from the first. */
+static void free_after(struct replica *replica, uint64_t id)
+{
+        struct lock_session_view session = { .id = id };
+
+        for (unsigned i = 0; i < END_PER_TURN && chores_may_append(&replica->chores, CHORE_FREE); i++) {
+                if (!lock_table_next_ended(replica->table, session.id, &session))
+                        return;
                 if (lock_flight_ends(replica->flight, session.id))
                         continue;
-                for (uint64_t i = 0; i < FREE_PER_TURN && i * LOCK_FREED_PER_ENTRY < MAX(session.held, UINT64_C(1)); i++, proposed++)
-                        propose_end(replica, &session);
+                free_some(replica, &session);
+                replica->freed_last = session.id;
         }
+}
+
+/* The ended sessions take turns, so that one with 100 locks does not wait for one with a million. */
+static void free_ended(struct replica *replica)
+{
+        struct lock_session_view session;
+
+        if (replica->freed_last != 0 && lock_table_find_session(replica->table, replica->freed_last, &session))
+                free_after(replica, replica->freed_last);
+        else
+                replica->freed_last = 0;
+        free_after(replica, 0);
 }
 
 bool replica_sessions_have_more(const struct replica *replica)
 {
         struct lock_session_view session;
 
-        return replica_may_decide(replica) && has_room(replica) && lock_table_next_ended(replica->table, 0, &session) &&
-               !lock_flight_ends(replica->flight, session.id);
+        return replica_may_decide(replica) && chores_may_append(&replica->chores, CHORE_FREE) &&
+               lock_table_next_ended(replica->table, 0, &session) && !lock_flight_ends(replica->flight, session.id);
 }
 
 /* T3: false as long as there is no proof from after the time was over. */
@@ -224,10 +239,12 @@ static void end_due(struct replica *replica)
         for (unsigned i = 0; i < END_PER_TURN && timer && timer->due < replica->expiry_asked; i++) {
                 struct lock_session_view session;
 
+                if (!chores_may_append(&replica->chores, CHORE_EXPIRE))
+                        return;
                 /* X3: an extension in flight will get a yes. Applying it sets a new timer. */
                 if (!lock_flight_extends(replica->flight, timer->id) &&
                     lock_table_find_session(replica->table, timer->id, &session) && !session.ended && !lock_flight_ends(replica->flight, timer->id))
-                        propose_end(replica, &session);
+                        chores_note_entry(&replica->chores, CHORE_EXPIRE, propose_end(replica, &session), session.held);
                 remove_timer(replica, timer);
                 timer = RB_MIN(due_tree, &replica->timers_due);
         }
@@ -254,26 +271,25 @@ static void propose_grants(struct replica *replica, const struct lock_name *name
 
                 (void)client_id_set(&change.client, waiters[i].client, strlen(waiters[i].client));
                 (void)principal_set(&change.principal, waiters[i].principal, strlen(waiters[i].principal));
-                replica->own_last = replica_append(replica, &change);
+                chores_note_entry(&replica->chores, CHORE_GRANT, replica_append(replica, &change), 1);
         }
 }
 
 /* Looks at the queues after this name. The name moves on to the last one that was looked at, or to none at the end.
- * True: it stopped because it has proposed enough for one turn. */
+ * True: it stopped because its batch is full. */
 static bool grant_after(struct replica *replica, struct lock_name *after)
 {
-        uint64_t last = raft_last(replica->raft) + LIMIT_USER_AHEAD;
         struct lock_name name = *after;
         struct lock_waiter_view waiter;
         bool more = lock_table_next_held_up(replica->table, name.size > 0 ? &name : NULL, replica_cluster_ms(replica), &waiter);
 
-        for (unsigned i = 0; more && i < HELD_UP_PER_LOOK && raft_last(replica->raft) < last; i++) {
+        for (unsigned i = 0; more && i < HELD_UP_PER_LOOK && chores_may_append(&replica->chores, CHORE_GRANT); i++) {
                 (void)lock_name_set(&name, waiter.name, waiter.name_size);
                 propose_grants(replica, &name, &waiter);
                 more = lock_table_next_held_up(replica->table, &name, replica_cluster_ms(replica), &waiter);
         }
         *after = more ? name : (struct lock_name){ .size = 0 };
-        return more && raft_last(replica->raft) >= last;
+        return more && !chores_may_append(&replica->chores, CHORE_GRANT);
 }
 
 /* Where there is room for more than an entry lets in, or was none for those who wait until a time passed, this says so. */
@@ -281,11 +297,13 @@ static void grant_held_up(struct replica *replica)
 {
         struct lock_name first = { .size = 0 };
 
+        if (!chores_may_append(&replica->chores, CHORE_GRANT))
+                return;
         if (replica->now >= replica->held_up_next) {
                 /* The next look goes on from there: those before it may have to wait for longer than those behind it. */
                 replica->held_up_next = replica->now + (grant_after(replica, &replica->held_up_after) ? 0 : HELD_UP_MS);
-        } else if (lock_table_take_due(replica->table)) {
-                (void)grant_after(replica, &first);
+        } else if (lock_table_take_due(replica->table) && grant_after(replica, &first)) {
+                replica->held_up_next = replica->now;        /* the rest follows with the next batch */
         }
 }
 
@@ -319,8 +337,6 @@ void replica_sessions_turn(struct replica *replica)
                 return;
         if (replica->timed_term != raft_term(replica->raft))
                 time_all(replica);
-        if (!has_room(replica))
-                return;
         free_ended(replica);
         end_due(replica);
         grant_held_up(replica);

@@ -93,6 +93,8 @@ TEST(many_that_end_at_once_are_freed_together)
         hold_disks(2, 3, true);
         for (turn(1); lock_table_lock_count(replica_table(nodes[1].replica)) > 0; commits++) {
                 ck_assert_uint_lt(commits, 10);
+                if (replica_has_more(nodes[1].replica))
+                        turn(1);
                 while (first)
                         deliver();
                 hold_disks(2, 3, false);
