@@ -399,6 +399,25 @@ const struct delay_record *lock_table_delay_of(const struct lock_table *table, c
         return delay && cluster_ms < delay->end_ms ? delay : NULL;
 }
 
+/* One grant may use up the periods of thousands of waiters, which then leave one by one. So a search begins behind those
+ * that the last one passed over, as long as even the shortest of their periods is not over (SAFETY.md F11). */
+static struct place *skip_passed(const struct lock_table *table, const struct queue_record *queue, const struct period_record *period, uint64_t cluster_ms)
+{
+        if (queue->passed && !queue->passed->is_aside && lock_record_is_in_vain(table, period, queue->passed_period_ms, cluster_ms))
+                return TAILQ_NEXT(queue->passed, in_queue);
+        return TAILQ_FIRST(&queue->places);
+}
+
+static void pass_over(struct place *place)
+{
+        struct queue_record *queue = place->queue;
+        const uint64_t period_ms = place->waiter->period_ms & ~PERIOD_AT_BEGIN;
+
+        if (place == TAILQ_FIRST(&queue->places) || period_ms < queue->passed_period_ms)
+                queue->passed_period_ms = period_ms;
+        queue->passed = place;
+}
+
 /* W: the first whose session lives. Whoever wants the lock once in a period, and had better not have come, is passed over: it is told, and leaves. */
 struct waiter_record *lock_table_first_in_queue(const struct lock_table *table, const struct queue_record *queue, uint64_t cluster_ms)
 {
@@ -408,12 +427,14 @@ struct waiter_record *lock_table_first_in_queue(const struct lock_table *table, 
         if (cluster_ms < table->promise.quiet_until || lock_table_delay_of(table, &queue->name, cluster_ms))
                 return NULL;
         period = lock_table_get_period(table, &queue->name);
-        for (place = TAILQ_FIRST(&queue->places); place; place = next) {
+        for (place = skip_passed(table, queue, period, cluster_ms); place; place = next) {
                 next = TAILQ_NEXT(place, in_queue);
                 if (place->waiter->session->ended)
                         lock_table_step_aside(place);
                 else if (!lock_record_is_in_vain(table, period, place->waiter->period_ms, cluster_ms))
                         return place->waiter;
+                else
+                        pass_over(place);
         }
         return NULL;
 }
