@@ -2,7 +2,6 @@
 
 Each row has a cluster of its own, with three nodes. The time is the processor time of all nodes, because this program is slower than they are.
 """
-import os
 import pathlib
 import resource
 import sys
@@ -12,17 +11,9 @@ import uuid
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 import wire
 from asking import pipelined
+from masses import HOUR_MS, PART, new_handles
 from nodes import Cluster
 from usage import processor_seconds, resident_bytes
-
-HOUR_MS = 3_600_000
-# Each request of a part has a handle of its own, and the next part has the same handles. So the nodes keep only that many results.
-PART = 1000
-
-
-def new_handles() -> list[bytes]:
-    """For one part. They begin with the time, as those of libdlock do."""
-    return [int(1000 * time.time()).to_bytes(6, "big") + os.urandom(10) for _ in range(PART)]
 
 
 class Requests:
