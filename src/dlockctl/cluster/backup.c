@@ -11,6 +11,8 @@
 
 /* A node copies its whole database before it answers. */
 #define BACKUP_TIMEOUT_MS 600000
+/* The file is often on the node's disk, where a grant would wait for one sync of the whole backup. */
+#define SYNC_STEP_BYTES (UINT64_C(2) * 1024 * 1024)
 
 struct options {
         bool force;
@@ -32,6 +34,16 @@ static int begin_output(struct target *target, const char *path)
         return target->fd >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use standard output: %s", strerror(errno));
 }
 
+static int write_piece(struct target *target, const struct dlock_answer *piece)
+{
+        const bool completes_step = target->written % SYNC_STEP_BYTES + piece->size >= SYNC_STEP_BYTES;
+        const int code = target_write(target, piece->data, piece->size);
+
+        if (code == EXIT_YES && completes_step && !is_output(target->path))
+                return target_sync(target);
+        return code;
+}
+
 /* Reads the copy from the node, piece by piece. *made describes it. */
 static int take_pieces(struct tool *tool, struct target *target, const struct dlock_answer *made)
 {
@@ -43,7 +55,7 @@ static int take_pieces(struct tool *tool, struct target *target, const struct dl
                         return tool_call_failed(tool);
                 code = tool_outcome(&answer);
                 if (code == EXIT_YES)
-                        code = target_write(target, answer.data, answer.size);
+                        code = write_piece(target, &answer);
         }
         return code;
 }
