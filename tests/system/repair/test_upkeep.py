@@ -23,5 +23,6 @@ def test_a_database_is_shrunk_and_the_journal_tells_why_the_leader_has_changed(l
     assert "because this node is stopping" in type_in(b, ASK_WHY)
 
     a.run("dlockctl transfer leader")
-    a.power_cut()
-    wait_until(lambda: "it was silent for " in type_in(b, ASK_WHY), "a follower to tell of the dead leader")
+    lab.cut(a)
+    wait_until(lambda: "it was silent for " in type_in(b, ASK_WHY), "a follower to tell of the silent leader")
+    wait_until(lambda: "follower-1 on b was silent for " in type_in(a, ASK_WHY), "the leader to tell whom it has missed")
