@@ -108,7 +108,9 @@ bool lock_fields_due_is_valid(const struct lock_fields *fields)
         const bool needs_token = due->kind == LOCK_DUE_RUN; /* only a run needs the job's lock */
         const bool has_token = fields->token != 0;
 
-        if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_SET_COMMAND)
+        if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_DELETE)
+                return false;
+        if (due->kind == LOCK_DUE_DEPLOY && due->command_hash == 0)
                 return false;
         if (has_token != needs_token)
                 return false;
@@ -137,6 +139,14 @@ static void code_fields_of_kind(struct codec codec, struct lock_due *due)
         case LOCK_DUE_RESUME:
                 codec_u64(codec, &due->id);
                 break;
+        case LOCK_DUE_DEPLOY:
+                codec_u64(codec, &due->table_token);
+                codec_u32(codec, &due->command_hash);
+                codec_u64(codec, &due->id);
+                break;
+        case LOCK_DUE_DELETE:
+                codec_u64(codec, &due->table_token);
+                break;
         case LOCK_DUE_RUN:
         case LOCK_DUE_ADD:
         case LOCK_DUE_REVIVE:
@@ -149,7 +159,7 @@ void lock_fields_code_due(struct codec codec, struct lock_fields *fields)
 {
         struct lock_due *due = &fields->due;
 
-        codec_enum(codec, LOCK_DUE_RUN, LOCK_DUE_SET_COMMAND, due->kind);
+        codec_enum(codec, LOCK_DUE_RUN, LOCK_DUE_DELETE, due->kind);
         codec_u64(codec, &due->start.before_wall_ms);
         codec_u64(codec, &due->start.due_wall_ms);
         codec_u64(codec, &due->start.now_wall_ms);

@@ -38,12 +38,20 @@ enum lock_due_kind {
         LOCK_DUE_PAUSE = 6,
         LOCK_DUE_RESUME = 7,
         LOCK_DUE_SET_COMMAND = 8, /* is SET_HOST with a hash of the host's command; needs LEVEL_JOB_COMMANDS */
+        LOCK_DUE_DEPLOY = 9,      /* is ADD for a job of a named table */
+        LOCK_DUE_DELETE = 10,     /* ends such a job on all its hosts */
 };
 
 /* These kinds only change a job that exists. They need LEVEL_JOB_HOSTS. */
 static inline bool lock_due_amends(enum lock_due_kind kind)
 {
-        return kind >= LOCK_DUE_SET_HOST;
+        return kind >= LOCK_DUE_SET_HOST && kind != LOCK_DUE_DEPLOY;
+}
+
+/* These kinds need LEVEL_JOB_TABLES, and the lock of the job's table. */
+static inline bool lock_due_changes_table(enum lock_due_kind kind)
+{
+        return kind == LOCK_DUE_DEPLOY || kind == LOCK_DUE_DELETE;
 }
 
 static inline bool lock_due_sets_host(enum lock_due_kind kind)
@@ -56,12 +64,13 @@ struct lock_due {
         struct due_start start; /* the sender's clock, and the due times around it */
         uint64_t grace_ms;      /* how long a due time may lack its run */
         uint32_t missed;        /* RUN: how many due times have passed without a run */
-        uint32_t uid;           /* ADD by root: the user who is to own the job */
+        uint32_t uid;           /* ADD by root, DEPLOY: the user who is to own the job */
         enum lock_due_kind kind;
         struct due_zone zone;  /* SET_HOST, SET_COMMAND: the host's time zone */
         bool has_timer;        /* SET_HOST, SET_COMMAND: a timer starts the job there */
-        uint32_t command_hash; /* SET_COMMAND */
-        uint64_t id;           /* FORGET_HOST: the id of the host. RESUME: the id of the pause */
+        uint32_t command_hash; /* SET_COMMAND, DEPLOY */
+        uint64_t id;           /* FORGET_HOST: the id of the host. RESUME, DEPLOY: the id of a pause */
+        uint64_t table_token;  /* DEPLOY, DELETE: the sender's hold of the table's lock */
 };
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */

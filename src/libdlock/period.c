@@ -124,10 +124,12 @@ static struct lock_due copy_due(const struct dlock_due *due)
                 copy.zone = (struct due_zone){ due->january_min, due->july_min };
                 copy.has_timer = due->has_timer != 0;
         }
-        if (due->kind == DLOCK_DUE_SET_COMMAND)
+        if (due->kind == DLOCK_DUE_SET_COMMAND || due->kind == DLOCK_DUE_DEPLOY)
                 copy.command_hash = due->command_hash;
-        if (due->kind == DLOCK_DUE_FORGET_HOST || due->kind == DLOCK_DUE_RESUME)
+        if (due->kind == DLOCK_DUE_FORGET_HOST || due->kind == DLOCK_DUE_RESUME || due->kind == DLOCK_DUE_DEPLOY)
                 copy.id = due->id;
+        if (lock_due_changes_table(copy.kind))
+                copy.table_token = due->table_token;
         return copy;
 }
 

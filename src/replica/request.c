@@ -167,7 +167,8 @@ static bool is_too_new(const struct replica *replica, const struct lock_request 
                (request->kind == LOCK_CHANGE_STATE && level < LEVEL_STATE) || (request->fixed && level < LEVEL_FIXED) ||
                (lock_change_schedules(request->kind) && level < LEVEL_DUE) ||
                (lock_due_amends(request->due.kind) && level < LEVEL_JOB_HOSTS) ||
-               (request->due.kind == LOCK_DUE_SET_COMMAND && level < LEVEL_JOB_COMMANDS);
+               (request->due.kind == LOCK_DUE_SET_COMMAND && level < LEVEL_JOB_COMMANDS) ||
+               (lock_due_changes_table(request->due.kind) && level < LEVEL_JOB_TABLES);
 }
 
 /* H4: older members cannot read a state, and the client wants the lock also without it. */

@@ -1,7 +1,7 @@
 /* due.h - hosts that start one job with a schedule.
  *
  *   due_host.c      each host does what "dlockctl run --at" does, and asks the shipped due_judge
- *   due_watch.c     judges the committed entries in true time (L7 to L9, L12, L13)
+ *   due_watch.c     judges the committed entries in true time (L7 to L9, L12, L13, L24 to L26)
  *   sentences/sentence_due.c  lets scenarios drive the hosts
  *
  * The job is due every few seconds, and its interval divides an hour. A wrong clock is off by whole hours (wall.c).
@@ -15,7 +15,7 @@
 /* The last host is another user, who only tries to remove, pause or amend the job. */
 #define DUE_STRANGER (SIM_CLIENTS - 1)
 
-enum due_step { STEP_IDLE, STEP_ACQUIRES, STEP_BEGINS, STEP_WORKS, STEP_ASKS };
+enum due_step { STEP_IDLE, STEP_ACQUIRES, STEP_BEGINS, STEP_WORKS, STEP_ASKS, STEP_LOCKS_TABLE };
 
 struct due_host {
         unsigned number;
@@ -25,6 +25,7 @@ struct due_host {
         struct sim_node *node; /* that it asks */
         uint64_t attempt, tries_left;
         uint64_t token;
+        uint64_t table_token;      /* of its last hold of the table's lock, which it lets expire */
         enum lock_outcome outcome; /* of its last PREEMPT, DUE or REMOVE_JOB; 0: it waits */
 };
 
@@ -41,6 +42,8 @@ struct due_model {
 struct due_world {
         uint64_t interval_ms, grace_ms;
         bool until_success;
+        bool uses_table; /* in a seed: the hosts deploy the job, and do not add it */
+        bool is_in_table, is_deleted;
         struct due_host hosts[SIM_CLIENTS];
         struct due_model model, before;
         uint64_t token;                 /* of the last run */
@@ -53,13 +56,14 @@ struct due_world {
         int16_t host_zones[SIM_CLIENTS];
 };
 
-extern const struct lock_name due_name;
+extern const struct lock_name due_name, due_table_lock;
 
 /* due_host.c */
 void due_begin(struct sim *sim, uint64_t interval_ms);
 void due_start(struct sim *sim, struct due_host *host, struct sim_node *node);
 void due_end_run(struct sim *sim, struct due_host *host, uint16_t end);
 void due_declare(struct sim *sim, struct due_host *host, struct sim_node *node, enum lock_due_kind kind);
+void due_lock_table(struct sim *sim, struct due_host *host, struct sim_node *node);
 void due_remove(struct sim *sim, struct due_host *host, struct sim_node *node);
 void due_allow_repeat(struct sim *sim, const struct due_host *host, struct sim_node *node);
 void due_event(struct sim *sim, const struct sim_event *event);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "lock/jobs/job_table.h"
 #include "due.h"
 #include "history.h"
 
@@ -66,6 +67,8 @@ static void commit_run(struct sim *sim, const struct raft_entry *entry, const st
                 sim_fail(sim, "L7: the run at %" PRIu64 " overlaps with another one, or has no record", entry->index);
         if (due->pause_id != 0)
                 sim_fail(sim, "L13: the run at %" PRIu64 " begins in a pause", entry->index);
+        if (due->is_deleted)
+                sim_fail(sim, "L24: the run at %" PRIu64 " is of a deleted job", entry->index);
         due->before = *model;
         due->token = change->token;
         due->is_open = true;
@@ -175,6 +178,30 @@ static void commit_hosts_and_pause(struct sim *sim, uint64_t index, const struct
                 sim_fail(sim, "L12, L13: the job has other hosts or another pause after entry %" PRIu64, index);
 }
 
+/* Only the holder of the table's lock changes the table. A job that comes back keeps its pause and its open run. */
+static void commit_deploy(struct sim *sim, const struct raft_entry *entry, const struct lock_due *change)
+{
+        struct due_world *due = sim->due;
+        struct lock_view hold;
+
+        if (!lock_table_find_hold(sim->truth, &due_table_lock, change->table_token, &hold))
+                return;
+        if (change->kind == LOCK_DUE_DEPLOY && (due->is_deleted || !due->is_in_table))
+                move_model(sim, entry, &change->start);
+        due->is_in_table = true;
+        due->is_deleted = change->kind == LOCK_DUE_DELETE;
+}
+
+static void check_table(struct sim *sim, uint64_t index, const struct lock_change *change, const struct lock_job *job)
+{
+        struct due_world *due = sim->due;
+
+        if (change->kind == LOCK_CHANGE_REMOVE_JOB)
+                due->is_deleted = due->is_in_table;
+        if (lock_job_is_in_table(job) != due->is_in_table || lock_job_is_deleted(job) != due->is_deleted)
+                sim_fail(sim, "L24, L26: entry %" PRIu64 " leaves the table otherwise than its last deploy", index);
+}
+
 void due_commit(struct sim *sim, const struct raft_entry *entry)
 {
         struct due_world *due = sim->due;
@@ -192,6 +219,9 @@ void due_commit(struct sim *sim, const struct raft_entry *entry)
                 sim_fail(sim, "L9: another user changes the job at %" PRIu64, entry->index);
         if (change.kind == LOCK_CHANGE_DUE && change.token != 0) {
                 commit_run(sim, entry, &change, &view.job);
+        } else if (lock_due_changes_table(change.due.kind)) {
+                commit_deploy(sim, entry, &change.due);
+                may_be_well = due->is_deleted;
         } else if (change.due.kind == LOCK_DUE_RESUME) {
                 commit_resume(sim, entry, &change.due, &view.job);
                 may_be_well = true;
@@ -216,6 +246,7 @@ void due_commit(struct sim *sim, const struct raft_entry *entry)
         due->next_ms = view.job.state.schedule.next_wall_ms;
         due->next_age_ms = view.job.state.schedule.next_age_ms;
         commit_hosts_and_pause(sim, entry->index, &change, &view.job);
+        check_table(sim, entry->index, &change, &view.job);
 }
 
 const char *due_what_is_wrong(const struct sim *sim)

@@ -6,7 +6,11 @@
 #include "lock/job.h"
 #include "lock/record.h"
 
-static const char *const names[] = { "a", "b", "c" };
+#define TABLE_LOCK "dlock/table/a"
+
+static const char *const plain_names[] = { "a", "b", "c" };
+static const char *const table_names[] = { "a::a", "a::b", "a::c" };
+static const char *const *names;
 static const char *const users[] = { "uid:7@one.00000001", "uid:0@one.00000001", "uid:8@two.00000002",
                                      "tcp@192.0.2.1",      "uid:0@far.g0000009", "uid:0@two.00000002" };
 static const char *const first_users[] = { "uid:7", "uid:0", "uid:8", "tcp", "uid:9", "uid:0" };
@@ -20,7 +24,8 @@ unsigned pick(uint64_t count)
 void pick_seed(unsigned seed)
 {
         srandom(seed + 1);
-        name_count = 1 + pick(ARRAY_SIZE(names));
+        names = seed % 3 == 2 ? table_names : plain_names;
+        name_count = 1 + pick(ARRAY_SIZE(plain_names));
         user_count = 1 + pick(ARRAY_SIZE(users));
         kinds_left_out = (unsigned)random();
         kinds_left_out &= (unsigned)random();
@@ -157,6 +162,29 @@ static void fill_due(struct lock_request *request, unsigned level, uint64_t now_
                 name_hold(request);
 }
 
+/* Turns a DUE into a step of a deploy, of which the first acquires the lock of the table. */
+static void fill_deploy(struct lock_request *request)
+{
+        const struct lock_name lock = name_of(TABLE_LOCK), former = name_of(names[pick(name_count)]);
+        struct lock_job_view view = { .job.run_count = 0 };
+        struct lock_view hold;
+
+        request->principal = principal_of("uid:0");
+        request->client = client_of("deploy");
+        request->token = 0;
+        if (!lock_table_find(table, &lock, &hold)) {
+                request->kind = LOCK_CHANGE_PREEMPT;
+                request->name = lock;
+                request->due = (struct lock_due){ .grace_ms = 0 };
+                return;
+        }
+        (void)lock_table_find_job(table, &former, 0, &view);
+        request->due.kind = (enum lock_due_kind)ONE_OF(LOCK_DUE_DEPLOY, LOCK_DUE_DEPLOY, LOCK_DUE_DELETE);
+        request->due.table_token = hold.token;
+        request->due.command_hash = (uint32_t)ONE_OF(1, UINT32_MAX);
+        request->due.id = view.job.pause_id;
+}
+
 static void fill_holder(struct lock_request *request, bool has_state, struct bytes *bytes)
 {
         struct holder holder = { .pid = pick(2) };
@@ -237,6 +265,8 @@ struct lock_request pick_request(enum lock_change_kind kind, unsigned level, uin
                 break;
         case LOCK_CHANGE_DUE:
                 fill_due(&request, level, now_ms);
+                if (level >= LEVEL_JOB_TABLES && names == table_names && pick(2) == 0)
+                        fill_deploy(&request);
                 fill_holder(&request, false, holder);
                 break;
         case LOCK_CHANGE_EXTEND:

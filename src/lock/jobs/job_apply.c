@@ -99,7 +99,7 @@ void lock_job_add_run(const struct lock_table *table, struct lock_job *job, cons
 static bool becomes_owner(const struct lock_schedule *old, const char *new_text, const struct lock_fields *asked,
                           const char *user)
 {
-        const bool adds_job = asked->due.kind == LOCK_DUE_ADD;
+        const bool adds_job = asked->due.kind == LOCK_DUE_ADD || asked->due.kind == LOCK_DUE_DEPLOY;
         const bool changes_schedule = strcmp(new_text, old->text) != 0;
         const bool is_root = strcmp(user, PRINCIPAL_ROOT) == 0;
 

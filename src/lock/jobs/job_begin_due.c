@@ -14,6 +14,7 @@
 #include <assert.h>
 
 #include "lock/jobs/job_apply.h"
+#include "lock/jobs/job_table.h"
 
 /* Other hosts may still start the same job with --every, and only the period keeps them from running it again. It ends
  * two thirds of the way to the next due time, so those hosts skip this due time but not the next one.
@@ -33,6 +34,8 @@ static uint64_t first_run_period_ms(const struct due_start *start)
 static bool may_set_schedule(const struct lock_table *table, const struct period_record *period,
                              const struct lock_job *job, const struct principal *user)
 {
+        if (lock_job_is_in_table(job))
+                return false;
         /* Root must not take over a job just by repeating it for its owner (SAFETY.md L14). */
         if (lock_job_repeats_for_other_user(table, job, user))
                 return false;

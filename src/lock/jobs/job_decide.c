@@ -14,6 +14,7 @@
  * cluster_ms is the time of the log. Periods are measured in the cluster's "age", which is computed from it. */
 #include <string.h>
 
+#include "lock/jobs/job_table.h"
 #include "lock/jobs/job_users.h"
 
 /* --- a job without a schedule: the request BEGIN --- */
@@ -88,6 +89,9 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
         struct lock_job job;
 
         (void)lock_job_read(period, &job);
+        /* A job of a named table runs only by its schedule. */
+        if (lock_job_is_in_table(&job))
+                return false;
         /* A paused job must not run. The pause no longer counts once the job was removed on all its hosts. */
         if (lock_job_has_pause(&job) && lock_job_get_status(&job) != LOCK_JOB_GONE)
                 return false;
@@ -127,6 +131,11 @@ enum due_verdict lock_job_judge(const struct lock_table *table, const struct loc
 
         /* Each hold gets only one run. The hold is exclusive, so no run of another hold can be in progress. */
         if (is_job && job.runs[0].token == due->token)
+                return DUE_SKIP;
+        /* A host with an old file of a named table must not run what the newest one has changed (SAFETY.md L24). */
+        if (lock_job_is_deleted(&job))
+                return DUE_SKIP;
+        if (lock_job_is_in_table(&job) && !lock_job_has_schedule_of(&job, due))
                 return DUE_SKIP;
 
         const struct due_record record = describe_schedule(period, &job);

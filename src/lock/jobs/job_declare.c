@@ -4,14 +4,16 @@
  * with an alarm time: if no run has succeeded by then, the job is reported as late. A removed job keeps its record for
  * a while, because other hosts may still start it.
  *
- * A "declaration" is an entry of the type DUE that carries a schedule, and begins no run. It has one of two kinds:
+ * A "declaration" is an entry of the type DUE that carries a schedule, and begins no run. It has one of three kinds:
  *
  *   LOCK_DUE_ADD      a user runs "dlockctl job add" or "job apply"
  *   LOCK_DUE_REVIVE   a host wants the job to exist, but does not want to change one that does
+ *   LOCK_DUE_DEPLOY   a user runs "dlockctl job apply --table" (job_table.h)
  *
  * choose_effect() says what a declaration does. The table stores a job as bytes in the struct period_record of its
  * lock, so apply_declaration() decodes a copy, changes that, and stores it. A missing job is decoded as all zero. */
 #include "lock/jobs/job_apply.h"
+#include "lock/jobs/job_table.h"
 
 enum effect {
         EFFECT_NONE,
@@ -19,6 +21,7 @@ enum effect {
         EFFECT_NEW_SCHEDULE, /* the job gets its first schedule or another one, and keeps its runs */
         EFFECT_CONTINUE,     /* a removed job goes on where it was */
         EFFECT_START_OVER,   /* a removed job comes back without its runs */
+        EFFECT_REDEPLOY,     /* a deleted job comes back with its runs and its pause, but makes up for no due time */
 };
 
 static enum effect choose_effect(const struct lock_job *job, const struct lock_fields *asked)
@@ -34,6 +37,8 @@ static enum effect choose_effect(const struct lock_job *job, const struct lock_f
                 return is_same_schedule ? EFFECT_UPDATE : EFFECT_NEW_SCHEDULE;
         case LOCK_JOB_REMOVED:
         case LOCK_JOB_GONE:
+                if (asked->due.kind == LOCK_DUE_DEPLOY && lock_job_is_in_table(job))
+                        return EFFECT_REDEPLOY;
                 if (is_revival && is_same_schedule)
                         return EFFECT_CONTINUE;
                 return EFFECT_START_OVER;
@@ -48,7 +53,7 @@ static enum effect choose_effect(const struct lock_job *job, const struct lock_f
 static void adopt_settings(const struct lock_table *table, const struct lock_change *change, struct lock_job *job)
 {
         const bool names_owner =
-                change->due.kind == LOCK_DUE_ADD && lock_job_is_user(&change->principal, PRINCIPAL_ROOT);
+                change->due.kind != LOCK_DUE_REVIVE && lock_job_is_user(&change->principal, PRINCIPAL_ROOT);
 
         if (names_owner)
                 lock_job_adopt_schedule(table, &job->state, &change->fields, principal_of_uid(change->due.uid).text);
@@ -77,6 +82,15 @@ static struct period_record *create_period(struct lock_table *table, const struc
         return period;
 }
 
+/* The pause of a former name comes in the same entry as the job, so that no run can begin between the two. */
+static void record_deploy(const struct lock_table *table, const struct lock_due *due, struct lock_job *job)
+{
+        job->deployed_hash = due->command_hash;
+        job->deployed_ms = age_now_ms(table);
+        if (due->id != 0 && !lock_job_has_pause(job))
+                lock_job_pause(job, due->id, table->last_wall_ms, age_now_ms(table));
+}
+
 static void apply_declaration(struct lock_table *table, const struct lock_change *change)
 {
         struct period_record *period = lock_table_get_period(table, &change->name);
@@ -86,6 +100,9 @@ static void apply_declaration(struct lock_table *table, const struct lock_change
 
         /* While a job is in use, only root and its owner may change its schedule (SAFETY.md L9). */
         if (!lock_job_may_change(table, period, &job, &change->principal))
+                return;
+        /* A deploy may have lost the lock of its table since the leader decided. */
+        if (!lock_job_table_permits(table, &job, &change->fields, &change->principal))
                 return;
 
         switch (choose_effect(&job, &change->fields)) {
@@ -106,7 +123,14 @@ static void apply_declaration(struct lock_table *table, const struct lock_change
                 lock_job_start_over(&job);
                 start_schedule(table, change, &job);
                 break;
+        case EFFECT_REDEPLOY:
+                lock_job_forget_old_trouble(&job);
+                lock_job_leave_old_schedule(&job);
+                start_schedule(table, change, &job);
+                break;
         }
+        if (change->due.kind == LOCK_DUE_DEPLOY)
+                record_deploy(table, &change->due, &job);
 
         if (!period)
                 period = create_period(table, change);

@@ -256,7 +256,7 @@ static void code_due(struct codec codec, struct lock_job *job)
                 code_due_run(codec, &job->runs[i]);
 }
 
-/* --- levels 6 and 7: the pause, the hosts, and details of runs --- */
+/* --- levels 6 to 9: the pause, the hosts, details of runs, and the named table --- */
 
 /* Codes one host. Most hosts have the same schedule as the previous host in the list, and then a flag replaces the
  * text. For the first host, schedule_before is the schedule of the job. A host without the hash of a command has the
@@ -280,16 +280,28 @@ static void code_host(struct codec codec, struct lock_job_host *host, const char
                 code_clean_text(codec, host->schedule, sizeof(host->schedule));
 }
 
+/* Codes the fields of feature level 9, which only a job of a named table has. */
+static void code_level_9(struct codec codec, struct lock_job *job)
+{
+        const bool is_present = codec.out ? job->deployed_hash != 0 : codec.in->left > 0;
+
+        if (!is_present)
+                return;
+        codec_u32(codec, &job->deployed_hash);
+        code_number(codec, &job->deployed_ms);
+        codec_check(codec, job->deployed_hash != 0);
+}
+
 static bool needs_level_7(const struct lock_job *job)
 {
         for (size_t i = 0; i < count_runs(job); i++)
                 if (job->runs[i].state[0] != '\0')
                         return true;
-        return false;
+        return job->deployed_hash != 0;
 }
 
 /* Codes the fields of feature level 7, which are the state texts of the runs. They are written only if some run has a
- * state text. */
+ * state text, or if fields of level 9 follow. */
 static void code_level_7(struct codec codec, struct lock_job *job)
 {
         const bool is_present = codec.out ? needs_level_7(job) : codec.in->left > 0;
@@ -298,8 +310,8 @@ static void code_level_7(struct codec codec, struct lock_job *job)
                 return;
         for (size_t i = 0; i < count_runs(job); i++)
                 code_run_text(codec, COLUMN(job, state), i);
-        /* A writer leaves these fields out if all texts are empty. So an image that has the fields must have at least
-         * one text. */
+        code_level_9(codec, job);
+        /* A writer leaves out the fields that it does not need, so a reader must not find them. */
         codec_check(codec, needs_level_7(job));
 }
 
@@ -341,5 +353,5 @@ void lock_job_code(struct codec codec, struct lock_job *job)
 {
         code_first_part(codec, job);
         code_due(codec, job);
-        code_level_6(codec, job); /* and level 7 after it */
+        code_level_6(codec, job); /* and the later levels after it */
 }

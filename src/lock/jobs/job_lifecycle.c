@@ -25,7 +25,7 @@ void lock_job_pause(struct lock_job *job, uint64_t pause_id, uint64_t wall_ms, u
         job->paused_wall_ms = wall_ms;
 }
 
-static void clear_pause(struct lock_job *job)
+void lock_job_clear_pause(struct lock_job *job)
 {
         job->pause_id = 0;
         job->paused_wall_ms = 0;
@@ -33,7 +33,7 @@ static void clear_pause(struct lock_job *job)
 
 void lock_job_resume(struct lock_job *job, const struct due_start *start, uint64_t now_ms)
 {
-        clear_pause(job);
+        lock_job_clear_pause(job);
         job->state.may_repeat = false; /* the end of a pause reopens no due time (SAFETY.md L13) */
         job->state.changed_ms = now_ms;
         lock_schedule_resume(&job->state.schedule, start, now_ms);
@@ -42,7 +42,7 @@ void lock_job_resume(struct lock_job *job, const struct due_start *start, uint64
 void lock_job_drop_hosts_and_pause(struct lock_job *job)
 {
         job->hosts.count = 0;
-        clear_pause(job);
+        lock_job_clear_pause(job);
 }
 
 void lock_job_leave_old_schedule(struct lock_job *job)

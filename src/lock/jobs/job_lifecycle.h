@@ -44,6 +44,8 @@ static inline bool lock_job_has_pause(const struct lock_job *job)
 void lock_job_pause(struct lock_job *job, uint64_t pause_id, uint64_t wall_ms, uint64_t now_ms);
 /* "start" has the due times from which the schedule continues. */
 void lock_job_resume(struct lock_job *job, const struct due_start *start, uint64_t now_ms);
+/* Ends the pause of a removed job, which has no due times to continue from. */
+void lock_job_clear_pause(struct lock_job *job);
 /* Call this before a job without a schedule is stored. Such a job can have neither. */
 void lock_job_drop_hosts_and_pause(struct lock_job *job);
 /* Call this before a job gets another schedule without a run. */

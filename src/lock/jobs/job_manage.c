@@ -8,6 +8,7 @@
  * lock_job_read(), changes that, and stores it with lock_job_write(). A missing job is decoded as all zero.
  * table->last_index and table->last_wall_ms belong to the entry that is being applied. */
 #include "lock/jobs/job_apply.h"
+#include "lock/jobs/job_table.h"
 
 /* Returns false if the job is paused already. */
 static bool try_pause(const struct lock_table *table, struct lock_job *job)
@@ -32,6 +33,15 @@ static bool try_resume(const struct lock_table *table, struct lock_job *job, con
         return true;
 }
 
+static bool try_delete(const struct lock_table *table, struct lock_job *job, const struct lock_fields *asked)
+{
+        if (!lock_job_is_in_table(job) || job->state.is_removed || !lock_job_table_is_held(table, asked))
+                return false;
+        (void)lock_job_mark_removed(job, age_now_ms(table));
+        job->deployed_ms = age_now_ms(table);
+        return true;
+}
+
 /* Decodes the job into *job, and amends that copy. Returns false if the request changes nothing. The leader calls this
  * too, to see whether a request needs an entry. */
 bool lock_job_amend_copy(const struct lock_table *table, const struct lock_fields *asked, struct lock_job *job)
@@ -50,6 +60,9 @@ bool lock_job_amend_copy(const struct lock_table *table, const struct lock_field
                 return try_pause(table, job);
         case LOCK_DUE_RESUME:
                 return try_resume(table, job, &asked->due);
+        case LOCK_DUE_DELETE:
+                return try_delete(table, job, asked);
+        case LOCK_DUE_DEPLOY:
         case LOCK_DUE_RUN:
         case LOCK_DUE_ADD:
         case LOCK_DUE_REVIVE:
@@ -62,8 +75,11 @@ void lock_job_amend(struct lock_table *table, const struct lock_fields *asked)
 {
         struct lock_job job;
 
-        if (lock_job_amend_copy(table, asked, &job))
-                lock_job_write(table, lock_table_get_period(table, &asked->name), &job);
+        if (!lock_job_amend_copy(table, asked, &job))
+                return;
+        lock_job_write(table, lock_table_get_period(table, &asked->name), &job);
+        if (asked->due.kind == LOCK_DUE_RESUME && lock_job_is_in_table(&job))
+                lock_job_table_end_pause(table, &asked->name, asked->due.id);
 }
 
 /* "remover" describes the client that asked. */

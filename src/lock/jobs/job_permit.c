@@ -11,6 +11,7 @@
  *   a job that all hosts have removed  also give it any other schedule */
 #include <string.h>
 
+#include "lock/jobs/job_table.h"
 #include "lock/jobs/job_users.h"
 
 static bool may_stranger_add_host(const struct lock_job *job, const struct lock_fields *asked,
@@ -53,6 +54,8 @@ bool lock_job_permits(const struct lock_table *table, const struct lock_fields *
         struct lock_job job;
         const bool is_job = lock_job_read(period, &job);
 
+        if (!lock_job_table_permits(table, &job, asked, by))
+                return false;
         if (lock_job_is_scheduled(&job.state) && lock_due_amends(asked->due.kind))
                 return may_amend(&job, asked, by);
         if (lock_job_may_change(table, period, &job, by))

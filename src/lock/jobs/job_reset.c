@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "lock/jobs/job_apply.h"
+#include "lock/jobs/job_table.h"
 
 /* Returns NULL if the lock has no period, or if another grant has used the lock since. */
 static struct period_record *find_period(struct lock_table *table, const struct lock_name *name, uint64_t token)
@@ -104,6 +105,7 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
  *
  *   evicted is     and the job                          so it is
  *   uid 0          is paused, or has several hosts      kept
+ *   anybody        is in a named table                  kept for root, and else passed to root
  *   root           was run by root on another host too  passed to root
  *   anybody else   was run by root too                  passed to root
  *   anybody else   has the schedule of another user     passed to root
@@ -155,6 +157,9 @@ static enum job_fate choose_fate(const struct period_record *period, const struc
          * job's other hosts repeat the last run (SAFETY.md L13). */
         if (evicts_uid_0 && (lock_job_has_pause(job) || job->hosts.count > 1))
                 return FATE_KEEP;
+        /* No start would declare such a job again. */
+        if (lock_job_is_in_table(job))
+                return belongs_to(period, PRINCIPAL_ROOT) ? FATE_KEEP : FATE_PASS_TO_ROOT;
         if (belongs_to(period, PRINCIPAL_ROOT))
                 return has_root_run_elsewhere(job) ? FATE_PASS_TO_ROOT : FATE_DELETE;
         if (has_root_run(job) || has_schedule_of_other_user(period, job))

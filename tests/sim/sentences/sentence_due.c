@@ -40,6 +40,24 @@ static bool adds(struct sim *sim, const struct words *words)
         return true;
 }
 
+static bool locks_table(struct sim *sim, const struct words *words)
+{
+        due_lock_table(sim, host_of(sim, words), words->n);
+        return true;
+}
+
+static bool deploys(struct sim *sim, const struct words *words)
+{
+        due_declare(sim, host_of(sim, words), words->n, LOCK_DUE_DEPLOY);
+        return true;
+}
+
+static bool deletes(struct sim *sim, const struct words *words)
+{
+        due_declare(sim, host_of(sim, words), words->n, LOCK_DUE_DELETE);
+        return true;
+}
+
 static bool revives(struct sim *sim, const struct words *words)
 {
         due_declare(sim, host_of(sim, words), words->n, LOCK_DUE_REVIVE);
@@ -130,6 +148,9 @@ const struct sentence sentences_due[] = {
         { "the job becomes due", UNTIL, has_just_become_due },
         { "C starts the job at node N", DO, starts },
         { "C adds the job at node N", DO, adds },
+        { "C locks the job's table at node N", DO, locks_table },
+        { "C deploys the job at node N", DO, deploys },
+        { "C deletes the job at node N", DO, deletes },
         { "C revives the job at node N", DO, revives },
         { "C pauses the job at node N", DO, pauses },
         { "C resumes the job at node N", DO, resumes },

@@ -74,6 +74,15 @@ static void expect_changes(void)
                         .zone = { -300, 60 },
                         .has_timer = true,
                         .command_hash = 0x81828384 });
+        CHANGE(DUE, "deploy", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_DEPLOY,
+                        .start = { DUE_TIMES },
+                        GRACE,
+                        .command_hash = 0x81828384,
+                        .id = 13,
+                        .table_token = 14 });
+        CHANGE(DUE, "delete", REQUEST_ID, LOCK, HOLDER,
+               .due = { .kind = LOCK_DUE_DELETE, .start = { DUE_TIMES }, GRACE, .table_token = 14 });
         CHANGE(DUE, "forget host", REQUEST_ID, LOCK, HOLDER,
                .due = { .kind = LOCK_DUE_FORGET_HOST, .start = { DUE_TIMES }, GRACE, .id = 13 });
         CHANGE(DUE, "pause", REQUEST_ID, LOCK, HOLDER,

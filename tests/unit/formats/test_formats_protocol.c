@@ -84,6 +84,13 @@ static void expect_changes(void)
                               .zone = { 60, 120 },
                               .has_timer = true,
                               .command_hash = 18 });
+        REQUEST_WITH(WIRE_DUE, "deploy", OF_LOCK, .holder = sample_holder(""),
+                     .due = { .kind = LOCK_DUE_DEPLOY,
+                              .start = { DUE_TIMES },
+                              .grace_ms = 5000,
+                              .command_hash = 18,
+                              .id = 19,
+                              .table_token = 20 });
         REQUEST(WIRE_REMOVE_JOB, OF_LOCK, .holder = sample_holder(""));
         REQUEST(WIRE_AWAIT, .name = TEXT("lock"), .token = 15, .bound = true);
         REQUEST(WIRE_OPEN, REQUEST_ID, .ttl_ms = 5000, .delay_ms = 6000, .holder = sample_holder(""));

@@ -247,6 +247,9 @@ static void expect_job_with_hosts(void)
         expect_image("states of runs", &job);
         job.hosts.all[1].command_hash = 0x81828384;
         expect_image("hash of a command", &job);
+        job.deployed_hash = 0x91929394;
+        job.deployed_ms = 17000;
+        expect_image("in a named table", &job);
 }
 
 /* --- the store's own formats --- */
