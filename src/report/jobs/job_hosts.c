@@ -35,6 +35,8 @@ bool job_hosts_has_older_command(const struct job *job, const struct job_host *h
 {
         const struct job_host *newest = host;
 
+        if (job->deployed_hash != 0)
+                return host->command_hash != job->deployed_hash;
         for (const struct job_host *other = job->hosts; other < job->hosts + job->host_count; other++)
                 if (other->command_hash != 0 && other->id > newest->id)
                         newest = other;

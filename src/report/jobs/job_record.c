@@ -233,6 +233,10 @@ static void read_job(struct line *line, struct job *job)
                 read_pause(line, job);
                 read_hosts(line, job);
         }
+        if (job->knows_commands && line_has_field(line)) {
+                job->deployed_hash = (uint32_t)read_number(line);
+                job->deployed_age_ms = read_number(line);
+        }
         derive_times(job, &ages);
 }
 

@@ -3,7 +3,7 @@
  * A job has one line "job", followed by one line "run" for each of its runs. Tabs separate the fields. Each version of
  * dlock has appended its new fields as a group, so an older node ends the line at one of these brackets:
  *
- *     job NAMES PERIOD [SCHEDULE [USER [PAUSE HOSTS [COMMAND_HASHES]]]]
+ *     job NAMES PERIOD [SCHEDULE [USER [PAUSE HOSTS [COMMAND_HASHES [DEPLOY]]]]]
  *     run TOKEN START DURATION END STATUS HOST USER [DUE_TIMES [FLAGS [STATE]]]
  *
  * The first missing or malformed field makes a line "bad". All later fields then read as "" or 0, so one check at the

@@ -8,6 +8,7 @@
 #include "format/principal.h"
 #include "report/jobs/job_hosts.h"
 #include "report/jobs/job_reliability.h"
+#include "report/jobs/job_tables.h"
 #include "report/jobs/job_words.h"
 #include "report/lost_host.h"
 #include "report/problems/problems_internal.h"
@@ -15,6 +16,8 @@
 /* If an alarm program fails to send a message, the other hosts try at once, and all try again after 5 minutes. So the
  * failure may still heal within this time. */
 #define ALARM_RETRIES_MS 420000
+/* A deploy reaches its hosts one by one, so the alarm waits this long for the last of them. */
+#define DEPLOY_MS 3600000
 
 /* Converts a past age of the cluster to wall time. job->age_ms is the present age. */
 static uint64_t wall_ms_at(const struct job *job, uint64_t age_ms)
@@ -191,6 +194,22 @@ static void find_failed_or_late(struct problems *problems, const struct job *job
 
 /* --- the other topics --- */
 
+/* Returns true if some hosts skip a job of a named table, because they lack its newest file. */
+static bool find_outdated_hosts(struct problems *problems, const struct job *job)
+{
+        const char *hosts = job_table_list_outdated(job);
+
+        if (hosts[0] == '\0')
+                return false;
+        struct problem problem = make_problem(job, PROBLEM_JOB_HOSTS_DIFFER);
+        problem.may_heal = job->age_ms < job->deployed_age_ms + DEPLOY_MS;
+        problem.since_wall_ms = wall_ms_at(job, job->deployed_age_ms);
+        problem.command = phrase("dlockctl job apply --table %s --remove FILE", job_table_name(job->name));
+        problems_add(problems, problem, "%s was %s, and is skipped on %s: apply the newest file of its table there",
+                     job->name, job->removed ? "deleted" : "changed", hosts);
+        return true;
+}
+
 static void find_differing_hosts(struct problems *problems, const struct job *job)
 {
         bool may_heal;
@@ -275,11 +294,13 @@ void problems_find_job(struct problems *problems, const struct job *job)
                 find_failing_alarm(problems, job, alarm_program);
         } else if (job->removed) {
                 problems_add_verdict(problems, TOPIC_JOB, job->name, VERDICT_GONE);
+                (void)find_outdated_hosts(problems, job);
         } else if (job->due.is_paused) {
                 problems_add_verdict(problems, TOPIC_JOB, job->name, VERDICT_PAUSED);
         } else {
                 find_failed_or_late(problems, job);
-                find_differing_hosts(problems, job);
+                if (!find_outdated_hosts(problems, job))
+                        find_differing_hosts(problems, job);
                 find_broken_host(problems, job);
                 find_killed_processes(problems, job);
         }
