@@ -168,11 +168,16 @@ static void offer_job(const struct job *job, void *line)
                 complete_offer(line, job->name, job->late ? "late" : result);
 }
 
-void complete_jobs(struct completion *line)
+void complete_each_job(struct completion *line, void (*each)(const struct job *job, void *data), void *data)
 {
         if (tool_open(&line->tool) == 0)
-                (void)jobs_ask(line->tool.dlock, NULL, /* consistent= */ false, offer_job, line,
+                (void)jobs_ask(line->tool.dlock, NULL, /* consistent= */ false, each, data,
                                &(struct dlock_answer){ 0 });
+}
+
+void complete_jobs(struct completion *line)
+{
+        complete_each_job(line, offer_job, line);
 }
 
 void complete_nodes(struct completion *line)

@@ -2,6 +2,7 @@
 #pragma once
 
 struct completion;
+struct job;
 
 /* Offers the words that a value or an operand can be. */
 typedef void complete_word(struct completion *line);
@@ -10,4 +11,6 @@ complete_word complete_commands, complete_files, complete_hosts, complete_jobs, 
 
 /* Offers the word if it begins with what is typed. */
 void complete_offer(const struct completion *line, const char *word, const char *about);
+/* Calls each for the jobs of the cluster, if that answers. */
+void complete_each_job(struct completion *line, void (*each)(const struct job *job, void *data), void *data);
 void complete_line(char **words, int count);

@@ -10,6 +10,9 @@
 #define JOB_UNIT_PREFIX "dlock-job-"
 /* The drop-in that all these units share sets this variable, so it also reaches the units of older versions. */
 #define JOB_UNIT_VARIABLE "DLOCK_JOB_UNIT"
+/* In a named table, these two credentials have the variables of the applied file, and those in /etc/default. */
+#define JOB_UNIT_TABLE_VARIABLES "dlock-variables"
+#define JOB_UNIT_ADMIN_VARIABLES "dlock-overrides"
 
 /* "dlockctl run" could not begin. The status is in the range of systemd's own, which has no use for this one. So a node
  * of version 1.4.0 understands it too. */

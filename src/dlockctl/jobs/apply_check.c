@@ -10,6 +10,7 @@
 #include "dlockctl/host/program.h"
 #include "exec_words.h"
 #include "shell.h"
+#include "table/sudo.h"
 #include "variables.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -81,21 +82,10 @@ static const char *make_absolute(const char *home, const char *relative_path)
         return phrase("/%s", relative_path);
 }
 
-bool apply_check_job(const struct job_setup *wanted)
+static bool check_programs(const struct job_setup *wanted, const struct passwd *user, const char *job_path)
 {
-        const struct passwd *user = getpwnam(wanted->user);
-        const char *job_path = find_job_path(wanted);
         const char *shell = apply_get_command(wanted).program;
 
-        if (!user) {
-                tool_warn("%.80s follows the schedule, but is no user; a file without users needs --user USER",
-                          wanted->user);
-                return false;
-        }
-        if (strstr(wanted->line, "dlockctl run --at")) {
-                tool_warn("a job has its own run --at, so this one would skip the work; write only its command");
-                return false;
-        }
         if (check_program(user, job_path, shell) != 0)
                 return false;
 
@@ -107,6 +97,31 @@ bool apply_check_job(const struct job_setup *wanted)
                 program = make_absolute(get_variable(wanted, "HOME", user->pw_dir), program);
 
         return check_program(user, job_path, program) == 0;
+}
+
+bool apply_check_job(const struct job_setup *wanted)
+{
+        const struct passwd *user = getpwnam(wanted->user);
+        const char *job_path = find_job_path(wanted);
+
+        if (!user) {
+                tool_warn("%.80s follows the schedule, but is no user; a file without users needs --user USER",
+                          wanted->user);
+                return false;
+        }
+        if (strstr(wanted->line, "dlockctl run --at")) {
+                tool_warn("a job has its own run --at, so this one would skip the work; write only its command");
+                return false;
+        }
+        if (!wanted->table)
+                return check_programs(wanted, user, job_path);
+
+        /* The author of a table must not learn which paths exist in other people's directories. */
+        sudo_become_user(user);
+        const bool can_run = check_programs(wanted, user, job_path);
+        sudo_become_root();
+
+        return can_run;
 }
 
 /* --- comparing it with an installed job --- */
@@ -141,6 +156,10 @@ bool apply_is_same_work(const struct job_setup *installed, const struct job_setu
                 return false;
         if (strcmp(installed->exec_words, wanted->exec_words) == 0)
                 return true;
+
+        /* Two lines from files need no slow comparison, of which two large tables would make very many. */
+        if (installed->sets_shell)
+                return strcmp(installed->line, wanted->line) == 0;
 
         return is_exported_line(installed, wanted->line) || matches_with_full_path(installed, wanted);
 }

@@ -4,7 +4,7 @@
  *
  * Such a job is "wanted". Its command, wanted->line, is always a line for a shell. The host may already have an
  * "installed" job of that name, which was read back from its systemd units. In both, exec_words is the whole command as
- * a unit has it. No function here changes the host, or ends dlockctl. */
+ * a unit has it. No function here changes the host. */
 #pragma once
 
 #include "command.h"

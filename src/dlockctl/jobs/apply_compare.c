@@ -50,7 +50,7 @@ static bool needs_update(const struct tool *tool, const struct declaration *decl
         if (declare_is_needed(tool->dlock, declaration))
                 return true;
 
-        return !units_have_text(env_file_path(setup->name), env_file_compose(&setup->variables));
+        return !units_have_text(env_file_path_of(setup), env_file_compose(&setup->variables));
 }
 
 /* It reads every job, even a new one, because that also checks that the cluster can take the job. */
@@ -68,13 +68,13 @@ static void mark_changed_jobs(const struct tool *tool, struct apply_steps *wante
 
 /* --- the removed jobs --- */
 
-/* Returns the name of the last job that the plan adds, or NULL. */
+/* Returns the name of the last plain job that the plan adds, or NULL. */
 static const char *find_added_job(const struct apply_steps *wanted)
 {
         const char *name = NULL;
 
         for (size_t i = 0; i < wanted->count; i++)
-                if (wanted->all[i].change == APPLY_ADDED)
+                if (wanted->all[i].change == APPLY_ADDED && !wanted->all[i].setup.table)
                         name = wanted->all[i].setup.name;
 
         return name;
@@ -106,6 +106,9 @@ static bool check_removals(const struct tool *tool, const struct apply_plan *pla
 
         for (size_t i = 0; i < plan->removed.count; i++) {
                 PHRASE_SCOPE;
+
+                if (plan->removed.all[i].setup.table)
+                        continue; /* its deploy makes a rename safe */
                 /* Even without an added job, this read proves that the cluster answers before anything is removed. */
                 const struct declaration old = apply_read_job(tool, &plan->removed.all[i]);
                 const char *problem = added_name ? judge_rename(tool->dlock, &old.job, added_name) : NULL;

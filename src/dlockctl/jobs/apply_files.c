@@ -3,15 +3,54 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "dlockctl/host/job_units.h"
-#include "cron.h"
+#include "table/sudo.h"
 #include "env_file.h"
 
+static size_t measure_variables(const struct crontab_variables *variables)
+{
+        size_t size = 0;
+
+        for (size_t i = 0; i < variables->count; i++)
+                size += strlen(variables->all[i]);
+
+        return size;
+}
+
+/* With --table, the name gets its prefix here. In an export, it has that already. Returns NULL, or what is wrong. */
+static const char *put_into_table(const struct job_options *options, const struct crontab *file, struct job_setup *job)
+{
+        job->table = options->table ?: file->table;
+        if (!job->table)
+                return NULL;
+
+        const char *prefix = phrase("%s" JOB_TABLE_MARK, job->table);
+        if (options->table)
+                job->name = phrase("%s%s", prefix, job->name);
+        else if (!text_after(job->name, prefix) || strcmp(job->name, prefix) == 0)
+                return phrase("this job is in the table %s: expected a name such as %sbackup", job->table, prefix);
+
+        if (job->options.servers || crontab_get(&job->variables, "DLOCK_SERVER") ||
+            crontab_get(&job->variables, "DLOCK_CONFIG_DIR"))
+                return "all jobs of a table are in one cluster: expected no --server, DLOCK_SERVER or DLOCK_CONFIG_DIR";
+        if (measure_variables(&job->variables) > LIMIT_TABLE_VARIABLES_BYTES)
+                return phrase("the variables are too large: expected up to %d KiB", LIMIT_TABLE_VARIABLES_BYTES / 1024);
+        return NULL;
+}
+
 /* Returns NULL, or what is wrong with the line. ret_job->name is NULL for a comment, a variable or an empty line. */
-static const char *parse_line(struct crontab *file, const char *line, struct job_setup *ret_job)
+static const char *parse_line(const struct job_options *options, struct crontab *file, const char *line,
+                              struct job_setup *ret_job)
 {
         const char *problem = crontab_read_line(file, line, ret_job);
 
+        if (file->table && (options->table || options->user)) {
+                file->table = NULL;
+                return "only an export names its tables: expected no such line with --table or --user";
+        }
+        if (!problem && ret_job->name)
+                problem = put_into_table(options, file, ret_job);
         if (problem)
                 return problem;
         if (ret_job->name && !job_unit(ret_job->name, "timer"))
@@ -24,8 +63,12 @@ static void add_step(const struct tool *tool, const struct job_setup *job, const
                      struct apply_steps *wanted)
 {
         const struct job_options *options = tool->options;
-        struct apply_step step = { .setup = *job, .place = place, .env_path = env_file_path(job->name) };
+        struct apply_step step = {
+                .setup = *job, .hash = job_hash_command(job), .place = place, .env_path = env_file_path(job->name)
+        };
 
+        if (options->table && wanted->count == LIMIT_TABLE_JOBS)
+                tool_die(EXIT_USAGE, "too many jobs: a table takes up to %d", LIMIT_TABLE_JOBS);
         if (wanted->count == LIMIT_JOBS)
                 tool_die(EXIT_USAGE, "too many jobs: a cluster takes up to %d", LIMIT_JOBS);
 
@@ -38,10 +81,10 @@ static void add_step(const struct tool *tool, const struct job_setup *job, const
         apply_steps_append(wanted, &step);
 }
 
-bool apply_read_file(const struct tool *tool, const char *path, struct apply_steps *wanted)
+bool apply_read_file(const struct tool *tool, const char *path, struct apply_plan *plan)
 {
         const struct job_options *options = tool->options;
-        struct crontab file = { .rest = cron_load(path), .user = options->user };
+        struct crontab file = { .rest = sudo_load_file(tool, path), .user = options->user };
         bool has_text = false;
         bool is_valid = true;
 
@@ -52,12 +95,14 @@ bool apply_read_file(const struct tool *tool, const char *path, struct apply_ste
                 if (line[strspn(line, " \t")] != '\0')
                         has_text = true;
 
-                const char *problem = parse_line(&file, line, &job);
+                const char *problem = parse_line(options, &file, line, &job);
                 if (problem) {
                         tool_warn("%s: %s", place, problem);
                         is_valid = false;
                 } else if (job.name) {
-                        add_step(tool, &job, place, wanted);
+                        add_step(tool, &job, place, &plan->wanted);
+                } else if (file.table) {
+                        apply_plan_add_table(plan, file.table);
                 }
         }
 

@@ -353,6 +353,17 @@ static const char *read_job(const struct crontab *file, const char *text, struct
         return NULL;
 }
 
+static const char *read_table(struct crontab *file, const char *name)
+{
+        if (!job_is_table_name(name))
+                return "invalid table: expected " JOB_TABLE_EXPECTED;
+
+        file->table = name;
+        file->zone = NULL;
+        file->variables.count = 0;
+        return NULL;
+}
+
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job)
 {
         const char *line = skip_blanks(text);
@@ -370,6 +381,8 @@ const char *crontab_read_line(struct crontab *file, const char *text, struct job
                 return read_assignment(file, first_word, trim_blanks(rest + 1));
         if (strcmp(first_word, "unset") == 0)
                 return read_unset(file, trim_blanks(rest));
+        if (strcmp(first_word, "table") == 0 && is_blank(line[strlen(first_word)]))
+                return read_table(file, trim_blanks(rest));
         return read_job(file, line, ret_job);
 }
 

@@ -9,6 +9,8 @@
  * as in a shell. A variable applies to all later jobs, until "unset" removes it. "job export" needs that word when it
  * prints jobs that came from several files.
  *
+ * An export also has the jobs of named tables. They follow a line such as "table shop", which ends all variables.
+ *
  * This module knows nothing of the host but its time zones, and never ends dlockctl. All strings that it makes are
  * phrases, which nobody frees (base/phrase.h). */
 #pragma once
@@ -24,6 +26,7 @@ struct crontab {
 
         unsigned number;                    /* of the last line that was read, from 1 */
         const char *zone;                   /* the value of the last line CRON_TZ=ZONE, or NULL */
+        const char *table;                  /* the name in the last line "table NAME", or NULL */
         struct crontab_variables variables; /* those that the lines so far have set */
 };
 

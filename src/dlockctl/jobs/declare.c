@@ -11,10 +11,10 @@
 
 #include <pwd.h>
 
+#include "report/jobs/job_tables.h"
 #include "hosts.h"
-#include "schedule.h"
 
-static struct schedule get_schedule(const struct job_setup *setup)
+struct schedule declare_get_schedule(const struct job_setup *setup)
 {
         return (struct schedule){
                 .calendar = setup->calendar,
@@ -29,6 +29,11 @@ void declare_read(const struct tool *tool, struct declaration *declaration)
         const char *refusal = schedule_refuse_zone(tool->dlock, &declaration->job, &declaration->setup->calendar);
         if (refusal)
                 tool_die(EXIT_FORBIDDEN, "%s", refusal);
+
+        const struct job *job = &declaration->job;
+        const bool is_gone = job->removed && job->host_count == 0;
+        if (job_is_in_table(job) && !is_gone && !declaration->setup->table)
+                tool_die(EXIT_USAGE, JOB_IS_IN_TABLE, job->name, job_table_name(job->name));
 }
 
 /* --- deciding --- */
@@ -100,6 +105,8 @@ static bool revives_removed_job(struct dlock *dlock, const struct declaration *d
 {
         const struct job *job = &declaration->job;
 
+        if (job_is_in_table(job))
+                return false;
         if (!job->removed || !calendar_same_schedule(job->schedule, declaration->setup->calendar.text))
                 return false;
         if (declaration->has_same_service)
@@ -112,10 +119,13 @@ static bool revives_removed_job(struct dlock *dlock, const struct declaration *d
 
 bool declare_is_needed(struct dlock *dlock, const struct declaration *declaration)
 {
-        const struct schedule schedule = get_schedule(declaration->setup);
+        const struct schedule schedule = declare_get_schedule(declaration->setup);
         const struct job *job = &declaration->job;
 
         if (hosts_need_record(dlock, job, &schedule.calendar))
+                return true;
+        if (declaration->setup->table &&
+            !job_table_wants(job, job_hash_command(declaration->setup), schedule.calendar.text))
                 return true;
 
         const enum action action = choose_action(declaration, find_own_record(dlock, job));
@@ -127,17 +137,16 @@ bool declare_is_needed(struct dlock *dlock, const struct declaration *declaratio
 
 /* --- sending --- */
 
-/* Returns the body of the request, which points into both arguments. */
-static struct dlock_due make_body_or_exit(const struct declaration *declaration, const struct schedule *schedule)
+struct dlock_due declare_make_body(const struct job_setup *setup, const struct schedule *schedule, const char *current)
 {
         struct due_start times; /* the due times around this moment */
 
         if (!schedule_find_start(schedule, &times))
                 tool_die(EXIT_USAGE, "no due time is near this host's clock");
 
-        const struct passwd *user = getpwnam(declaration->setup->user);
+        const struct passwd *user = getpwnam(setup->user);
         if (!user)
-                tool_die(EXIT_USAGE, "the user %s is gone", declaration->setup->user);
+                tool_die(EXIT_USAGE, "the user %s is gone", setup->user);
 
         struct dlock_due body = schedule_describe(schedule, DLOCK_DUE_ADD, &times);
         body.uid = user->pw_uid;
@@ -146,8 +155,8 @@ static struct dlock_due make_body_or_exit(const struct declaration *declaration,
 
         /* The nodes compare schedules as texts, and would take "0 0 * * *" after "@daily" for a change. So the job's
          * own spelling is sent, which keeps its due times. */
-        if (calendar_same_schedule(declaration->job.schedule, body.schedule))
-                body.schedule = declaration->job.schedule;
+        if (calendar_same_schedule(current, body.schedule))
+                body.schedule = current;
 
         return body;
 }
@@ -168,8 +177,8 @@ void declare_job(const struct tool *tool, const struct declaration *declaration)
         if (choose_action(declaration, own) == ACTION_YIELD)
                 return;
 
-        const struct schedule schedule = get_schedule(declaration->setup);
-        const struct dlock_due add = make_body_or_exit(declaration, &schedule);
+        const struct schedule schedule = declare_get_schedule(declaration->setup);
+        const struct dlock_due add = declare_make_body(declaration->setup, &schedule, declaration->job.schedule);
 
         /* ADD alone would clear the runs of a removed job, so REVIVE brings the job back first. Its answer does not
          * matter, because ADD declares the job in either case. */

@@ -8,12 +8,18 @@
 #pragma once
 
 #include "crontab.h"
+#include "schedule.h"
 
 struct declaration {
         const struct job_setup *setup;         /* the job as this host wants it */
         bool has_same_timer, has_same_service; /* this host has these units already, with the wanted texts */
         struct job job;                        /* as read from the cluster; all zero if the job is unknown there */
 };
+
+struct schedule declare_get_schedule(const struct job_setup *setup);
+/* Returns the body of a DLOCK_DUE_ADD, which points into the arguments. "current" is the schedule that the cluster
+ * has, or "". A failure ends the command. */
+struct dlock_due declare_make_body(const struct job_setup *setup, const struct schedule *schedule, const char *current);
 
 /* Reads the job with the leader's confirmation. Ends the command if the cluster cannot take this job. */
 void declare_read(const struct tool *tool, struct declaration *declaration);

@@ -6,8 +6,10 @@
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/host/units.h"
+#include "report/jobs/job_tables.h"
 #include "report/services.h"
 #include "schedule.h"
+#include "variables.h"
 
 struct json_object *job_list_files(const char *name, bool with_files)
 {
@@ -46,6 +48,26 @@ void job_read_or_exit(const struct tool *tool, const char *name, struct job *ret
         *ret_job = (struct job){ .run_count = 0 };
         (void)job_is_yes(tool, name, jobs_ask(tool->dlock, name, /* consistent= */ true, jobs_copy, ret_job, &answer),
                          &answer);
+}
+
+void job_refuse_deleted(const struct job *job)
+{
+        if (job_is_deleted(job))
+                tool_die(EXIT_NO, "%s was deleted from its table; only dlockctl job apply --table %s brings it back",
+                         job->name, job_table_name(job->name));
+}
+
+void job_warn_of_own_files(const char *name)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+
+        if (!job_unit(name, "service"))
+                return;
+        (void)glob(phrase("{%s,%s.d/*.conf,%s.d/*.conf}", variables_admin_path(name), job_unit_path(name, "service"),
+                          job_unit_path(name, "timer")),
+                   GLOB_BRACE | GLOB_NOESCAPE, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                tool_warn("%s stays behind, so a new name of %s will lack it", found.gl_pathv[i], name);
 }
 
 static bool has_alarm(void)

@@ -4,9 +4,20 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "dlockctl/lease/times.h"
 #include "dlockctl/options.h"
+
+uint32_t job_hash_command(const struct job_setup *setup)
+{
+        return hash_text(hash_text(0, setup->user), setup->line) ?: 1;
+}
+
+bool job_is_table_name(const char *name)
+{
+        return name[0] != '\0' && job_table_measure(phrase("%s" JOB_TABLE_MARK, name)) == strlen(name);
+}
 
 /* --- variables --- */
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "format/calendar.h"
+#include "format/job_table.h"
 #include "jobs.h"
 
 #define CRONTAB_VARIABLES_MAX 128
@@ -19,6 +20,7 @@ struct crontab_variables {
 
 struct job_setup {
         const char *name, *user;
+        const char *table; /* NULL for a plain job. Otherwise the name begins with it, as in shop::bill */
         struct calendar calendar;
         struct job_options options;
         struct crontab_variables variables;
@@ -27,6 +29,14 @@ struct job_setup {
         bool is_applied;        /* it belongs to "job apply" */
         bool sets_shell;        /* SHELL is CRONTAB_SHELL by default, as under cron, and not the user's login shell */
 };
+
+/* Returns a hash of the user and the command, which is never 0. Hosts compare these hashes (SAFETY.md L20), so every
+ * version must compute the same one. */
+uint32_t job_hash_command(const struct job_setup *setup);
+
+#define JOB_IS_IN_TABLE "%s is in a table: change it in that file, and repeat dlockctl job apply --table %s"
+#define JOB_TABLE_EXPECTED "up to 64 letters, digits and -_. as in shop"
+bool job_is_table_name(const char *name);
 
 /* Returns the value of a variable, or NULL. name may also be a whole "NAME=VALUE", of which only NAME counts. */
 const char *crontab_get(const struct crontab_variables *variables, const char *name);

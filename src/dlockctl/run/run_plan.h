@@ -21,6 +21,7 @@ struct run_options {
         struct terms terms; /* those that run shares with lock and hold, such as --wait and --ttl */
         const char *at, *once_for, *on_lost;
         uint64_t every_ms, late_after_ms, hold_at_least_ms;
+        uint32_t table_hash; /* of the command, for a job of a named table; otherwise 0 */
         bool standby, ignore_leftovers;
         int conflict_code;          /* -1: not given */
         const char *corrected_line; /* if the name of the lock looks forgotten: the command line with one */

@@ -15,6 +15,7 @@
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/service/service.h"
 #include "join.h"
+#include "report/jobs/job_tables.h"
 
 /* A line has at most this many names, and counts the rest. */
 #define NAMED_MAX 20
@@ -88,7 +89,7 @@ static void add_job_if_lacking(const struct job *job, void *data)
         const char *alarm_program = text_after(job->name, RULE_ALARM);
         const bool has_schedule = job->schedule[0] != '\0';
 
-        if (job->removed && job->host_count == 0)
+        if (job_is_deleted(job) || (job->removed && job->host_count == 0))
                 return;
         if (alarm_program && !has_alarm(lacks, alarm_program))
                 add_name(&lacks->alarms, alarm_program);

@@ -55,6 +55,8 @@ static void refuse_job_from_file(const char *name)
         struct job_setup installed;
         const bool has_applied_service = units_read(job_unit_path(name, "service"), &installed) && installed.is_applied;
 
+        if (has_applied_service && installed.table)
+                tool_die(EXIT_USAGE, JOB_IS_IN_TABLE, name, installed.table);
         /* Only "job apply" writes a file of variables. */
         if (has_applied_service || access(env_file_path(name), F_OK) == 0)
                 tool_die(EXIT_USAGE,

@@ -16,6 +16,7 @@
 #include "dlockctl/jobs/cron.h"
 #include "dlockctl/jobs/exec_words.h"
 #include "dlockctl/jobs/units.h"
+#include "report/jobs/job_tables.h"
 
 /* Patterns for the files that an administrator may have added to a job. */
 #define VARIABLE_FILES "/etc/default/" JOB_UNIT_PREFIX "*"
@@ -61,20 +62,50 @@ static bool read_job(const struct tool *tool, const char *path, struct job_setup
 
         ret_job->line = choose_spelling(ret_job);
         /* Another host reaches the same cluster in its own way. */
-        if (has_own_servers(tool, ret_job))
+        if (ret_job->table || has_own_servers(tool, ret_job))
                 ret_job->options.servers = NULL;
 
         /* "job add" also takes commands that a crontab cannot have in any spelling, such as one with a newline. */
         return survives_export(ret_job);
 }
 
+/* An export is a file like any other, so applying that of an outdated host would be a rollback. It must at least not
+ * bring a deleted job back. Returns false for such a job. */
+static bool check_with_table(struct tool *tool, const struct job_setup *setup)
+{
+        static bool has_failed; /* each further request would wait in vain too */
+        struct job job;
+
+        if (!setup->table || has_failed)
+                return true;
+        if (tool_open(tool) != EXIT_YES || jobs_read_one(tool, setup->name, /* consistent= */ true, &job) != EXIT_YES) {
+                tool_warn("warning: this host may lack the newest files of its tables");
+                has_failed = true;
+                return true;
+        }
+
+        if (job_is_deleted(&job))
+                tool_warn("%s is left out: its table has deleted it", setup->name);
+        else if (job_is_in_table(&job) && !job_table_wants(&job, job_hash_command(setup), setup->calendar.text))
+                tool_warn("warning: this host has an older %s, so applying this export rolls it back", setup->name);
+        return !job_is_deleted(&job);
+}
+
 /* --- printing them --- */
 
-/* Jobs with the same variables stand together, and those with fewer come first. So few lines need to set a variable. */
+static int compare_tables(const struct job_setup *a, const struct job_setup *b)
+{
+        return strcmp(a->table ?: "", b->table ?: "");
+}
+
+/* The plain jobs come first, and then each table. There, jobs with the same variables stand together, and those with
+ * fewer come first. So few lines need to set a variable. */
 static int compare_jobs(const void *one, const void *other)
 {
         const struct job_setup *a = one, *b = other;
 
+        if (compare_tables(a, b) != 0)
+                return compare_tables(a, b);
         if (a->variables.count != b->variables.count)
                 return a->variables.count < b->variables.count ? -1 : 1;
 
@@ -95,6 +126,10 @@ static void print_jobs(const struct job_setup *jobs, size_t count)
 
         (void)puts("# The jobs for \"dlockctl job apply\": see dlock-jobs(7).");
         for (size_t i = 0; i < count; i++) {
+                if (jobs[i].table && (i == 0 || compare_tables(&jobs[i - 1], &jobs[i]) != 0)) {
+                        (void)printf("\ntable %s\n", jobs[i].table);
+                        before = &no_variables;
+                }
                 (void)fputs(crontab_format(before, &jobs[i]), stdout);
                 before = &jobs[i].variables;
         }
@@ -110,7 +145,7 @@ static void warn_of_other_files(void)
 }
 
 /* Returns EXIT_NO if it has left a job out. */
-static int export_host(const struct tool *tool)
+static int export_host(struct tool *tool)
 {
         _cleanup_(globfree) glob_t services = { 0 };
         size_t count = 0;
@@ -122,10 +157,10 @@ static int export_host(const struct tool *tool)
         for (size_t i = 0; i < services.gl_pathc; i++) {
                 const char *path = services.gl_pathv[i];
 
-                if (read_job(tool, path, &jobs[count]))
-                        count++;
-                else
+                if (!read_job(tool, path, &jobs[count]))
                         tool_warn("%s is left out: it was edited, or its command has several lines", path);
+                else if (check_with_table(tool, &jobs[count]))
+                        count++;
         }
 
         qsort(jobs, count, sizeof(*jobs), compare_jobs);

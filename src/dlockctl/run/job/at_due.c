@@ -1,6 +1,7 @@
 #include "at_due.h"
 
 #include "dlockctl/jobs/hosts.h"
+#include "report/jobs/job_tables.h"
 #include "at_skip.h"
 
 const char *at_format_time(const struct run_plan *plan, uint64_t wall_ms)
@@ -19,7 +20,9 @@ static void register_host_once(struct due_checker *checker, const struct job *jo
         if (checker->has_registered_host || !at_has_schedule(job))
                 return;
         checker->has_registered_host = true;
-        hosts_record(checker->start->lease->dlock, job, &checker->start->plan->schedule.calendar);
+
+        const struct run_plan *plan = checker->start->plan;
+        hosts_record(checker->start->lease->dlock, job, &plan->schedule.calendar, plan->options->table_hash);
 }
 
 void at_register_host_if_missing(struct due_checker *checker, const struct due_check *last_check)
@@ -83,10 +86,44 @@ static struct step skip_job(const struct start *start, const struct due_check *c
         return step_end(at_explain_skip(start->plan, check));
 }
 
+/* In a named table, only the command and the schedule of the newest file may run (SAFETY.md L24). */
+static bool is_outdated(const struct run_plan *plan, const struct job *job)
+{
+        const uint32_t hash = plan->options->table_hash;
+
+        if (hash == 0 && !job_is_in_table(job))
+                return false;
+        return !job_table_wants(job, hash, plan->schedule.calendar.text);
+}
+
+static struct step skip_outdated_job(const struct start *start, const struct job *job)
+{
+        const char *label = start->plan->label;
+
+        /* The cluster cannot report a job that it does not know, so the start fails, and this host reports that. */
+        if (!job_is_in_table(job))
+                return step_end(conclusion_make(
+                        LEASE_EXIT_FAILED,
+                        "%s: the cluster has no such job in its table; apply the newest file on this host", label));
+        return step_end(conclusion_make(EXIT_SUCCESS,
+                                        "%s: skipped: its table has %s it; apply the newest file on this host", label,
+                                        job->removed ? "deleted" : "changed"));
+}
+
+/* A node that lags may not know the newest deploy yet, so only the leader can confirm that this host is outdated. */
+static struct job_reading read_job(const struct start *start)
+{
+        const struct job_reading local = start_read_job(start, READ_LOCAL, LEASE_USUAL_TIMEOUT);
+
+        if (local.outcome == DLOCK_YES && is_outdated(start->plan, &local.job))
+                return start_read_job(start, READ_CONSISTENT, LEASE_USUAL_TIMEOUT);
+        return local;
+}
+
 struct step at_check_due(struct due_checker *checker, struct due_check *ret_check)
 {
         const struct start *start = checker->start;
-        const struct job_reading reading = start_read_job(start, READ_LOCAL, LEASE_USUAL_TIMEOUT);
+        const struct job_reading reading = read_job(start);
         const char *version_problem = find_version_problem(start, &reading);
 
         if (version_problem)
@@ -96,6 +133,8 @@ struct step at_check_due(struct due_checker *checker, struct due_check *ret_chec
         /* Without a leader, the cluster cannot store anything. */
         if (!reading.lacks_leader)
                 register_host_once(checker, &reading.job);
+        if (is_outdated(start->plan, &reading.job))
+                return skip_outdated_job(start, &reading.job);
 
         struct due_check check = { .job = reading.job, .lacks_leader = reading.lacks_leader };
 

@@ -1,6 +1,7 @@
 #include "at_record.h"
 
 #include "base/cleanup.h"
+#include "report/jobs/job_tables.h"
 
 /* Limits the work after a very long outage. */
 #define MISSED_COUNT_MAX 100000
@@ -61,6 +62,10 @@ struct step at_record_run(struct due_checker *checker, uint64_t token)
 
         struct dlock_due due = schedule_describe(schedule, DLOCK_DUE_RUN, &check.times);
 
+        /* The nodes compare schedules as texts, and a named table keeps its first spelling. */
+        if (job_is_in_table(&check.job))
+                due.schedule = phrase("%s", check.job.schedule);
+
         /* The count depends on the cluster's own clock (age_ms), which a node that has just started only estimates. So
          * it is taken after a consistent read, which has the leader's clock. */
         if (has_missed_times_to_report(&schedule->calendar, &check)) {
@@ -86,6 +91,8 @@ void at_declare_job(const struct run_plan *plan)
         char ignored_error[ERROR_BYTES];
         struct due_start times;
 
+        if (plan->options->table_hash != 0)
+                return; /* only a deploy declares such a job */
         if (!schedule_find_start(&plan->schedule, &times))
                 return;
         if (tool_make_handle(plan->tool, plan->client, &dlock, ignored_error, sizeof(ignored_error)) < 0)
