@@ -299,6 +299,7 @@ def test_the_guides_show_what_the_commands_print(labs):
     web1.write("/etc/dlock/alarm.d/syslog", program)
     compare_output(web1, test_alarm)
     compare_output(web1, *section("dlock-jobs", "ALL JOBS IN ONE FILE"))
+    compare_output(web1, *section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION"))
 
     web2.write("/usr/local/sbin/backup.sh", "#!/bin/sh\nexit 3\n", 0o755)
     assert not web2.ok("dlockctl job run backup")

@@ -165,7 +165,9 @@ def follow_jobs(story):
             type_in(first, f"dlockctl job run {name}")
             story.expect_job(name, story.hosts)
     story.on_each_host(section("dlock-jobs", "ALL JOBS IN ONE FILE")[0])
-    for name in "dump", "index":
+    story.on_each_host(section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION")[0])
+    first.run("visudo -cf -", stdin=section("dlock-jobs", "Deploy without root")[0])
+    for name in "dump", "index", "shop::cleanup":
         type_in(first, f"dlockctl job run {name}")
         story.expect_job(name, story.hosts)
     # The hosts have no cron. job/test_convert.py uses the real one.
