@@ -54,6 +54,9 @@
           - {kind: job, name: backup, rest: "'30 2 * * *' -- /usr/local/sbin/backup.sh", group: backup}
           - {kind: service, name: nginx, rest: "", group: web}
           - {kind: alarm, name: mail, rest: root, group: alarms}
+        # Each application has a table of jobs. The hosts in the group of its name get the file NAME.jobs.
+        tables:
+          - {name: shop, user: www-data}
       module_defaults:
         ansible.builtin.command:
           removes: /var/lib/dlock/*/dlock.db
@@ -83,10 +86,37 @@
           ignore_errors: true
           no_log: true
 
-        - name: Show why the file of jobs was refused
+        - name: Deploy each table of jobs
+          ansible.builtin.command:
+            cmd: &deploy dlockctl --json job apply {{ dry }} --table {{ item.name }} --user {{ item.user }} --remove -
+            stdin: "{{ lookup('file', item.name + '.jobs') }}"
+          loop: "{{ tables | selectattr('name', 'in', group_names) }}"
+          register: deployed
+          changed_when: deployed.stdout is search('"changed":true')
+          ignore_errors: true
+          no_log: true
+
+        - name: Show why a file of jobs was refused
+          vars: &about_jobs
+            results: "{{ [applied] + deployed.results | default([]) }}"
+            messages: "{{ results | map(attribute='stderr_lines', default=[]) | flatten }}"
           ansible.builtin.fail:
-            msg: "{{ applied.stderr }}"
-          when: applied is failed
+            msg: "{{ messages or 'A file of jobs cannot be read.' }}"
+          when: applied is failed or deployed is failed
+
+        - name: Show the warnings about jobs
+          vars: *about_jobs
+          ansible.builtin.debug:
+            msg: "{{ messages }}"
+          when: messages | length > 0
+
+        - name: Take the other hosts out of each table
+          ansible.builtin.command:
+            cmd: *deploy
+            stdin: "# No jobs."
+          loop: "{{ tables | selectattr('name', 'in', groups) | rejectattr('name', 'in', group_names) }}"
+          register: done
+          changed_when: *changed
 
         - name: Remove the rest
           ansible.builtin.command: dlockctl --json {{ item.kind }} remove {{ dry }} {{ item.name }}

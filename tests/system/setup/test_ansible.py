@@ -108,3 +108,23 @@ def test_the_play_removes_only_what_the_inventory_has_a_group_for(labs):
     a.run("echo 'date: @yearly root date +%F' >>~/site.jobs", user="alice")
     said, _, failed = play(a, f"{command} -i groups.ini")
     assert failed == [1] and "line 3: cron would end the command" in said, said[-4000:]
+
+
+@layer.needs("lived-in")
+def test_the_play_deploys_a_table_and_shows_its_warnings(labs):
+    lab = labs.boot("a")
+    (a,) = lab.hosts
+    prepare(lab)
+    a.run(f"dlockctl create {a.address}", bound=300)
+    command = f"{COMMAND} --limit {a.address} -i groups.ini"
+    a.run("cat >~/groups.ini", user="alice", stdin=f"[shop]\n{a.address}\n")
+    a.run("cat >~/shop.jobs", user="alice", stdin="KEY=tr0ubador\nbill: @yearly true &\n")
+    said, changed, failed = play(a, command)
+    assert (changed, failed) == ([1], [0]) and "with a final &" in said and "tr0ub" not in said, said[-4000:]
+    assert "shop::bill: @yearly www-data true" in a.out("dlockctl job export")
+
+    a.run("echo 'date: @yearly date +%F' >>~/shop.jobs", user="alice")
+    said, _, failed = play(a, command)
+    assert failed == [1] and "line 3: cron would end the command" in said and "tr0ub" not in said, said[-4000:]
+    a.run("cat >~/groups.ini", user="alice", stdin="[shop]\n")
+    assert play(a, command)[1:] == ([1], [0]) and "shop" not in a.out("dlockctl job export")
