@@ -22,6 +22,8 @@
 #define HOLD_RECORD_FILE HOLD_UNIT_PREFIX "%s.hold"
 #define HOLD_RECORD_PATH HOLD_UNIT_DIRECTORY "/" HOLD_RECORD_FILE
 #define HOLD_RECORD_GATE HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.gate"
+/* This empty file tells the supervisor that "service stop" or "drain" keeps the service off this host. */
+#define HOLD_RECORD_STOP HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.stop"
 
 struct hold_record {
         char lock[LIMIT_LOCK_NAME_BYTES + 1];

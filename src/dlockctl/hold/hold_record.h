@@ -6,6 +6,7 @@
  *               killed (format/hold_record.h). It is written as UNIT.new, and then renamed.
  *   UNIT.lost   This is the record of a former hold, which has stopped its units but could not release the lock.
  *   UNIT.gate   The units have ConditionPathExists= on this "gate", so they can start only while it exists.
+ *   UNIT.stop   This empty file tells the supervisor that "service stop" or "drain" keeps the service off this host.
  *
  * Without --unit there is only the record, which is then called "hold". Without $RUNTIME_DIRECTORY there are no files.
  * Writing or deleting a file that this hold does not have is no failure. */
@@ -37,3 +38,6 @@ void hold_remove_former(const struct hold *hold);
 bool hold_open_gate(const struct hold *hold);
 void hold_close_gate(const struct hold *hold);
 bool hold_gate_is_open(const struct hold *hold);
+
+/* Creates or deletes UNIT.stop. */
+void hold_show_stop(const struct hold *hold, bool is_stopped);

@@ -39,6 +39,8 @@ static struct state_file read_state_file(const char *unit, const struct service_
         /* These two describe how the service is set up, which stays true without a supervisor. */
         (void)strcpy(file.service.addresses, before->addresses);
         (void)strcpy(file.service.faults[FAULT_OUTSIDE], before->faults[FAULT_OUTSIDE]);
+        /* A restart of the supervisor, as in an upgrade, must not expose a slow start to a move. */
+        file.service.start = before->start;
         return file;
 }
 
@@ -124,6 +126,9 @@ void hold_standing_update(struct hold_standing *standing, const struct hold_fact
 
         const enum host_fault fault = find_fault(standing, file.supervisor_absent_ms);
 
+        /* No start can succeed with such a fault, so none is worth waiting for. */
+        if (fault != HOST_FAULT_NONE)
+                standing->service.start = START_ORDINARY;
         if (fault == HOST_FAULT_FULL) {
                 standing->service.phase = SERVICE_FAILING;
                 (void)strcpy(standing->service.reason, fault_reasons[fault]);

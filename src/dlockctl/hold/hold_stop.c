@@ -31,6 +31,8 @@ bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
                 hold->stop.was_here = strcmp(dlock_answer_state(answer, 0), host_own_name()) == 0;
         else if (was_on && !hold->stop.was_here)
                 hold->stop.until_ms = clock_boottime_ms() + HEAD_START_MS;
+        /* A standby may see only the last moment of a stop. The head start gives its supervisor time to notice. */
+        hold_show_stop(hold, hold->stop.is_on || clock_boottime_ms() < hold->stop.until_ms);
         return true;
 }
 

@@ -52,6 +52,29 @@ static bool has_target(const struct move_memory *memory)
         return memory->target[0] != '\0';
 }
 
+/* For an unhealthy holder, which may be in the middle of a slow start. */
+static enum yield choose_yield_by_start(struct move_facts facts)
+{
+        const struct service_state *service = &facts.standing->service;
+        const struct mark *mark = &facts.standing->mark;
+        const bool keeps_ending = mark->kind != MARK_KIND_PLAIN && mark->age_ms < DOWN_MS;
+        const bool was_moved_by_person = facts.was_moved_here && !service->is_preferred;
+
+        if (facts.held_ms == 0 || keeps_ending)
+                return YIELD_TO_HEALTHY;
+        switch (service->start) {
+        case START_ASSURED:
+                return YIELD_TO_NONE;
+        case START_PROLONGED:
+                /* That person wants the service here, although a healthy host had it. */
+                return was_moved_by_person ? YIELD_TO_NONE : YIELD_TO_UNTRIED;
+        case START_ORDINARY:
+        case START_OVERDUE:
+                break;
+        }
+        return YIELD_TO_HEALTHY;
+}
+
 static enum yield choose_yield_or_stay(const struct move_memory *memory, struct move_facts facts)
 {
         const enum yield yield = move_rules_choose_yield(facts.standing, facts.held_ms);
@@ -59,6 +82,8 @@ static enum yield choose_yield_or_stay(const struct move_memory *memory, struct 
 
         if (yield == YIELD_TO_HEALTHY && has_reason_to_stay)
                 return YIELD_TO_NONE;
+        if (yield == YIELD_TO_HEALTHY)
+                return choose_yield_by_start(facts);
         return yield;
 }
 
@@ -82,6 +107,8 @@ bool move_rules_has_better_host(const struct move_memory *memory, struct move_fa
                 return has_any_successor(queue);
         case YIELD_TO_HEALTHY:
                 return has_healthy_successor(queue);
+        case YIELD_TO_UNTRIED:
+                return services_has_untried_waiter(queue);
         case YIELD_TO_NONE:
                 break;
         }

@@ -9,6 +9,10 @@
  *
  * One row is enough. The reasons to stay keep a service that is unhealthy everywhere from moving in circles.
  *
+ * A slow start limits the last row (SAFETY.md V26). Within --grace, the service stays. A start that is "prolonged",
+ * because the last one here was interrupted, gives way only to an "untried" host: a healthy one that has no such
+ * interruption behind it. The others would only begin the same slow start again.
+ *
  * The functions read no clock and ask nobody, so tests can run them in virtual time. */
 #pragma once
 
@@ -20,7 +24,8 @@ struct move_facts {
         /* Its health. If it is unhealthy, standing->mark has the kind and the age of the last reported failure. */
         const struct hold_standing *standing;
         uint64_t now_ms;
-        uint64_t held_ms; /* the time since it got the lock; 0: the service has not been allowed to start yet */
+        uint64_t held_ms;    /* the time since it got the lock; 0: the service has not been allowed to start yet */
+        bool was_moved_here; /* by "dlockctl service move", or by --prefer */
 };
 
 /* It begins as all zero. */
@@ -34,6 +39,7 @@ struct move_memory {
 
 enum yield {
         YIELD_TO_NONE,
+        YIELD_TO_UNTRIED,
         YIELD_TO_HEALTHY,
         YIELD_TO_ANY, /* the service must not or does not run here, so even an unhealthy host is worth a try */
 };

@@ -52,6 +52,7 @@ static void unbind_group(const struct setup *setup, const struct drop_ins *files
         /* The supervisor's files about the service are deleted even if that stop has failed. */
         (void)unlink(mark_path(setup->name, UNHEALTHY_MARK));
         (void)unlink(mark_path(setup->name, MARK_STATE));
+        (void)unlink(phrase(MARK_ALLOWANCE_PATH, setup->name));
         service_require(code);
 
         for (size_t i = 0; i < files->count; i++) {

@@ -134,6 +134,20 @@ bool services_has_fit_waiter(const struct dlock_answer *queue)
         return false;
 }
 
+bool services_has_untried_waiter(const struct dlock_answer *queue)
+{
+        const size_t candidates = count_candidates(queue);
+
+        for (size_t i = 0; i < candidates; i++) {
+                struct service_state state;
+
+                service_state_parse(dlock_answer_state(queue, i), &state);
+                if (!client_id_is_unhealthy(queue->rows[i].owner) && state.start != START_PROLONGED)
+                        return true;
+        }
+        return false;
+}
+
 bool services_can_reach(const struct dlock_answer *queue, const char *client)
 {
         const size_t candidates = count_candidates(queue);

@@ -17,6 +17,8 @@ struct check_settings {
         enum check_target target;
         uint64_t every_ms; /* from the start of one check to the start of the next */
         uint64_t grace_ms; /* how long a check of the service may fail after the service has started */
+        /* It comes from --grace. The service then stays for that time even if this host is unhealthy from before. */
+        bool is_grace_assured;
 };
 
 /* A log begins as all zero, so the first check is due at once. With CHECK_SERVICE, each start of the service gets a new

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "base/diag.h"
@@ -125,11 +126,19 @@ static bool dpkg_runs(void)
         return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
+static bool is_stopped_by_person(const char *name)
+{
+        struct stat status;
+
+        return lstat(phrase(HOLD_RECORD_STOP, name), &status) == 0;
+}
+
 static struct supervisor_facts collect_facts(struct look_loop *loop, const char *check_result)
 {
         struct supervisor_facts facts = { .check_runs = loop->check.state != CHECK_IDLE, .check_result = check_result };
 
         facts.dpkg_runs = dpkg_runs();
+        facts.is_stopped_by_person = is_stopped_by_person(loop->supervisor->name);
         facts.dead_link = unit_setup_find_dead_link(&loop->addresses);
         /* The clocks come last, because the steps above can be slow. */
         facts.now_ms = clock_monotonic_ms();
@@ -223,6 +232,8 @@ _Noreturn void look_loop_run(const struct loop_settings *settings, struct superv
         char result[CHECK_RESULT_BYTES];
         bool has_result = false;
 
+        if (supervisor->check.target == CHECK_SERVICE)
+                supervisor->allowance.time_ms = result_files_read_allowance(files);
         loop.answered_ms = clock_monotonic_ms();
         loop.quick_until_ms = loop.answered_ms + QUICK_PHASE_MS;
         for (;;) {

@@ -48,6 +48,9 @@ static struct mark_choice apply_rules(const struct mark_memory *memory, const st
         if (!facts->dead_link && has_lasted(memory->link_lost_at_ms, REMEDY_DEAD_LINK_MS, facts->now_ms))
                 return make_choice(MARK_HEALTHY, "");
 
+        /* If the mark stayed, the service would move now, and begin its slow start again (SAFETY.md V26). */
+        if (facts->has_finished_slow_start)
+                return make_choice(MARK_HEALTHY, "");
         if (facts->is_running && !facts->has_restarted &&
             has_lasted(memory->running_since_ms, HEALTHY_MS, facts->now_ms))
                 return make_choice(MARK_HEALTHY, "");

@@ -32,6 +32,7 @@ struct mark_facts {
         bool is_unit_missing; /* the service's unit is masked or not installed */
         bool is_running;      /* the phase is "running" */
         bool has_restarted;   /* a unit has started since the last look */
+        bool has_finished_slow_start;
 };
 
 /* What mark_choose() keeps between its calls. It begins as all zero. */

@@ -1,5 +1,6 @@
 #include "publish.h"
 
+#include <inttypes.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -58,9 +59,14 @@ void publish_results(struct result_files *files, const struct supervisor *superv
         result_files_put_mark(files, &supervisor->mark);
 
         const bool has_changed = result_files_put_state(files, &supervisor->state);
+        const uint64_t allowance_ms = supervisor->allowance.time_ms;
 
         if (has_changed && supervisor->holds)
                 log_state(supervisor->name, &supervisor->state);
+        if (result_files_put_allowance(files, allowance_ms) && allowance_ms > supervisor->check.grace_ms)
+                diag_notice("%s was interrupted before its check passed, so its next start on this host gets %" PRIu64
+                            " s. \"dlockctl service add --grace\" gives the first start more time",
+                            supervisor->name, allowance_ms / 1000);
         report_leftover(supervisor);
         tell_systemd(supervisor->holds ? service_phase_name(supervisor->state.phase) : "standby");
 }

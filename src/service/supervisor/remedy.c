@@ -95,6 +95,8 @@ static void decide_check(struct remedy *remedy, const struct symptom *symptom)
         struct remedy_history *history = &remedy->history;
         const uint64_t pause_ms = MIN(PAUSE_MS_MIN << history->check_restarts, PAUSE_MS_MAX);
         const uint64_t dpkg_delay_ms = symptom->dpkg_runs ? DPKG_MS : 0;
+        /* The allowance of a slow start also holds moves back, so they need their time after it. */
+        const uint64_t earliest_ms = symptom->allowed_until_ms + PAUSE_MS_MIN;
 
         if (symptom->failed_checks < REMEDY_FAILURES) {
                 history->check_restart_at_ms = 0;
@@ -103,7 +105,7 @@ static void decide_check(struct remedy *remedy, const struct symptom *symptom)
         if (symptom->has_new_result) {
                 remedy->asks_for_move = true;
                 if (history->check_restart_at_ms == 0)
-                        history->check_restart_at_ms = symptom->now_ms + pause_ms;
+                        history->check_restart_at_ms = MAX(symptom->now_ms + pause_ms, earliest_ms);
         }
         if (history->check_restart_at_ms != 0 && symptom->now_ms >= history->check_restart_at_ms + dpkg_delay_ms) {
                 remedy->action = REMEDY_RESTART;

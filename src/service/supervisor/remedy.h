@@ -43,8 +43,9 @@ struct symptom {
         bool is_uncertain; /* systemd has not answered all questions about a unit that is off */
 
         /* For SYMPTOM_CHECK. */
-        unsigned failed_checks; /* how many checks in a row have failed */
-        bool has_new_result;    /* the last check has just ended */
+        unsigned failed_checks;    /* how many checks in a row have failed */
+        bool has_new_result;       /* the last check has just ended */
+        uint64_t allowed_until_ms; /* a slow start must not be interrupted before this time (allowance.h) */
 };
 
 /* What earlier decisions have left behind. It begins as all zero. A time of 0 means never. */

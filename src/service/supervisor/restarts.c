@@ -7,12 +7,13 @@
 /* A run is short if it ends at once. A run of less than this time is also short if the pause after it is longer. */
 #define SHORT_RUN_MS UINT64_C(10000)
 
-unsigned restarts_count_failures(struct restarts *restarts, struct systemd *systemd, const char *unit, uint64_t now_ms)
+unsigned restarts_count_failures(struct restarts *restarts, struct systemd *systemd, const char *unit,
+                                 bool awaits_check, uint64_t now_ms)
 {
         uint64_t count = unit_is_kind(unit, ".service") ? unit_get_number(systemd, unit, "Service.NRestarts") : 0;
         struct unit_end end = systemd_follow(systemd, unit);
         uint64_t pause_ms = now_ms - MIN(end.ended_ms, now_ms);
-        bool is_short = end.run_ms < RESTARTS_AT_ONCE_MS || end.run_ms < MIN(pause_ms, SHORT_RUN_MS);
+        bool is_short = awaits_check || end.run_ms < RESTARTS_AT_ONCE_MS || end.run_ms < MIN(pause_ms, SHORT_RUN_MS);
         unsigned failures = 0;
 
         if (systemd->error)

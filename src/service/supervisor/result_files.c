@@ -2,10 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/diag.h"
+#include "base/os/file.h"
+#include "base/parse.h"
 #include "base/phrase.h"
 #include "format/mark.h"
 
@@ -80,4 +83,32 @@ void result_files_put_mark(const struct result_files *files, const struct mark_c
 void result_files_put_tried(const struct result_files *files, const char *check_result)
 {
         write_file(files, MARK_TRIED, check_result, MARK_KIND_PLAIN);
+}
+
+uint64_t result_files_read_allowance(struct result_files *files)
+{
+        _cleanup_fclose_ FILE *file = file_open_untrusted(phrase(MARK_ALLOWANCE_PATH, files->name));
+        char line[16]; /* a number of this length cannot overflow when a time is added */
+
+        if (!file || !fgets(line, sizeof(line), file) || !parse_u64(mark_parse(line).reason, &files->allowance_ms))
+                files->allowance_ms = 0;
+        return files->allowance_ms;
+}
+
+/* The file is not synced, because a busy disk must not hold the supervisor up. */
+bool result_files_put_allowance(struct result_files *files, uint64_t allowance_ms)
+{
+        if (allowance_ms == files->allowance_ms)
+                return false;
+        files->allowance_ms = allowance_ms;
+        if (allowance_ms == 0) {
+                (void)unlink(phrase(MARK_ALLOWANCE_PATH, files->name));
+                return true;
+        }
+
+        struct result_files lasting = result_files_open(MARK_LASTING_DIRECTORY, files->name);
+
+        write_file(&lasting, MARK_ALLOWANCE, phrase("%" PRIu64, allowance_ms), MARK_KIND_PLAIN);
+        cleanup_close(&lasting.directory);
+        return true;
 }

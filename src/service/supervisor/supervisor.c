@@ -64,6 +64,19 @@ static struct remedy choose_remedy(struct supervisor *supervisor, const struct s
 
 /* --- starting --- */
 
+/* A supervisor that was restarted knows only the grant. */
+static uint64_t find_last_start_ms(const struct supervisor *supervisor)
+{
+        return MAX(supervisor->started_at_ms, supervisor->granted_at_ms);
+}
+
+/* Only a check of the service tells when a start has finished, so there is no allowance without one. */
+static void note_activating(struct supervisor *supervisor, const struct look *look)
+{
+        if (supervisor->check.target == CHECK_SERVICE)
+                allowance_note_activating(&supervisor->allowance, look->facts->now_ms);
+}
+
 static void start_group(struct supervisor *supervisor, const struct look *look)
 {
         struct systemd *systemd = supervisor->systemd;
@@ -84,6 +97,7 @@ static void start_group(struct supervisor *supervisor, const struct look *look)
 
         supervisor->started_at_ms = look->facts->now_ms;
         supervisor->is_changing = true;
+        note_activating(supervisor, look);
         set_phase(supervisor, SERVICE_STARTING, "");
 }
 
@@ -159,7 +173,8 @@ static const char *describe_restart(const struct restarts *restarts, const char 
 static void tend_restarts(struct supervisor *supervisor, struct look *look, const char *unit, struct restarts *restarts)
 {
         const uint64_t now_ms = look->facts->now_ms;
-        const unsigned failures = restarts_count_failures(restarts, supervisor->systemd, unit, now_ms);
+        const bool awaits_check = supervisor->check.target == CHECK_SERVICE && !supervisor->check_log.has_passed;
+        const unsigned failures = restarts_count_failures(restarts, supervisor->systemd, unit, awaits_check, now_ms);
         const struct symptom symptom = {
                 .kind = SYMPTOM_UNIT_RESTARTED,
                 .now_ms = now_ms,
@@ -209,6 +224,7 @@ static void tend_dead_unit(struct supervisor *supervisor, struct look *look, con
                         "starting %s again, because this host holds its lock. To keep it stopped for maintenance, "
                         "run \"dlockctl service stop %s\"",
                         supervisor->units.service, supervisor->name);
+        relapses_note_restart(&supervisor->relapses, find_last_start_ms(supervisor), look->facts->now_ms);
         start_group(supervisor, look);
 }
 
@@ -256,6 +272,30 @@ static void update_fitness(struct supervisor *supervisor, const char *result)
                 diag_notice("this host can take %s again, because the check passes", supervisor->name);
 }
 
+/* All units run, but the start lasts until the check passes. */
+static void follow_start(struct supervisor *supervisor, struct look *look)
+{
+        struct allowance *allowance = &supervisor->allowance;
+        const uint64_t now_ms = look->facts->now_ms;
+
+        if (!supervisor->check_log.has_passed) {
+                allowance_note_active(allowance, &supervisor->check, supervisor->up_at_ms, now_ms);
+                return;
+        }
+        look->for_mark.has_finished_slow_start = allowance_is_start_slow(allowance, &supervisor->check, now_ms);
+        allowance_note_passed_check(allowance);
+}
+
+static void restart_for_check(struct supervisor *supervisor, uint64_t now_ms)
+{
+        diag_notice("restarting %s, because its check keeps failing, and no other host has taken it",
+                    supervisor->units.service);
+        systemd_restart(supervisor->systemd, supervisor->units.service);
+        allowance_note_interruption(&supervisor->allowance);
+        relapses_note_restart(&supervisor->relapses, find_last_start_ms(supervisor), now_ms);
+        supervisor->started_at_ms = now_ms;
+}
+
 /* Acts on the check that tests the service, and plans its next run. */
 static void tend_service_check(struct supervisor *supervisor, struct look *look)
 {
@@ -267,6 +307,7 @@ static void tend_service_check(struct supervisor *supervisor, struct look *look)
         if (has_new_result)
                 check_log_add_for_service(log, &supervisor->check, facts->check_result, supervisor->up_at_ms,
                                           facts->now_ms);
+        follow_start(supervisor, look);
 
         const struct symptom symptom = {
                 .kind = SYMPTOM_CHECK,
@@ -274,17 +315,14 @@ static void tend_service_check(struct supervisor *supervisor, struct look *look)
                 .dpkg_runs = facts->dpkg_runs,
                 .failed_checks = log->failures,
                 .has_new_result = has_new_result,
+                .allowed_until_ms = allowance_find_end_ms(&supervisor->allowance),
         };
         const struct remedy remedy = choose_remedy(supervisor, &symptom);
 
         if (remedy.asks_for_move)
                 look->for_mark.failed_check = facts->check_result;
-        if (remedy.action == REMEDY_RESTART) {
-                diag_notice("restarting %s, because its check keeps failing, and no other host has taken it",
-                            supervisor->units.service);
-                systemd_restart(supervisor->systemd, supervisor->units.service);
-                supervisor->started_at_ms = facts->now_ms;
-        }
+        if (remedy.action == REMEDY_RESTART)
+                restart_for_check(supervisor, facts->now_ms);
         plan_check(supervisor, facts);
 }
 
@@ -365,6 +403,11 @@ static void tend_units(struct supervisor *supervisor, struct look *look)
         if (supervisor->systemd->error)
                 return;
 
+        if (idle.stopping || idle.dead || idle.crashed)
+                allowance_note_unit_down(&supervisor->allowance);
+        else if (idle.starting)
+                note_activating(supervisor, look);
+
         if (idle.stopping)
                 report_stopping(supervisor, look, idle.stopping);
         else if (idle.dead)
@@ -416,6 +459,7 @@ static void look_as_standby(struct supervisor *supervisor, const struct look *lo
         own_units_reset(supervisor->systemd, &supervisor->units, hold);
         supervisor->is_changing = hold->job != 0 || hold->phase == UNIT_STOPPING || hold->phase == UNIT_RESTARTS;
         supervisor->role = SUPERVISOR_STANDBY;
+        allowance_note_interruption(&supervisor->allowance);
         /* Set the phase "starting" in advance. When this host gets the lock, the hold unit reports the phase at once,
          * which may be before the supervisor's next look. */
         set_phase(supervisor, SERVICE_STARTING, "");
@@ -455,6 +499,34 @@ static void update_mark(struct supervisor *supervisor, const struct look *look)
                 remedy_note_recovery(&supervisor->history);
 }
 
+static enum service_start judge_start(const struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        if (!supervisor->holds)
+                return allowance_judge_standby(&supervisor->allowance, &supervisor->check);
+        /* Nobody could reach the service here, so its start is not worth waiting for. */
+        if (facts->dead_link)
+                return START_ORDINARY;
+        return allowance_judge_holder(&supervisor->allowance, &supervisor->check, facts->now_ms);
+}
+
+/* Updates the counts that people are told of. */
+static void update_series(struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        crashes_note_phase(&supervisor->crashes, supervisor->state.phase, supervisor->holds);
+        if (supervisor->holds)
+                relapses_note_holder(&supervisor->relapses, supervisor->state.phase, supervisor->mark.action,
+                                     facts->now_ms);
+        else
+                relapses_note_standby(&supervisor->relapses, find_last_start_ms(supervisor), facts->now_ms);
+        /* The host leaves the queue, so the alarm calls its crashes over. They must not return (SAFETY.md O21). */
+        if (facts->is_stopped_by_person) {
+                supervisor->crashes = (struct crash_series){ 0 };
+                supervisor->state.crashes = 0;
+                supervisor->relapses = (struct relapses){ 0 };
+        }
+        supervisor->state.relapses = relapses_count(&supervisor->relapses, facts->now_ms);
+}
+
 void supervisor_look(struct supervisor *supervisor, const struct supervisor_facts *facts)
 {
         PHRASE_SCOPE;
@@ -487,7 +559,8 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
         if (supervisor->systemd->error)
                 supervisor->due_ms = UINT64_MAX;
         update_mark(supervisor, &look);
-        crashes_note_phase(&supervisor->crashes, supervisor->state.phase, supervisor->holds);
+        update_series(supervisor, facts);
+        supervisor->state.start = judge_start(supervisor, facts);
 }
 
 uint64_t supervisor_next_look_ms(const struct supervisor *supervisor, uint64_t now_ms)

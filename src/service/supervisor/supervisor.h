@@ -14,9 +14,11 @@
  * "check", which is the health check that the user has configured. */
 #pragma once
 
+#include "allowance.h"
 #include "check_log.h"
 #include "crashes.h"
 #include "mark_choice.h"
+#include "relapses.h"
 #include "restarts.h"
 #include "strays.h"
 
@@ -29,7 +31,8 @@ struct supervisor_facts {
         uint64_t now_ms; /* on CLOCK_MONOTONIC, like the timestamps of systemd */
         uint64_t wall_ms;
         bool dpkg_runs;
-        const char *dead_link; /* a floating address that has no network interface with a carrier; NULL: none */
+        bool is_stopped_by_person; /* "dlockctl service stop" or "drain" keeps the service off this host */
+        const char *dead_link;     /* a floating address that has no network interface with a carrier; NULL: none */
         /* A check has been started, and has not ended yet. */
         bool check_runs;
         const char *check_result; /* NULL: no check has just ended; "": it passed; else why it failed */
@@ -68,7 +71,9 @@ struct supervisor {
         /* What its helpers remember. Each struct belongs to the file that declares it. */
         struct remedy_history history;
         struct check_log check_log;
+        struct allowance allowance;
         struct crash_series crashes;
+        struct relapses relapses;
         struct mark_memory mark_memory;
         struct strays strays;
         struct restarts restarts[UNITS_MAX]; /* one for each watched unit, in the same order */

@@ -202,7 +202,7 @@ TEST(a_stopped_service_starts_again_after_five_seconds_and_the_journal_names_the
         ck_assert_str_eq(look_after(4999), "stopped; reason=app.service is inactive");
         ck_assert_str_eq(fake_actions(), "");
         ck_assert_uint_eq(supervisor.due_ms, facts.now_ms + 1);
-        ck_assert_str_eq(look_after(1), "starting");
+        ck_assert_str_eq(look_after(1), "starting; relapses=1");
         ck_assert_str_eq(fake_actions(), START);
         ck_assert_ptr_nonnull(strstr(journal, "dlockctl service stop app"));
 }
@@ -291,13 +291,14 @@ TEST(crashes_count_across_a_move_until_the_service_has_run_steadily)
                 crash();
         change(HOLD, UNIT_STARTING);
         change(APP, UNIT_INACTIVE);
-        ck_assert_str_eq(look_after(30000), "starting; crashes=3; since=6000; last=status 3");
+        ck_assert_str_eq(look_after(30000), "starting; crashes=3; since=6000; last=status 3; relapses=3");
         change(HOLD, UNIT_ACTIVE);
         (void)look_after(0);
         change(APP, UNIT_ACTIVE);
         crash();
-        ck_assert_str_eq(look_after(83999), "running; crashes=4; since=6000; last=status 3");
-        ck_assert_str_eq(look_after(1), "running");
+        ck_assert_str_eq(look_after(83999), "running; crashes=4; since=6000; last=status 3; relapses=4");
+        ck_assert_str_eq(look_after(1), "running; relapses=4");
+        ck_assert_str_eq(look_after(30000), "running");
 }
 
 TEST(a_start_that_fails_is_no_crash)
@@ -418,9 +419,10 @@ TEST(a_check_that_keeps_failing_restarts_the_service_after_growing_pauses)
         static const uint64_t pauses_s[] = { 15, 30, 60, 120, 240, 480, 600, 600 };
 
         supervisor.check.target = CHECK_SERVICE;
-        supervisor.check.grace_ms = 0;
         get_lock_and_start();
         for (size_t i = 0; i < ARRAY_SIZE(pauses_s); i++) {
+                (void)look_after(0);
+                (void)end_check("");
                 for (int failures = 0; failures < REMEDY_FAILURES; failures++) {
                         (void)look_after(5000);
                         (void)end_check("no");
@@ -445,7 +447,37 @@ TEST(each_start_begins_a_new_grace_and_an_older_check_does_not_count)
         ck_assert_str_eq(end_check(""), "starting");
         ck_assert_str_eq(end_check("no"), "starting; reason=no");
         (void)look_after(90000);
-        ck_assert_str_eq(end_check("no"), "failing; reason=no");
+        ck_assert_str_eq(end_check("no"), "failing; start=overdue; reason=no");
+}
+
+/* SAFETY.md V26 */
+TEST(a_new_supervisor_takes_no_old_service_for_a_long_start)
+{
+        supervisor.check.target = CHECK_SERVICE;
+        change(HOLD, UNIT_ACTIVE);
+        change(APP, UNIT_ACTIVE);
+        (void)look_after(86400000);
+        (void)end_check("no");
+        change(HOLD, UNIT_STARTING);
+        ck_assert_str_eq(look_after(1000), "starting; start=prolonged");
+        ck_assert_uint_lt(supervisor.allowance.time_ms, 200000);
+}
+
+TEST(only_a_passed_check_ends_an_allowance_and_a_dead_link_suspends_it)
+{
+        supervisor.check.target = CHECK_SERVICE;
+        supervisor.allowance.time_ms = 500000;
+        change(HOLD, UNIT_ACTIVE);
+        change(APP, UNIT_ACTIVE);
+        facts.dead_link = "10.0.0.9";
+        ck_assert_str_eq(look_after(0), "failing; reason=the link of 10.0.0.9 has no carrier");
+        facts.dead_link = NULL;
+        change(APP, UNIT_FAILED);
+        ck_assert_str_eq(look_after(4000), "starting; start=prolonged");
+        change(APP, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(499000), "starting; start=prolonged");
+        ck_assert_str_eq(end_check(""), "running");
+        ck_assert(supervisor.allowance.time_ms == 0 && supervisor.mark.action == MARK_HEALTHY);
 }
 
 TEST_LOOP(no_carrier_for_three_seconds_makes_any_host_unhealthy_until_it_is_back, 0, 2)

@@ -1,0 +1,40 @@
+/* To which healthy standby an unhealthy holder gives a service that is still starting (SAFETY.md V26). */
+#include "base/cleanup.h"
+#include "dlockctl/hold/move_rules.h"
+#include "unit/suite.h"
+
+/* As in libdlock, the state of a row follows the name of its user. */
+#define UNTRIED "uid:0\0starting"
+#define INTERRUPTED "uid:0\0starting; start=prolonged"
+
+static const struct {
+        const char *holder, *standby;
+        enum mark_kind mark;
+        bool was_moved_here, moves;
+} cases[] = {
+        { "starting", INTERRUPTED, .moves = true },
+        { "failing; start=overdue", INTERRUPTED, .moves = true },
+        { "failing; start=prolonged", INTERRUPTED, .moves = false },
+        { "failing; start=prolonged", UNTRIED, .moves = true },
+        { "failing; start=prolonged", UNTRIED, .was_moved_here = true, .moves = false },
+        { "failing; start=prolonged; preferred=yes", UNTRIED, .was_moved_here = true, .moves = true },
+        { "starting; start=assured", UNTRIED, .moves = false },
+        { "starting; start=assured", INTERRUPTED, .mark = MARK_KIND_DOWN, .moves = true },
+        { "starting; start=assured", INTERRUPTED, .mark = MARK_KIND_PART, .moves = true },
+};
+
+TEST_LOOP(a_start_holds_a_move_back_but_neither_a_drain_nor_a_pass_at_the_grant, 0, ARRAY_SIZE(cases))
+{
+        const struct dlock_row row = { .owner = "hold", .unit = "dlock-hold@app.service", .user = cases[_i].standby };
+        const struct dlock_answer queue = { .outcome = DLOCK_YES, .rows = &row, .count = 1 };
+        const struct move_memory memory = { 0 };
+        struct hold_standing standing = { .health = HOLD_UNHEALTHY, .mark.kind = cases[_i].mark };
+        const struct move_facts at_grant = { .standing = &standing };
+        const struct move_facts later = { &standing, .held_ms = 5000, .was_moved_here = cases[_i].was_moved_here };
+
+        service_state_parse(cases[_i].holder, &standing.service);
+        ck_assert(move_rules_has_better_host(&memory, later, &queue) == cases[_i].moves);
+        ck_assert(move_rules_has_better_host(&memory, at_grant, &queue));
+        standing.health = HOLD_DRAINED;
+        ck_assert(move_rules_has_better_host(&memory, later, &queue));
+}
