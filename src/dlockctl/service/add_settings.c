@@ -1,9 +1,11 @@
 /* add_settings.c - turns the options of "service add" into variables of systemd units. */
 #include "add_settings.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #define SETTINGS_HEAD SERVICE_HEAD "[Service]\n"
+#define GRACE_SETTING "Environment=ASSURED_GRACE="
 
 const char *add_double_percent_signs(const char *value)
 {
@@ -50,6 +52,21 @@ const char *add_compose_hold(uint32_t ttl_ms)
         return phrase("%s[Unit]\nPropagatesStopTo=%%i.service\n", drop_in_of_hold(ttl_ms));
 }
 
+/* Returns the supervisor's drop-in with this grace. With --again, it may have another one already. */
+static char *put_grace(const char *text, uint32_t grace_ms)
+{
+        const char *old_line = strstr(text, "\n" GRACE_SETTING);
+        const char *line = phrase(GRACE_SETTING "%" PRIu32 "ms", grace_ms);
+
+        if (!strstr(text, "\nEnvironment=\"CHECK="))
+                tool_die(EXIT_USAGE, "--grace needs a --check: without one, dlock sets no limit on a start");
+        if (strstr(text, "\nEnvironment=CHECK_STANDBYS=yes\n"))
+                tool_die(EXIT_USAGE, "contradictory options: the check of --check-standbys has no --grace");
+        if (!old_line)
+                return phrase("%s%s\n", text, line);
+        return phrase("%.*s\n%s%s", (int)(old_line - text), text, line, strchrnul(old_line + 1, '\n'));
+}
+
 const char *add_compose_supervisor(const struct service_options *options, const struct setup *setup)
 {
         char *text = "";
@@ -61,6 +78,8 @@ const char *add_compose_supervisor(const struct service_options *options, const 
 
         if (options->check_standbys)
                 phrase_add(&text, "Environment=CHECK_STANDBYS=yes\n");
+        if (options->grace_ms != 0)
+                text = put_grace(text, options->grace_ms);
         /* With --again, the existing drop-in may have this line already. */
         if (options->prefer && !strstr(text, "\nEnvironment=PREFER=yes\n")) {
                 if (text[0] == '\0')

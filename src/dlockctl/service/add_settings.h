@@ -12,7 +12,8 @@
 
 /* For dlock-hold@, which holds the lock: --ttl. */
 const char *add_compose_hold(uint32_t ttl_ms);
-/* For dlock-check@, the supervisor: --check, --check-standbys and --prefer. */
+/* For dlock-check@, the supervisor: --check, --check-standbys, --grace and --prefer. It exits with a message if
+ * --grace would have no effect. */
 const char *add_compose_supervisor(const struct service_options *options, const struct setup *setup);
 /* For dlock-address@: --address. */
 const char *add_compose_addresses(const struct service_options *options, const struct setup *setup);
