@@ -33,6 +33,12 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
 
+        /* One user at its limit must not hide that the whole cluster is near its own (SAFETY.md N7). */
+        if (highest.used * 100 >= highest.most * LIMIT_NEAR_PERCENT) {
+                *ret_usage = highest;
+                return true;
+        }
+
         const struct lock_account *account = NULL;
         while ((account = lock_account_next(&table->accounts, account))) {
                 const struct lock_usage usage = {

@@ -14,6 +14,8 @@ struct lock_usage {
 
 /* Looks at one kind of limit, such as the number of locks. The cluster as a whole has such a limit, and so has each
  * user, except root of a trusted host. Reports the cluster or the user that has used the largest fraction of its limit.
+ * A cluster that is near its limit always comes first.
+ *
  * Returns false if the counts cannot be trusted at the moment, because they include expired records that no entry has
  * removed yet. */
 bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms,

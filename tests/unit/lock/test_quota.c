@@ -432,3 +432,20 @@ TEST(usage_names_the_nearest_user_but_never_root_and_counts_no_expired_results)
         ck_assert(usage.used == 1 && usage.most == lock_limit_most(LOCK_LIMIT_SESSIONS, true));
         ck_assert(!lock_usage_find_highest(table, LOCK_LIMIT_RESULTS, UINT32_MAX, &usage));
 }
+
+/* SAFETY.md N7 */
+TEST(a_user_at_its_limit_does_not_hide_that_the_cluster_is_near_its_own)
+{
+        struct lock_usage usage;
+
+        (void)make(as("uid:2", open_of("busy")));
+
+        struct lock_account *account = (struct lock_account *)lock_account_next(&table->accounts, NULL);
+
+        lock_account_add(account, LOCK_LIMIT_JOBS, LIMIT_JOBS / LIMIT_USERS);
+        table->job_count = LIMIT_JOBS - 1;
+        ck_assert(lock_usage_find_highest(table, LOCK_LIMIT_JOBS, 0, &usage) && !usage.account);
+        table->job_count = 0;
+        ck_assert(lock_usage_find_highest(table, LOCK_LIMIT_JOBS, 0, &usage) && usage.account);
+        lock_account_take(&table->accounts, account, LOCK_LIMIT_JOBS, LIMIT_JOBS / LIMIT_USERS);
+}
