@@ -21,6 +21,8 @@
 
 /* When a service moves, the next holder reports its state within this time. */
 #define MOVE_MS 60000
+/* A supervisor that restarts, as in an upgrade, knows the phase again within this time. */
+#define NEW_SUPERVISOR_MS 15000
 
 /* Returns the availability of the service in the time between two entries. */
 static enum availability judge_interval(struct outage_entry last, struct outage_entry next)
@@ -66,6 +68,12 @@ static void advance_to_entry(struct service_outage *outage, struct outage_entry 
                 break;
         }
 
+        if (outage->last.availability == AVAILABILITY_UP || outage->last.phase == SERVICE_FAILING) {
+                outage->ran_until_wall_ms = next.wall_ms;
+                outage->failed_starts = 0;
+        }
+        if (next.availability != AVAILABILITY_UNKNOWN && next.phase != SERVICE_STARTING)
+                outage->is_first_start = false;
         /* If the first entry is already a state, the grant is older than the history. Assume a very long run. */
         if (is_first_entry && next.availability != AVAILABILITY_UNKNOWN)
                 outage->good_run_ms = UINT64_MAX;
@@ -94,8 +102,12 @@ static void follow_state(struct service_outage *outage, const struct dlock_event
         const bool has_start_failed = outage->expects_start && state.phase == SERVICE_STOPPED;
         if (has_start_failed || state.phase == SERVICE_FAILING)
                 outage->good_run_ms = 0;
+        if (has_start_failed)
+                outage->failed_starts++;
         outage->expects_start = state.phase == SERVICE_STARTING;
 
+        if (state.relapses > 1)
+                outage->relapsed_wall_ms = event->wall_ms;
         if (state.crashes >= OUTAGE_LOOP_CRASHES) {
                 outage->crashed = state;
                 outage->crashed_wall_ms = event->wall_ms;
@@ -120,6 +132,13 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
         /* These entries concern only the queue. */
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
+        /* In a move, a waiter gets the lock without a "preempt". So here the holder has left in good order, and no host
+         * has asked for the service, as after "service stop" or "service remove". The alarm tells that as the end of
+         * the problem, so the outages before it count no more (SAFETY.md O21). */
+        if (outage->is_released && strcmp(event->kind, "preempt") == 0)
+                *outage = (struct service_outage){ .is_first_start = true };
+        outage->is_released = strcmp(event->kind, "release") == 0;
+
         if (strcmp(event->kind, "state") == 0)
                 follow_state(outage, event);
         else
@@ -152,5 +171,24 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
 /* A problem is not over while it is likely to return, so the service must run steadily first (SAFETY.md O16). */
 bool outage_is_over(const struct service_outage *outage)
 {
+        const bool is_unwatched_after_outage = outage->last.phase == SERVICE_NOT_WATCHED && outage->downtime.count > 0;
+
+        if (is_unwatched_after_outage && outage->good_run_ms < NEW_SUPERVISOR_MS)
+                return false;
         return outage->good_run_ms >= downtime_probation_ms(&outage->downtime);
+}
+
+bool outage_is_total(const struct service_outage *outage, const struct service *service)
+{
+        const uint64_t off_since_ms = MAX(outage->ran_until_wall_ms, outage->since_wall_ms);
+        const uint64_t off_ms = time_between(off_since_ms, clock_wall_ms());
+        const bool has_holder = service->holders.count > 0;
+
+        /* Without a history, a waiter may be about to get the lock. */
+        if (off_since_ms == 0)
+                return !has_holder && service->next.count == 0;
+        /* One failed start proves nothing: a long pause of Restart= can look the same. */
+        if (outage->failed_starts > 1 || !has_holder)
+                return off_ms >= OUTAGE_RESTART_MS;
+        return off_ms >= OUTAGE_LIMIT_MS;
 }

@@ -36,11 +36,19 @@ struct service_outage {
         uint64_t good_run_ms; /* the length of the latest run; 0: there is no good run */
         uint64_t phase_ms;    /* for how long the service has been down in last.phase */
 
+        /* These two tell a service that comes and goes from one that stays away. */
+        uint64_t ran_until_wall_ms; /* when it was last running or failing; 0: not in this history */
+        unsigned failed_starts;     /* since then */
+
+        bool is_released;    /* the last entry is a release */
+        bool is_first_start; /* it was off on purpose, and has only been starting since */
+
         struct downtime downtime; /* the sums of the last ten minutes */
 
         /* The last state that has reported a crash loop. It is needed while the service moves to another host. */
         struct service_state crashed;
-        uint64_t crashed_wall_ms; /* 0: there was none */
+        uint64_t crashed_wall_ms;  /* 0: there was none */
+        uint64_t relapsed_wall_ms; /* of the last state that has reported several relapses; 0: there was none */
 };
 
 /* Takes the next entry of the history. */
@@ -49,3 +57,5 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
 void outage_follow_holder(struct service_outage *outage, const struct service_host *holder);
 /* Returns true if a service that is up has run for long enough to call its problem over. */
 bool outage_is_over(const struct service_outage *outage);
+/* Returns true if a service that does not run now is in more than a restart or a move. */
+bool outage_is_total(const struct service_outage *outage, const struct service *service);

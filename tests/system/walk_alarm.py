@@ -35,11 +35,12 @@ def take_messages(host):
 class Told(NamedTuple):
     problem: Problem
     sender: object
+    kinds: frozenset[str]           # that were told as new since the problem began
     may_be_forgotten: bool = False  # dlock-alarms(7): the cluster forgets a message when its sender leaves
 
 
 def key_of(problem, host):
-    """The kind of a service's problem may change without a message. Without a majority, each voter tells for itself."""
+    """A service has one problem, whose kind may change. Without a majority, each voter tells for itself."""
     return host.name if problem.kind == "no-majority" else problem.subject
 
 
@@ -93,8 +94,15 @@ class Alarm:
             assert problem, f"the model has no such problem, but {expected}"
             told = self.told.get(key := key_of(problem, host))
             assert told or label == "New", "its beginning was never told"
-            assert not told or told.may_be_forgotten or label == "Still", "it was told before"
-            self.told[key] = Told(problem, host) if label == "New" else told._replace(problem=problem)
+            kinds = (told.kinds if told else frozenset()) | {problem.kind}
+            # An outage and a wrong setup are each news while the other is told.
+            assert not told or told.may_be_forgotten or label == "Still" or len(kinds) > 1, "it was told before"
+            if label == "Still":
+                self.told[key] = told._replace(problem=problem)
+            elif len(kinds) > 1:
+                self.told[key] = told._replace(problem=problem, kinds=kinds)
+            else:
+                self.told[key] = Told(problem, host, kinds)
             return
         ends = {key: self.describe_end(model, told.problem) for key, told in self.told.items() if key == key_of(told.problem, host)}
         key = next((key for key, end in ends.items() if re.fullmatch(end, line)), None)
@@ -112,6 +120,10 @@ class Alarm:
                 error.add_note(f"{host.name} has sent '{line}'. The messages of this step:\n" + "\n".join(self.sent))
                 raise
 
+    def has_told(self, problem: Problem, host: object) -> bool:
+        told = self.told.get(key_of(problem, host))
+        return told is not None and (problem.kind in told.kinds or told.may_be_forgotten or not problem.kind.startswith("service"))
+
     def find_missing(self, model, expected):
         keys = {key_of(problem, host) for host, problems in expected.items() for problem in problems}
         for key, told in list(self.told.items()):
@@ -121,7 +133,7 @@ class Alarm:
                 else:
                     del self.told[key]
         for host, problems in expected.items():
-            yield from (problem for problem in problems if problem.is_certain and key_of(problem, host) not in self.told)
+            yield from (problem for problem in problems if problem.is_certain and not self.has_told(problem, host))
 
     def compare(self, model):
         """Lets the members look, and judges what they send."""

@@ -23,6 +23,9 @@ struct host {
         struct unit_signals app;
         enum unit_phase hold;
         uint64_t granted_ms, inactive_ms, restarts, marked_ms, next_look_ms;
+        enum mark_kind mark_kind;
+        bool is_restarting;      /* by the supervisor */
+        uint64_t interrupted_ms; /* the length of the last interrupted start; 0: the service has worked since */
 };
 
 static struct {
@@ -33,6 +36,8 @@ static struct {
         char told[SERVICE_STATE_BYTES];
         uint64_t now_ms;
         size_t entry_count;
+        bool is_stopped; /* by "dlockctl service stop" */
+        struct deeds deeds;
 } world;
 
 static struct entry {
@@ -44,6 +49,41 @@ uint64_t __wrap_clock_wall_ms(void);
 uint64_t __wrap_clock_wall_ms(void)
 {
         return world.now_ms;
+}
+
+/* --- the service --- */
+
+static const struct behaviour *behaviour_on(const struct host *host)
+{
+        static const struct behaviour ok = { .run_ms = NEVER };
+
+        if (world.behaviour->last_host_is_ok && host == &world.hosts[world.behaviour->hosts - 1])
+                return &ok;
+        return world.behaviour;
+}
+
+static bool has_lasted(const struct host *host, enum unit_phase phase, uint64_t ms)
+{
+        return host->app.phase == phase && world.now_ms - host->app.changed_us / 1000 >= ms;
+}
+
+static bool works(const struct host *host)
+{
+        return has_lasted(host, UNIT_ACTIVE, behaviour_on(host)->ready_ms) &&
+               !has_lasted(host, UNIT_ACTIVE, behaviour_on(host)->run_ms);
+}
+
+/* dlock is about to stop the active unit. */
+static void count_if_interrupted(struct host *host)
+{
+        const uint64_t length_ms = world.now_ms - host->app.active_us / 1000;
+
+        if (length_ms >= behaviour_on(host)->ready_ms || world.is_stopped)
+                return;
+        world.deeds.interruptions++;
+        if (length_ms < 2 * host->interrupted_ms)
+                world.deeds.hasty_ones++;
+        host->interrupted_ms = length_ms;
 }
 
 /* --- systemd --- */
@@ -86,20 +126,18 @@ static void end_stop(struct host *host)
                 exit_with(host, 143);
         enter_phase(host, strcmp(host->app.result, "success") == 0 ? UNIT_INACTIVE : UNIT_FAILED);
         host->app.job = 0;
-        if (world.behaviour->ending == ENDS_BY_RESTART)
-                systemd_start(&host->systemd, APP);
-        else if (!was_commanded && world.behaviour->pause_ms > 0)
+        if (host->hold == UNIT_ACTIVE && (host->is_restarting || world.behaviour->ending == ENDS_BY_RESTART)) {
+                host->restarts = 0;
+                enter_phase(host, UNIT_ACTIVE);
+        } else if (!was_commanded && world.behaviour->pause_ms > 0) {
                 enter_phase(host, UNIT_RESTARTS);
-}
-
-static bool has_lasted(const struct host *host, enum unit_phase phase, uint64_t ms)
-{
-        return host->app.phase == phase && world.now_ms - host->app.changed_us / 1000 >= ms;
+        }
+        host->is_restarting = false;
 }
 
 static void step_systemd(struct host *host)
 {
-        if (has_lasted(host, UNIT_ACTIVE, world.behaviour->run_ms))
+        if (world.behaviour->ending != ENDS_IN_HANG && has_lasted(host, UNIT_ACTIVE, behaviour_on(host)->run_ms))
                 end_run(host, world.behaviour->ending);
         if (has_lasted(host, UNIT_STOPPING, world.behaviour->stop_ms))
                 end_stop(host);
@@ -151,6 +189,8 @@ void systemd_start(struct systemd *systemd, const char *unit)
 
         if (strcmp(unit, APP) != 0 || host->hold != UNIT_ACTIVE)
                 return;
+        if (host->app.active_us / 1000 >= host->granted_ms)
+                world.deeds.restarts++;
         host->restarts = 0;
         enter_phase(host, UNIT_ACTIVE);
 }
@@ -159,8 +199,10 @@ void systemd_stop(struct systemd *systemd, _unused_ const char *unit)
 {
         struct host *host = (struct host *)systemd;
 
-        if (host->app.phase == UNIT_ACTIVE)
+        if (host->app.phase == UNIT_ACTIVE) {
+                count_if_interrupted(host);
                 end_run(host, ENDS_BY_STOP);
+        }
         if (host->app.phase == UNIT_RESTARTS)
                 enter_phase(host, UNIT_INACTIVE);
 }
@@ -170,12 +212,14 @@ void systemd_reset_failed(struct systemd *systemd, _unused_ const char *unit)
         enter_phase((struct host *)systemd, UNIT_INACTIVE);
 }
 
-/* The service has no check, and its hold has no job. */
-void systemd_restart(_unused_ struct systemd *systemd, _unused_ const char *unit)
+void systemd_restart(struct systemd *systemd, const char *unit)
 {
-        abort();
+        world.deeds.restarts++;
+        ((struct host *)systemd)->is_restarting = true;
+        systemd_stop(systemd, unit);
 }
 
+/* The hold has no job. */
 void systemd_cancel(_unused_ struct systemd *systemd, _unused_ uint32_t job)
 {
         abort();
@@ -216,48 +260,90 @@ static bool has_healthy_waiter(void)
         return false;
 }
 
-static void grant_to_next(void)
+static void send_first_to_back(void)
 {
-        size_t last = world.behaviour->hosts - 1;
-        struct host *host;
+        const size_t last = world.behaviour->hosts - 1;
+        struct host *first = world.queue[0];
 
-        do {
-                host = world.queue[0];
-                for (size_t i = 0; i < last; i++)
-                        world.queue[i] = world.queue[i + 1];
-                world.queue[last] = host;
-        } while (is_unhealthy(world.queue[0]) && has_healthy_waiter());
-        host = world.queue[0];
+        for (size_t i = 0; i < last; i++)
+                world.queue[i] = world.queue[i + 1];
+        world.queue[last] = first;
+}
+
+static const char *name_client(const struct host *host)
+{
+        return is_unhealthy(host) ? "ill-hold" : "hold";
+}
+
+static void grant_to_first(void)
+{
+        struct host *host = world.queue[0];
+
         host->hold = UNIT_ACTIVE;
         host->granted_ms = host->next_look_ms = world.holder.since_wall_ms = world.now_ms;
         world.holder.token++;
-        (void)strcpy(world.holder.client, is_unhealthy(host) ? "ill-hold" : "hold");
+        (void)strcpy(world.holder.client, name_client(host));
 }
 
-/* The service has one unit and no check, so each mark says that it is down. */
+static void release_lock(struct host *host)
+{
+        host->hold = UNIT_STARTING;
+        append_entry("release", "");
+        if (world.is_stopped)
+                return;
+        do {
+                send_first_to_back();
+        } while (is_unhealthy(world.queue[0]) && has_healthy_waiter());
+        grant_to_first();
+        world.deeds.moves++;
+}
+
+/* The answer is valid until the next call. As in libdlock, the state of a row follows the name of its user. */
+static struct dlock_answer read_queue(void)
+{
+        static struct dlock_row rows[WORLD_HOSTS_MAX];
+        static char texts[WORLD_HOSTS_MAX][sizeof("uid:0") + SERVICE_STATE_BYTES];
+        const size_t count = world.behaviour->hosts - 1;
+
+        for (size_t i = 0; i < count; i++) {
+                rows[i] = (struct dlock_row){ .owner = name_client(world.queue[i + 1]),
+                                              .unit = "dlock-hold@" APP,
+                                              .user = strcpy(texts[i], "uid:0") };
+                (void)service_state_format(&world.queue[i + 1]->supervisor.state, texts[i] + sizeof("uid:0"));
+        }
+        return (struct dlock_answer){ .outcome = DLOCK_YES, .rows = rows, .count = count };
+}
+
 static bool has_better_host(const struct host *host)
 {
-        static struct hold_standing standing = { .mark.kind = MARK_KIND_DOWN };
+        /* This only saves time: the hold asks for the queue after a new mark, and else once a second. */
+        if (!is_unhealthy(host) || (world.now_ms > host->marked_ms + WORLD_STEP_MS && world.now_ms % 1000 != 0))
+                return false;
 
-        standing.health = is_unhealthy(host) ? HOLD_UNHEALTHY : HOLD_HEALTHY;
-        standing.mark.age_ms = world.now_ms - host->marked_ms;
+        const struct hold_standing standing = {
+                .health = HOLD_UNHEALTHY,
+                .mark = { .kind = host->mark_kind, .age_ms = world.now_ms - host->marked_ms },
+                .service = host->supervisor.state,
+        };
+        const struct move_facts facts = { &standing, world.now_ms, .held_ms = world.now_ms - host->granted_ms };
+        const struct dlock_answer queue = read_queue();
 
-        const enum yield yield = move_rules_choose_yield(&standing, world.now_ms - host->granted_ms);
-
-        return yield == YIELD_TO_ANY || (yield == YIELD_TO_HEALTHY && has_healthy_waiter());
+        return move_rules_has_better_host(&(struct move_memory){ 0 }, facts, &queue);
 }
 
 static void step_hold(struct host *host)
 {
-        if (world.behaviour->hosts > 1 && has_better_host(host))
+        if (host->hold == UNIT_STARTING && !world.is_stopped) {
+                grant_to_first();
+                append_entry("preempt", "");
+        }
+        if (host->hold == UNIT_ACTIVE && (world.is_stopped || has_better_host(host)))
                 host->hold = UNIT_STOPPING;
         if (host->hold != UNIT_STOPPING)
                 return;
         systemd_stop(&host->systemd, APP);
         if (host->app.phase != UNIT_STOPPING) {
-                host->hold = UNIT_STARTING;
-                append_entry("release", "");
-                grant_to_next();
+                release_lock(host);
         } else if (world.holder.state.phase != SERVICE_STOPPING || world.now_ms % 10000 == 0) {
                 service_state_await_stop(&world.holder.state, APP, true, world.now_ms);
                 tell_state();
@@ -266,24 +352,40 @@ static void step_hold(struct host *host)
 
 /* --- the supervisors --- */
 
-/* As in main_check.c. But to save time, most looks are left out while the unit has not changed for ten seconds. */
-static void step_supervisor(struct host *host)
+/* As in look_loop.c. A check ends at once. */
+static void make_look(struct host *host)
 {
         struct supervisor *supervisor = &host->supervisor;
-        bool is_calm = world.now_ms > MAX(host->app.changed_us / 1000, host->granted_ms) + 10000;
+        struct supervisor_facts facts = { .now_ms = world.now_ms,
+                                          .wall_ms = world.now_ms,
+                                          .is_stopped_by_person = world.is_stopped };
 
+        do {
+                supervisor_look(supervisor, &facts);
+                if (supervisor->mark.action != MARK_KEEP) {
+                        host->marked_ms = supervisor->mark.action == MARK_HEALTHY ? 0 : world.now_ms;
+                        host->mark_kind = supervisor->mark.action == MARK_DOWN ? MARK_KIND_DOWN : MARK_KIND_PLAIN;
+                }
+                facts.check_result = works(host) ? "" : "the check exited with 1";
+        } while (supervisor->wants_check);
+        if (supervisor->holds) {
+                world.holder.state = supervisor->state;
+                tell_state();
+        }
+}
+
+/* To save time, most looks are left out while the unit has not changed for ten seconds. */
+static void step_supervisor(struct host *host)
+{
         if (world.now_ms < host->next_look_ms)
                 return;
-        if (!is_calm || world.now_ms % 5000 < (supervisor->is_changing ? WORLD_STEP_MS : 1000)) {
-                supervisor_look(supervisor,
-                                &(struct supervisor_facts){ .now_ms = world.now_ms, .wall_ms = world.now_ms });
-                if (supervisor->mark.action != MARK_KEEP)
-                        host->marked_ms = supervisor->mark.action == MARK_HEALTHY ? 0 : world.now_ms;
-                if (supervisor->holds) {
-                        world.holder.state = supervisor->state;
-                        tell_state();
-                }
-        }
+
+        const struct supervisor *supervisor = &host->supervisor;
+        const bool is_calm = world.now_ms > MAX(host->app.changed_us / 1000, host->granted_ms) + 10000;
+        const bool is_sampled = world.now_ms % 5000 < (supervisor->is_changing ? WORLD_STEP_MS : 1000);
+
+        if (!is_calm || is_sampled || world.now_ms >= supervisor->due_ms)
+                make_look(host);
         host->next_look_ms = supervisor_next_look_ms(supervisor, world.now_ms);
 }
 
@@ -302,9 +404,13 @@ void world_begin(const struct behaviour *behaviour)
                 world.queue[i] = &world.hosts[i];
                 world.hosts[i].hold = UNIT_STARTING;
                 supervisor_init(&world.hosts[i].supervisor, &world.hosts[i].systemd, "app");
+                world.hosts[i].supervisor.check = (struct check_settings){
+                        .target = behaviour->has_check ? CHECK_SERVICE : CHECK_NOTHING,
+                        .every_ms = 5000,
+                        .grace_ms = behaviour->grace_ms ?: 90000,
+                        .is_grace_assured = behaviour->grace_ms != 0,
+                };
         }
-        grant_to_next();
-        append_entry("preempt", "");
 }
 
 bool world_step(void)
@@ -314,22 +420,40 @@ bool world_step(void)
         step_hold(world.queue[0]);
         for (size_t i = 0; i < world.behaviour->hosts; i++)
                 step_supervisor(world.queue[i]);
-        return world.queue[0]->app.phase == UNIT_ACTIVE;
+        if (!works(world.queue[0]))
+                return false;
+        world.queue[0]->interrupted_ms = 0;
+        return true;
+}
+
+void world_set_stopped(bool is_stopped)
+{
+        world.is_stopped = is_stopped;
+}
+
+struct deeds world_get_deeds(void)
+{
+        return world.deeds;
 }
 
 void world_find_problems(struct problems *problems)
 {
-        struct service_host holder = world.holder, next[WORLD_HOSTS_MAX - 1] = { 0 };
-        const struct service service = { .name = "app",
-                                         .lock = "app",
-                                         .holders = { .all = &holder, .count = 1 },
-                                         .next = { .all = next, .count = world.behaviour->hosts - 1 } };
+        struct service_host holder = world.holder, next[WORLD_HOSTS_MAX] = { 0 };
+        struct service service = { .name = "app",
+                                   .lock = "app",
+                                   .holders = { .all = &holder, .count = 1 },
+                                   .next = { .all = next, .count = world.behaviour->hosts - 1 },
+                                   .stop.token = world.is_stopped };
         struct service_outage outage = { 0 };
         char text[SERVICE_STATE_BYTES];
 
         service_state_parse(world.told, &holder.state);
         for (size_t i = 0; i < service.next.count; i++)
                 service_state_parse(service_state_format(&world.queue[i + 1]->supervisor.state, text), &next[i].state);
+        if (world.behaviour->has_warning)
+                service_state_set_fault(&next[service.next.count++].state, FAULT_MISSING, APP);
+        if (world.queue[0]->hold == UNIT_STARTING)
+                service.holders.count = service.next.count = 0;
         for (size_t i = 0; i < world.entry_count; i++)
                 if (entries[i].event.wall_ms + HISTORY_MS > world.now_ms)
                         outage_follow_entry(&outage, &entries[i].event);

@@ -68,8 +68,11 @@ static int send_under_lock(const struct sender *sender, struct held_lock *held)
 
         /* Another host may have sent the message while this one waited for the lock. */
         int code = news_find_confirmed(sender, &news);
-        if (code != EXIT_YES || !news.is_due)
+        if (code != EXIT_YES)
                 return code;
+        /* A problem may have become milder. That needs no message, but its next turn for the worse does. */
+        if (!news.is_due)
+                return told_write(sender->tool, sender->lock, &news.changes);
 
         code = begin_run(sender, held->token);
         if (code != EXIT_YES)
@@ -118,9 +121,9 @@ int announce_changes(const struct tool *tool, const char *program, struct proble
 
         /* Usually there is nothing to send, so the first comparison takes no lock. */
         const int code = news_find(&sender, &news);
-        const bool is_due = news.is_due;
+        const bool has_work = news.is_due || told_is_outdated(&news.changes);
         news_done(&news);
-        if (code != EXIT_YES || !is_due)
+        if (code != EXIT_YES || !has_work)
                 return code;
         return lock_and_send(&sender);
 }

@@ -1,7 +1,9 @@
 /* changes.h - compares the present problems with those that were announced.
  *
  * An alarm program, such as mail, announces each problem twice: when it begins, and when it ends. In between, the
- * problem is called "told". The caller supplies both lists, so nothing here reads a file or sends a request. */
+ * problem is called "told". It is announced again only if it gets worse (report/harms.h).
+ *
+ * The caller supplies both lists, so nothing here reads a file or sends a request. */
 #pragma once
 
 #include "report/problems.h"
@@ -14,6 +16,8 @@ struct told {
         bool is_of_user;
         bool is_from_elsewhere; /* another host has announced it */
         uint64_t wall_ms;       /* when it was announced */
+        unsigned harms;         /* that people know of */
+        bool has_harms;         /* false: none were recorded, as by a version before 1.8.0 */
 
         /* The cluster stores each told problem as a held lock (told.c). These fields are needed to release it. */
         const char *lock, *owner;
@@ -27,7 +31,7 @@ struct told_list {
 
 /* A message lists its items in this order:
  *
- *     BEGAN    The problem is new.
+ *     BEGAN    The problem is new, or has a new harm.
  *     OVER     The problem has ended: its subject, such as a job or a node, was seen to be well.
  *     GONE     Its subject was removed or is no longer monitored, so nobody saw it recover.
  *     PAUSED   Its subject is a job, which somebody has paused.
@@ -38,7 +42,8 @@ struct change {
         enum change_kind kind;
         bool is_of_user;
         const struct problem *problem; /* BEGAN, LASTS */
-        const struct told *told;       /* OVER, GONE, PAUSED */
+        const struct told *told;       /* NULL: the problem was not told before */
+        unsigned harms;                /* BEGAN, LASTS: what people know of after this look */
 };
 
 struct changes {
@@ -61,6 +66,8 @@ void changes_find(struct changes *changes);
 void changes_find_outage(struct changes *changes, const struct told *key, const struct problem *present, bool is_told);
 /* Returns true if a problem has begun or ended. */
 bool changes_exist(const struct changes *changes);
+/* Returns true if the item is a told problem whose record needs other harms. That can be so without a message. */
+bool change_outdates_record(const struct change *item);
 /* Returns true if each told problem is over, and there is no other to tell of. */
 bool changes_leave_no_problem(const struct changes *changes);
 /* Returns the time from a message to its reminder. told_for_ms is the time from the announcement of the newest problem

@@ -7,11 +7,15 @@
  *     dlock/alarm/mail/job/backup   a told problem: the folder "job/" gives its topic, and "backup" is its subject
  *
  * The note of such a lock has the subject too. If the problem is a trouble of a host, the lock's state has the words
- * that the host reported. They are quoted later, in the message that the trouble is over. */
+ * that the host reported. They are quoted later, in the message that the trouble is over. For other problems, the
+ * state has the harms that were told (report/harms.h). */
 #pragma once
 
 #include "changes.h"
 #include "dlockctl/tool.h"
+
+/* Returns true if the harms of a told problem have changed, so that told_write() has work even without a message. */
+bool told_is_outdated(const struct changes *changes);
 
 /* These functions return EXIT_YES, or another exit status after they have printed the failure. */
 
@@ -19,6 +23,6 @@
  * frees list->all, also after a failure. The texts live until its PHRASE_SCOPE ends. */
 int told_clean_and_read(const struct tool *tool, const char *program_lock, const struct members *members,
                         struct told_list *list);
-/* Makes the cluster remember the problems that began, and forget those that ended. */
+/* Makes the cluster remember the problems that began and their present harms, and forget those that ended. */
 int told_write(const struct tool *tool, const char *program_lock, const struct changes *changes);
 int told_forget_all(const struct tool *tool, const char *program_lock);

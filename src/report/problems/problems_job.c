@@ -18,6 +18,8 @@
 #define ALARM_RETRIES_MS 420000
 /* A deploy reaches its hosts one by one, so the alarm waits this long for the last of them. */
 #define DEPLOY_MS 3600000
+/* A job that fails now and then has stopped working after so many failures in a row. */
+#define LASTING_FAILURES 5
 
 /* Converts a past age of the cluster to wall time. job->age_ms is the present age. */
 static uint64_t wall_ms_at(const struct job *job, uint64_t age_ms)
@@ -55,6 +57,20 @@ static const char *late_suffix(const struct job *job)
         return job->late_reason == JOB_NO_SUCCESS ? ", and is late" : "";
 }
 
+/* For a job whose last run has failed. If it often does, one more failure is no news. */
+static struct harms find_harms_of_failure(const struct job *job)
+{
+        const bool is_usual = job_count_failures(job).reliability != JOB_RELIABLE && job->failures < LASTING_FAILURES;
+        const unsigned harms = is_usual ? HARM_UNSTEADY : HARM_UNSTEADY | HARM_FAILING;
+
+        return (struct harms){ .said = harms, .lasting = harms };
+}
+
+/* For a job that nobody starts. If it then runs and fails, that is news, because it needs another cure. */
+static const struct harms harms_of_no_run = { .said = HARM_UNSTEADY | HARM_DOWN, .lasting = HARM_DOWN };
+/* A run that hangs holds up the next ones, and usually ends as a failure. Neither is news. */
+static const struct harms harms_of_hang = { .said = HARM_DEGREES | HARM_HANGING, .lasting = HARM_HANGING };
+
 /* An unreliable job fails again and again, with successes in between. This problem has the same topic as a single
  * failure, so the alarm sees one lasting problem, and does not report each failure and each success. */
 static void add_unreliable(struct problems *problems, const struct job *job)
@@ -67,6 +83,10 @@ static void add_unreliable(struct problems *problems, const struct job *job)
         if (job->condition == JOB_FAILING) {
                 problem.kind = kind_of_failure(runs.newest);
                 phrase_add(&text, ", and the last one %s", jobs_trouble(job, JOB_FAILING));
+                problem.harms = find_harms_of_failure(job);
+        } else {
+                problem.harms = harms_of_degree(HARM_UNSTEADY);
+                problem.harms.ended |= HARM_HANGING;
         }
         problems_add(problems, problem, "%s%s", text, late_suffix(job));
 }
@@ -89,6 +109,7 @@ static void add_without_host(struct problems *problems, const struct job *job)
 {
         struct problem problem = make_problem(job, PROBLEM_JOB_MISSED);
 
+        problem.harms = harms_of_no_run;
         problem.command = phrase("dlockctl job remove %s", jobs_quote(job->name));
         problems_add(problems, problem,
                      "%s has no host since %s left the cluster: add the job on another host, or remove it", job->name,
@@ -101,6 +122,7 @@ static void add_failed(struct problems *problems, const struct job *job)
         struct problem problem = make_problem(job, kind_of_failure(job_last_ended(job)));
 
         problem.since_wall_ms = job_failing_since(job);
+        problem.harms = find_harms_of_failure(job);
         /* A job with a schedule may still succeed within its grace, so the alarm waits until the job is late. */
         problem.may_heal = job->schedule[0] != '\0' && !job->late;
         problems_add(problems, problem, "%s %s%s", job->name, jobs_trouble(job, JOB_FAILING), late_suffix(job));
@@ -112,6 +134,7 @@ static void add_missed(struct problems *problems, const struct job *job)
         struct problem problem = make_problem(job, PROBLEM_JOB_MISSED);
 
         problem.since_wall_ms = job->due.next_wall_ms;
+        problem.harms = harms_of_no_run;
         if (!job_hosts_are_gone(job))
                 problem.command = phrase("dlockctl job run %s", jobs_quote(job->name));
         problems_add(problems, problem, "%s %s", job->name, jobs_trouble(job, JOB_MISSED));
@@ -123,6 +146,7 @@ static void add_late(struct problems *problems, const struct job *job)
         struct problem problem = make_problem(job, PROBLEM_JOB_LATE);
 
         problem.since_wall_ms = wall_ms_at(job, job->late_age_ms);
+        problem.harms = job->condition == JOB_HANGS ? harms_of_hang : harms_of_no_run;
         if (job->condition == JOB_HANGS)
                 problem.command = jobs_break_command(job->name);
         problems_add(problems, problem, "%s %s", job->name, jobs_trouble(job, job->condition));
@@ -274,6 +298,7 @@ static void find_failing_alarm(struct problems *problems, const struct job *job,
 
         problem.command = phrase("dlockctl alarm test %s", jobs_quote(program));
         if (broken.first_failure) {
+                problem.harms = harms_of_degree(HARM_FAILING);
                 problem.since_wall_ms = broken.first_failure->since_wall_ms;
                 problems_add(problems, problem, "The alarm program %s failed in its last %zu runs on %s", program,
                              broken.failures, broken.first_failure->host);
@@ -282,6 +307,7 @@ static void find_failing_alarm(struct problems *problems, const struct job *job,
         } else {
                 problem.since_wall_ms = job_failing_since(job);
                 problem.may_heal = is_still_retried(job);
+                problem.harms = harms_of_degree(HARM_DOWN);
                 problems_add(problems, problem, "The alarm program %s %s", program, jobs_trouble(job, JOB_FAILING));
         }
 }

@@ -35,8 +35,12 @@ static const char *name_account(const struct members *members, const char *accou
 
 static void judge_limit(struct problems *problems, const struct limit_usage *usage, const struct limit_words *words)
 {
-        const struct problem problem = PROBLEM(PROBLEM_LIMIT_NEAR, words->name, words->command);
+        const bool is_of_cluster = usage->account[0] == '\0';
+        struct problem problem = PROBLEM(PROBLEM_LIMIT_NEAR, words->name, words->command);
 
+        /* The limit of the cluster is worse than that of a user. The usage of a user says nothing about it. */
+        problem.harms = harms_of_degree(is_of_cluster ? HARM_DOWN : HARM_FAILING);
+        problem.harms.ended = 0;
         /* Between the two thresholds there is no verdict, so a usage near one of them does not raise the alarm again
          * and again. */
         if (usage->used * 100 < usage->most * LIMIT_WELL_PERCENT)

@@ -167,6 +167,7 @@ static void add_long_absence(struct problems *problems, const struct member *mem
                 .subject = member->name,
                 .command = "dlockctl members",
                 .since_wall_ms = problems_wall_ms_before(member->link.absent_ms),
+                .harms = harms_of_degree(member->voter ? HARM_DOWN : HARM_FAILING),
         };
 
         if (member->voter)

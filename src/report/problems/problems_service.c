@@ -4,59 +4,41 @@
 #include <inttypes.h>
 
 #include "base/level.h"
+#include "base/os/clock.h"
 #include "report/jobs/job_words.h"
 #include "report/problems/problems_internal.h"
+#include "report/problems/problems_service_warnings.h"
 #include "report/services/service_crashes.h"
-#include "report/services/service_words.h"
 
 /* The stop of a service that has run is listed after this time, which is the default limit of systemd. */
 #define SLOW_STOP_MS 90000
 
 /* Worst first. */
 enum finding {
-        FINDING_FAILED_STOP, /* a host could not stop it cleanly */
-        FINDING_WRONG_SETUP, /* it runs, but a host reports a mistake such as a missing unit */
-        FINDING_CRASH_LOOP,  /* it has crashed three times (OUTAGE_LOOP_CRASHES), on whichever hosts */
-        FINDING_UNRELIABLE,  /* its outages add up to five minutes out of ten */
-        FINDING_TOO_EARLY,   /* there is no new problem, but an earlier one is not over either */
-        FINDING_NONE,        /* none of these applies, so problems_service_now.c judges the present state */
-};
-
-/* What the hosts of the service warn of. */
-struct warnings {
-        enum { WARNS_OF_NOTHING, WARNS_OF_SETUP, WARNS_OF_STOP } worst;
-        const char *command; /* the advice for the worst one */
-        char *facts;         /* of all, each with ". " in front */
+        FINDING_CRASH_LOOP, /* it has crashed three times (OUTAGE_LOOP_CRASHES), on whichever hosts */
+        FINDING_UNRELIABLE, /* its outages add up to five minutes out of ten */
+        FINDING_RELAPSES,   /* dlock has restarted or moved it five times (SERVICE_LOOP_RELAPSES) */
+        FINDING_TOO_EARLY,  /* there is no new problem, but an earlier one is not over either */
+        FINDING_NONE,       /* none of these applies, so problems_service_now.c judges the present state */
 };
 
 /* Its texts live until the caller's PHRASE_SCOPE ends. */
 struct evidence {
         const struct service *service;
         const struct service_outage *outage;
-        struct warnings warnings;
         struct crashes crashes;
+        struct relapse_sum relapses;
         bool wants_ended_outage; /* one long outage is a problem even after its end */
 };
 
 /* --- the evidence --- */
 
-static struct warnings collect_warnings(const struct service *service)
+/* An alarm before version 1.8.0 knows no relapses, and would call their problem over. */
+static struct relapse_sum count_relapses(const struct problems *problems, const struct service *service)
 {
-        struct warnings warnings = { .worst = WARNS_OF_NOTHING, .facts = "" };
-        struct service_warning warning;
-        size_t cursor = 0;
-
-        while (service_next_warning(service, &cursor, &warning)) {
-                if (warning.is_advice)
-                        continue;
-                /* The worst warning comes first. */
-                if (warnings.worst == WARNS_OF_NOTHING) {
-                        warnings.worst = warning.is_of_stop ? WARNS_OF_STOP : WARNS_OF_SETUP;
-                        warnings.command = warning.command;
-                }
-                phrase_add(&warnings.facts, ". %s", warning.fact);
-        }
-        return warnings;
+        if (problems_have_member_below(problems, LEVEL_1_8))
+                return (struct relapse_sum){ .count = 0 };
+        return service_count_relapses(service);
 }
 
 /* If a service is back after one long outage, people need not see a problem. But the alarm may have missed the whole
@@ -95,6 +77,9 @@ static bool present_outweighs_past(const struct service *service, const struct s
         /* A person has stopped it, or another client has taken its lock. So no fault of its own keeps it down. */
         if (service_is_stopped_by_person(service) || service_has_foreign_holder(service))
                 return true;
+        /* It no longer runs between its failures. */
+        if (!problems_service_is_well(service) && outage_is_total(outage, service))
+                return true;
         /* The holder says which check fails, or what its stop waits for. */
         return is_failing || judge_stop(service, outage) == STOP_SLOW;
 }
@@ -129,25 +114,28 @@ static bool has_just_begun_to_stop(const struct service *service, const struct s
         return outage_ms <= outage->phase_ms && judge_stop(service, outage) == STOP_QUICK;
 }
 
+/* A series of crashes or relapses lasts for at least a minute. If it has vanished sooner, its host has only left the
+ * queue for a move, or has a new supervisor after an upgrade. */
+static bool may_still_loop(const struct service_outage *outage)
+{
+        return clock_wall_ms() < MAX(outage->crashed_wall_ms, outage->relapsed_wall_ms) + OUTAGE_RESTART_MS;
+}
+
 static enum finding choose_finding(const struct evidence *evidence)
 {
         const struct service *service = evidence->service;
         const struct service_outage *outage = evidence->outage;
         const bool is_well = problems_service_is_well(service);
 
-        if (evidence->warnings.worst == WARNS_OF_STOP)
-                return FINDING_FAILED_STOP;
-        /* A wrong setup is listed only while the service runs. */
-        if (evidence->warnings.worst == WARNS_OF_SETUP && is_well)
-                return FINDING_WRONG_SETUP;
-
         if (!present_outweighs_past(service, outage)) {
                 if (evidence->crashes.count >= OUTAGE_LOOP_CRASHES)
                         return FINDING_CRASH_LOOP;
                 if (is_unreliable(evidence))
                         return FINDING_UNRELIABLE;
+                if (evidence->relapses.count >= SERVICE_LOOP_RELAPSES)
+                        return FINDING_RELAPSES;
                 /* It runs, but may crash again. */
-                if (is_well && evidence->crashes.count > 0)
+                if (is_well && (evidence->crashes.count > 0 || may_still_loop(outage)))
                         return FINDING_TOO_EARLY;
         }
 
@@ -166,10 +154,25 @@ static const char *journal_command(const struct service *service)
         return phrase("journalctl -n 50 -u %s", jobs_quote(phrase("%s.service", service->name)));
 }
 
-static void add_crash_loop(struct problems *problems, const struct service *service,
-                           const struct service_outage *outage, struct crashes crashes)
+/* For a service that runs between its failures. */
+static struct problem make_unsteady_problem(enum problem_kind kind, const struct service *service,
+                                            const struct service_outage *outage)
 {
-        struct problem problem = PROBLEM(PROBLEM_SERVICE_CRASHING, service->name, journal_command(service));
+        struct problem problem = PROBLEM(kind, service->name, journal_command(service));
+        const bool has_only_short_outages =
+                problems_service_is_well(service) && outage->downtime.longest_outage_ms < OUTAGE_RESTART_MS;
+
+        problem.since_wall_ms = outage->downtime.first_wall_ms;
+        problem.harms = harms_of_degree(HARM_UNSTEADY);
+        if (!has_only_short_outages)
+                problem.harms.ended = 0;
+        return problem;
+}
+
+static struct service_judgement judge_crash_loop(const struct service *service, const struct service_outage *outage,
+                                                 struct crashes crashes)
+{
+        struct problem problem = make_unsteady_problem(PROBLEM_SERVICE_CRASHING, service, outage);
         const char *last = crashes.last[0] != '\0' ? phrase(", the last with %s", crashes.last) : "";
 
         problem.since_wall_ms = crashes.since_wall_ms;
@@ -177,20 +180,51 @@ static void add_crash_loop(struct problems *problems, const struct service *serv
          * crash, unless the service was already down for too long. */
         problem.may_heal =
                 crashes.count == OUTAGE_LOOP_CRASHES && downtime_judge(&outage->downtime) == DOWNTIME_TOLERABLE;
-        problems_add(problems, problem, "The service %s keeps crashing: %" PRIu64 " crashes (%s)%s", service->name,
-                     crashes.count, crashes.where, last);
+        return problems_make_judgement(problem, phrase("The service %s keeps crashing: %" PRIu64 " crashes (%s)%s",
+                                                       service->name, crashes.count, crashes.where, last));
 }
 
-static void add_unreliable(struct problems *problems, const struct service *service,
-                           const struct service_outage *outage)
+static struct service_judgement judge_unreliable(const struct service *service, const struct service_outage *outage)
 {
-        struct problem problem = PROBLEM(PROBLEM_SERVICE_UNRELIABLE, service->name, journal_command(service));
+        const char *sentence = phrase(
+                "The service %s was down or failing for %" PRIu64 " minutes out of 10. %s has it now", service->name,
+                outage->downtime.worst_window_ms / 60000, problems_name_host(service->holders.all->name));
+        struct problem problem = make_unsteady_problem(PROBLEM_SERVICE_UNRELIABLE, service, outage);
 
-        problem.since_wall_ms = outage->downtime.first_wall_ms;
-        problems_add(problems, problem,
-                     "The service %s was down or failing for %" PRIu64 " minutes out of 10. %s has it now",
-                     service->name, outage->downtime.worst_window_ms / 60000,
-                     problems_name_host(service->holders.all->name));
+        /* The present outage is nearly all of that time. It needs no second message when it reaches the limit too. */
+        if (outage->downtime.present_outage_ms + OUTAGE_RESTART_MS >= OUTAGE_LIMIT_MS)
+                problem.harms.said = HARM_DEGREES;
+        return problems_make_judgement(problem, sentence);
+}
+
+static struct service_judgement judge_relapses(const struct service *service, const struct service_outage *outage,
+                                               struct relapse_sum relapses)
+{
+        struct problem problem = make_unsteady_problem(PROBLEM_SERVICE_CRASHING, service, outage);
+        const char *sentence =
+                phrase("The service %s keeps failing: dlock had to restart or move it %" PRIu64 " times (%s)",
+                       service->name, relapses.count, relapses.where);
+
+        /* The supervisor's journal says why it has acted. */
+        problem.command = phrase("%s -u %s", problem.command, jobs_quote(phrase("dlock-check@%s", service->name)));
+        return problems_make_judgement(problem, sentence);
+}
+
+static struct service_judgement judge_health(const struct problems *problems, const struct evidence *evidence)
+{
+        switch (choose_finding(evidence)) {
+        case FINDING_CRASH_LOOP:
+                return judge_crash_loop(evidence->service, evidence->outage, evidence->crashes);
+        case FINDING_UNRELIABLE:
+                return judge_unreliable(evidence->service, evidence->outage);
+        case FINDING_RELAPSES:
+                return judge_relapses(evidence->service, evidence->outage, evidence->relapses);
+        case FINDING_TOO_EARLY:
+                return (struct service_judgement){ .verdict = VERDICT_UNKNOWN };
+        case FINDING_NONE:
+                break;
+        }
+        return problems_judge_service_now(problems, evidence->service, evidence->outage);
 }
 
 void problems_find_service(struct problems *problems, const struct service *service, struct service_outage outage)
@@ -202,31 +236,14 @@ void problems_find_service(struct problems *problems, const struct service *serv
         const struct evidence evidence = {
                 .service = service,
                 .outage = &outage,
-                .warnings = collect_warnings(service),
+                .relapses = count_relapses(problems, service),
                 .crashes = service_count_crashes(service, &outage),
                 .wants_ended_outage = wants_ended_outage(problems),
         };
+        const struct service_judgement judgement = problems_join_warnings(service, judge_health(problems, &evidence));
 
-        switch (choose_finding(&evidence)) {
-        case FINDING_FAILED_STOP:
-                problems_add(problems, PROBLEM(PROBLEM_SERVICE_NOT_STOPPED, service->name, evidence.warnings.command),
-                             "The service %s has not stopped cleanly%s", service->name, evidence.warnings.facts);
-                break;
-        case FINDING_WRONG_SETUP:
-                problems_add(problems, PROBLEM(PROBLEM_SERVICE_SETUP, service->name, evidence.warnings.command),
-                             "The service %s is set up wrongly%s", service->name, evidence.warnings.facts);
-                break;
-        case FINDING_CRASH_LOOP:
-                add_crash_loop(problems, service, &outage, evidence.crashes);
-                break;
-        case FINDING_UNRELIABLE:
-                add_unreliable(problems, service, &outage);
-                break;
-        case FINDING_TOO_EARLY:
-                problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_UNKNOWN);
-                break;
-        case FINDING_NONE:
-                problems_find_service_now(problems, service, &outage);
-                break;
-        }
+        if (judgement.verdict == VERDICT_LASTS)
+                problems_add(problems, judgement.problem, "%s", judgement.problem.sentence);
+        else
+                problems_add_verdict(problems, TOPIC_SERVICE, service->name, judgement.verdict);
 }

@@ -6,6 +6,13 @@
 #include "format/client_id.h"
 #include "report/jobs/job_words.h"
 #include "report/problems/problems_internal.h"
+#include "report/services/service_words.h"
+
+struct service_judgement problems_make_judgement(struct problem problem, const char *sentence)
+{
+        problem.sentence = sentence;
+        return (struct service_judgement){ .verdict = VERDICT_LASTS, .problem = problem };
+}
 
 /* A failing holder is the worst. The least bad is one with PACE_TIMELY, which stops the service and is not overdue. */
 static bool outranks(const struct service_host *host, const struct service_host *worst_so_far)
@@ -39,6 +46,7 @@ bool problems_service_is_well(const struct service *service)
  *
  *   excuse            phase                why
  *   a healthy host    starting, stopping   the service has not failed there, so it may take its time
+ *   a first start     starting             a person has started it, and may have repaired an unhealthy host
  *   a quick restart   all three            the service has just worked, even if the host is still marked as unhealthy
  *   a crash           starting, stopped    crashes that go on become a problem of their own
  *   a timely stop     stopping             a service that has run may need a long time to save its data */
@@ -51,7 +59,7 @@ static bool may_recover_soon(const struct service_host *host, const struct servi
         const bool is_quick_restart = has_run && outage->phase_ms < OUTAGE_RESTART_MS;
 
         if (host->state.phase == SERVICE_STARTING)
-                return is_healthy || is_quick_restart || has_crashed;
+                return is_healthy || outage->is_first_start || is_quick_restart || has_crashed;
         if (host->state.phase == SERVICE_STOPPING)
                 return is_healthy || is_quick_restart || (has_run && host->state.pace == PACE_TIMELY);
         /* The pause in a restart must be shorter than the run before it, or the service is down most of the time. */
@@ -65,6 +73,29 @@ static bool has_patience_left(const struct service_outage *outage)
 {
         return clock_wall_ms() < outage->since_wall_ms + OUTAGE_LIMIT_MS &&
                downtime_judge(&outage->downtime) == DOWNTIME_TOLERABLE;
+}
+
+/* --- the harms. A service that comes and goes passes through all phases, so a phase alone proves little --- */
+
+static struct harms find_harms_of_nowhere(const struct service *service, const struct service_outage *outage)
+{
+        struct harms harms = harms_of_degree(HARM_DOWN);
+
+        if (!outage_is_total(outage, service))
+                harms.lasting = HARM_UNSTEADY;
+        return harms;
+}
+
+static struct harms find_harms_of_unhealthy(const struct service_host *host, const struct service_outage *outage)
+{
+        struct harms harms = harms_of_degree(HARM_FAILING);
+
+        if (downtime_judge(&outage->downtime) != DOWNTIME_PRESENT_OUTAGE)
+                harms.lasting = HARM_UNSTEADY;
+        /* A service that was down is back in part only if it has finished its start, and has stayed. */
+        if (host->state.start != START_ORDINARY || outage->phase_ms < OUTAGE_LIMIT_MS)
+                harms.ended = 0;
+        return harms;
 }
 
 /* --- the problems. "command" is what people should try next --- */
@@ -102,8 +133,30 @@ static const char *advise_on_bad_holder(const struct service *service, const str
         return "dlockctl service";
 }
 
-static void add_bad_holder(struct problems *problems, const struct service *service,
-                           const struct service_outage *outage, const struct service_host *host)
+/* Returns true if the holder is in a start, and this start or one on a standby has needed more time than usual. */
+static bool may_need_grace(const struct service *service, const struct service_host *holder)
+{
+        if (holder->state.phase != SERVICE_STARTING)
+                return holder->state.start != START_ORDINARY;
+        for (size_t i = 0; service_host_at(service, i) != NULL; i++)
+                if (service_host_at(service, i)->state.start != START_ORDINARY)
+                        return true;
+        return false;
+}
+
+static const char *advise_on_grace(const struct service *service, const struct service_host *holder)
+{
+        if (holder->state.start == START_ASSURED)
+                return ". dlock lets it go on until its --grace is over";
+        if (!may_need_grace(service, holder))
+                return "";
+        return phrase(
+                ". If it only needs longer to start, run \"dlockctl service add --again %s --grace TIME\" on each host",
+                jobs_quote(service->name));
+}
+
+static struct service_judgement judge_bad_holder(const struct service *service, const struct service_outage *outage,
+                                                 const struct service_host *host)
 {
         const enum service_phase phase = host->state.phase;
         const bool may_run = phase == SERVICE_FAILING || phase == SERVICE_UNKNOWN || serves_anywhere(service);
@@ -114,17 +167,17 @@ static void add_bad_holder(struct problems *problems, const struct service *serv
                 .command = advise_on_bad_holder(service, host),
                 .since_wall_ms = outage->since_wall_ms,
                 .may_heal = has_patience_left(outage) && may_recover_soon(host, outage),
+                .harms = may_run ? find_harms_of_unhealthy(host, outage) : find_harms_of_nowhere(service, outage),
         };
+        const char *condition = may_run ? "is unhealthy" : "runs nowhere";
 
-        if (may_run)
-                problems_add(problems, problem, "The service %s is unhealthy: it is %s", service->name, detail);
-        else
-                problems_add(problems, problem, "The service %s runs nowhere: it is %s", service->name, detail);
+        return problems_make_judgement(problem, phrase("The service %s %s: it is %s%s", service->name, condition,
+                                                       detail, advise_on_grace(service, host)));
 }
 
 /* The service runs despite "dlockctl service stop". A hold unit needs a moment to see that stop, and one of an older
  * version never does. */
-static void add_ignored_stop(struct problems *problems, const struct service *service)
+static struct service_judgement judge_ignored_stop(const struct service *service)
 {
         const struct problem problem = {
                 .kind = PROBLEM_SERVICE_NOT_STOPPED,
@@ -132,10 +185,12 @@ static void add_ignored_stop(struct problems *problems, const struct service *se
                 .command = phrase("dlockctl service stop %s", jobs_quote(service->name)),
                 .since_wall_ms = service->stop.since_wall_ms,
                 .may_heal = service->stop.held_ms < OUTAGE_LIMIT_MS,
+                .harms = { .said = HARM_UNSTOPPED, .lasting = HARM_UNSTOPPED },
         };
 
-        problems_add(problems, problem, "The service %s should be stopped, but runs on %s", service->name,
-                     problems_name_host(service->holders.all[0].name));
+        return problems_make_judgement(problem,
+                                       phrase("The service %s should be stopped, but runs on %s", service->name,
+                                              problems_name_host(service->holders.all[0].name)));
 }
 
 /* Says why no hold unit has the lock. */
@@ -180,8 +235,8 @@ static struct cause find_cause(const struct problems *problems, const struct ser
                                .command = phrase("systemctl start --no-block %s", hold_unit) };
 }
 
-static void add_without_holder(struct problems *problems, const struct service *service,
-                               const struct service_outage *outage)
+static struct service_judgement judge_without_holder(const struct problems *problems, const struct service *service,
+                                                     const struct service_outage *outage)
 {
         const struct cause cause = find_cause(problems, service);
         const struct problem problem = {
@@ -192,9 +247,10 @@ static void add_without_holder(struct problems *problems, const struct service *
                 .may_heal = has_patience_left(outage) && cause.may_pass,
                 /* If no host waits for the lock, only the hosts that have the service set up can see this problem. */
                 .is_local = service->next.count == 0,
+                .harms = find_harms_of_nowhere(service, outage),
         };
 
-        problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, cause.text);
+        return problems_make_judgement(problem, phrase("The service %s runs nowhere: %s", service->name, cause.text));
 }
 
 /* The last hold unit of the service has ended while the problems were being read. The next reading will not list it. */
@@ -203,21 +259,20 @@ static bool was_removed(const struct problems *problems, const struct service *s
         return service->next.count == 0 && !services_is_enabled(problems->services, service->name);
 }
 
-void problems_find_service_now(struct problems *problems, const struct service *service,
-                               const struct service_outage *outage)
+struct service_judgement problems_judge_service_now(const struct problems *problems, const struct service *service,
+                                                    const struct service_outage *outage)
 {
         const struct service_host *bad_holder = problems_worst_holder(service);
         const bool is_stopped = service_is_stopped_by_person(service);
         const bool is_well = problems_service_is_well(service);
 
         if (bad_holder)
-                add_bad_holder(problems, service, outage, bad_holder);
-        else if (is_well && is_stopped)
-                add_ignored_stop(problems, service);
-        else if (is_well)
-                problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_WELL);
-        else if (is_stopped || was_removed(problems, service))
-                problems_add_verdict(problems, TOPIC_SERVICE, service->name, VERDICT_GONE);
-        else
-                add_without_holder(problems, service, outage);
+                return judge_bad_holder(service, outage, bad_holder);
+        if (is_well && is_stopped)
+                return judge_ignored_stop(service);
+        if (is_well)
+                return (struct service_judgement){ .verdict = VERDICT_WELL };
+        if (is_stopped || was_removed(problems, service))
+                return (struct service_judgement){ .verdict = VERDICT_GONE };
+        return judge_without_holder(problems, service, outage);
 }

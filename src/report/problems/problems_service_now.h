@@ -12,11 +12,18 @@
 #include "report/outage.h"
 #include "report/problems.h"
 
+/* The texts of the problem are phrases, or point into the service. */
+struct service_judgement {
+        enum problem_verdict verdict;
+        struct problem problem; /* with VERDICT_LASTS */
+};
+
+struct service_judgement problems_make_judgement(struct problem problem, const char *sentence);
 /* Returns the bad holder that needs a person most, or NULL if there is none. */
 const struct service_host *problems_worst_holder(const struct service *service);
 /* Returns true if the service has a holder, and each holder serves. */
 bool problems_service_is_well(const struct service *service);
-/* Adds the problem that the service has at this moment. If it has none, a verdict tells the alarm how an earlier
+/* Finds the problem that the service has at this moment. If it has none, a verdict tells the alarm how an earlier
  * problem has ended: the service is well, or it is gone because a person has stopped or removed it. */
-void problems_find_service_now(struct problems *problems, const struct service *service,
-                               const struct service_outage *outage);
+struct service_judgement problems_judge_service_now(const struct problems *problems, const struct service *service,
+                                                    const struct service_outage *outage);

@@ -47,3 +47,19 @@ struct crashes service_count_crashes(const struct service *service, const struct
                                          .last = outage->crashed.last_crash };
         return reported;
 }
+
+struct relapse_sum service_count_relapses(const struct service *service)
+{
+        struct relapse_sum sum = { .where = "" };
+
+        for (size_t i = 0; service_host_at(service, i) != NULL; i++) {
+                const struct service_host *host = service_host_at(service, i);
+
+                if (host->state.relapses == 0)
+                        continue;
+                sum.count += host->state.relapses;
+                phrase_join(&sum.where, ", ",
+                            phrase("%" PRIu64 " on %s", host->state.relapses, problems_name_host(host->name)));
+        }
+        return sum;
+}

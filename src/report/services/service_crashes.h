@@ -1,4 +1,5 @@
-/* service_crashes.h - counts the recent crashes of a service. Each host reports its own, also while it only waits. */
+/* service_crashes.h - counts the recent crashes and relapses of a service. Each host reports its own, also while it
+ * only waits. In a "relapse", dlock itself had to restart or move the service. */
 #pragma once
 
 #include "report/outage.h"
@@ -11,3 +12,10 @@ struct crashes {
 
 /* The texts are phrases, or point into the arguments. */
 struct crashes service_count_crashes(const struct service *service, const struct service_outage *outage);
+
+struct relapse_sum {
+        uint64_t count;
+        char *where; /* a phrase, as in struct crashes */
+};
+
+struct relapse_sum service_count_relapses(const struct service *service);

@@ -33,6 +33,7 @@ struct service_warning service_describe_fault(const char *service, const struct 
         };
         struct service_warning warning = { .is_of_stop = fault == FAULT_STOP_FAILED || fault == FAULT_STOP_LATE };
 
+        warning.is_of_gate = fault == FAULT_OUTSIDE || fault == FAULT_NO_GATE;
         warning.fact = phrase("%s on %s %s", unit, host->name, words[fault].fact);
         warning.command = phrase("%s %s", words[fault].command, jobs_quote(words[fault].operand));
         warning.text = phrase("%s. %s: \"%s\".", warning.fact, words[fault].advice, warning.command);

@@ -10,6 +10,7 @@ struct service_warning {
         const char *text; /* the fact and the advice, as sentences */
         bool is_of_stop;  /* a unit has not stopped. Otherwise the setup is wrong */
         bool is_advice;   /* it needs no alarm */
+        bool is_of_gate;  /* a unit can start without the lock */
 };
 
 /* The holders, then the waiters. NULL: there are no more. */

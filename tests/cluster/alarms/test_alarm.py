@@ -13,7 +13,7 @@ from job_runs import DONE, HOST, jobs, make_late, running, skip_to, start_majori
 from kinds import needs_root, takes_long
 from nodes import DLOCKD, PATIENCE, STEADY, Cluster, wait_until
 from runs import is_alive, run
-from stand_in_holds import ask_as_hold
+from stand_in_holds import ask_as_hold, set_state
 
 
 def listed(cluster):
@@ -265,3 +265,23 @@ def test_a_service_whose_holds_are_about_to_ask_for_it_sends_no_message():
         (wants / "dlock-check@db.service").touch()
         assert finish(alarms.start(0, with_units))[0] == 0
         assert [subject for subject, _ in alarms.take()] == ["The service db runs nowhere: no host asks for it"]
+
+
+@needs_root
+def test_a_told_problem_is_told_again_each_time_that_it_gets_worse() -> None:
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        alarms = Alarms(cluster, SEND, SEND)
+        ask_as_hold(cluster.leader, "hold", "shop", "dlock-hold@shop.service")
+        # Version 1.7.0 has told the warning, and has recorded no harms.
+        assert tool(cluster, "lock", "--note", "shop", "dlock/alarm/mail/service/shop")[0] == 0
+        run(cluster, "--once-for", "message", "dlock/alarm/mail", "true")
+        for _ in range(2):
+            set_state(cluster, "hold", "shop", "running; missing=a.service")
+            wait_until(lambda: "set up wrongly" in listed(cluster)[0], "the warning")
+            assert alarms.look() == []
+            set_state(cluster, "hold", "shop", "running; failed=b.service; missing=a.service")
+            ((subject, text),) = alarms.look()
+            assert "has not stopped cleanly" in subject and text.startswith("New: "), text
+            assert alarms.look() == []
+        set_state(cluster, "hold", "shop", "running")
+        assert alarms.subjects() == ["Over: service shop runs again"]
