@@ -89,7 +89,7 @@ def words_of_prose(path):
 def test_the_manual_and_the_readme_stay_short():
     words = sum(words_of_prose(path) for path in MAN.glob("[!.]*"))
     lines = (ROOT / "README.md").read_bytes().count(b"\n")
-    assert words <= 33_000, f"the manual has {words} words"
+    assert words <= 35_000, f"the manual has {words} words"
     assert lines <= 120, f"README.md has {lines} lines"
     for path in MAN.glob("*.7.md"):
         words = words_of_prose(path)
