@@ -2,12 +2,13 @@
 import pathlib
 import shutil
 import signal
+import sys
 import time
 import uuid
 
 from dev_nodes import Programmer, finish, stop
-from kinds import needs_idle_machine
-from nodes import Cluster, open_files, wait_until
+from kinds import needs_idle_machine, needs_root
+from nodes import BUILD, ROOT, Cluster, open_files, wait_until
 
 
 def tcp_sockets(pid):
@@ -77,6 +78,30 @@ def test_the_database_of_a_real_cluster_is_refused_whatever_its_node_is_called()
             assert reason in node.stdout.readline()
             assert finish(node, 1) == ""
             cluster.leader.bring_up()
+
+
+@needs_root
+def test_the_end_of_a_relay_frees_no_lock_of_a_client_with_the_same_pid() -> None:
+    """SAFETY.md Y4. Each container counts its pids from 1."""
+    program = "import dlock, os, signal, sys; dlock.lock(sys.argv[1], ttl=600).acquire(); dlock.check('x'); print(os.getpid()); signal.pause()"
+    hold = sys.executable, "-Buc", program
+    with Programmer() as ann:
+        ann.variables |= {"PYTHONPATH": str(ROOT / "src/python"), "LD_LIBRARY_PATH": str(BUILD)}
+        ann.start_node()
+        relay = ann.start("socat", "UNIX-LISTEN:relay.sock", f"UNIX-CONNECT:{ann.variables['DLOCK_SERVER']}")
+        wait_until((ann.home / "relay.sock").is_socket, "the relay listens")
+        with_same_pid = "unshare", "--pid", "--fork", "sh", "-ec", f'echo {relay.pid - 1} >/proc/sys/kernel/ns_last_pid; "$@"; exit', "-"
+        relayed = ann.start(*with_same_pid, "env", f"DLOCK_SERVER={ann.home}/relay.sock", *hold, "relayed")
+        assert relayed.stdout.readline() == f"{relay.pid}\n"
+        relay.kill()
+        relay.wait()
+
+        # When the node has handled this later end of a process, it has also handled that of the relay.
+        direct = ann.start(*hold, "direct")
+        assert direct.stdout.readline() == f"{direct.pid}\n"
+        direct.kill()
+        ann.run("dlockctl", "run", "--wait", "direct", "true")
+        assert "relayed" in ann.run("dlockctl", "list")
 
 
 def test_a_cluster_that_an_older_version_remembered_is_no_obstacle():
