@@ -139,6 +139,27 @@ def test_a_wait_for_a_slot_goes_on_if_the_writer_is_behind_it():
     """) == ["granted"]
 
 
+def test_a_grant_that_is_on_its_way_is_not_refused() -> None:
+    """The request has left the queue. That of another thread is behind a writer, and has the same client id."""
+    assert play("""
+        def acquire_slowly(*arguments):
+            steps = dlock.Lock._acquire(slow, *arguments)
+            grant = dlock._library.Answer.from_buffer_copy((yield next(steps)))
+            others = start(lambda: (queue(write), queue(read), await_looks()))
+            while others.is_alive():
+                yield from _nested.read_parties(dlock._library.SHOW, "x")
+            try:
+                steps.send(grant)
+            except StopIteration as end:
+                return end.value
+
+        slow = dlock.lock("x", shared=True, wait=True)
+        slow._acquire = acquire_slowly
+        with read:
+            print(take(slow))
+    """) == ["granted"]
+
+
 def test_a_wait_with_a_limit_outlasts_a_writer_that_gives_up():
     granted, late = play("""
         def give_up():
