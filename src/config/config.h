@@ -29,6 +29,7 @@ struct config {
         enum config_role role;
         unsigned instance;                           /* of a follower, 1 to CONFIG_INSTANCE_MAX; 0 for the leader */
         bool is_dev;                                 /* dlockd --dev; no file sets it */
+        uint64_t dev_tokens_above;                   /* its --tokens-above, or 0 */
         /* [node] */
         char name[LIMIT_NODE_NAME_BYTES + 1];        /* name: default leader, follower-N */
         char directory[4096];                        /* directory: default auto: $STATE_DIRECTORY, else /var/lib/dlock/leader or /var/lib/dlock/follower-N */

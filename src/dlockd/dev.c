@@ -35,7 +35,7 @@
         "[cluster]\nbootstrap = now\n" \
         "[diagnostics]\nlevel = warning\n"
 
-static int load_settings(struct config *config)
+static int load_settings(uint64_t tokens_above, struct config *config)
 {
         char text[] = SETTINGS, error[ERROR_BYTES];
         int r = config_settings_try("", 0, "--dev", text, config, error);
@@ -43,6 +43,7 @@ static int load_settings(struct config *config)
         if (r < 0)
                 diag_error("%s", error);
         config->is_dev = true;
+        config->dev_tokens_above = tokens_above;
         /* The node has one socket for clients. make_directories fills in its address. */
         config->clients.count = 1;
         return r;
@@ -164,14 +165,14 @@ static void block_signals(void)
         (void)sigprocmask(SIG_BLOCK, &signals, NULL);
 }
 
-int dev_run(const char *directory)
+int dev_run(const char *directory, uint64_t tokens_above)
 {
         char scratch[PATH_MAX] = "";
         struct config config;
         int status = EXIT_FAILURE;
 
         block_signals();
-        if (load_settings(&config) == 0 && make_directories(directory, scratch, &config) == 0)
+        if (load_settings(tokens_above, &config) == 0 && make_directories(directory, scratch, &config) == 0)
                 status = serve(&config);
         if (*scratch)
                 (void)nftw(scratch, remove_file, 4, FTW_DEPTH | FTW_PHYS);

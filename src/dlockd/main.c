@@ -60,7 +60,8 @@ static const char usage[] =
         "      --recover            make a new cluster from the database of this node,\n"
         "                           when the other nodes are lost for good, and exit\n"
         "      --tokens-above=N     with --restore: start above token N; needed only\n"
-        "                           if a clock is or was wrong\n"
+        "                           if a clock is or was wrong; also for a new node\n"
+        "                           of --dev\n"
         "      --grants-after=TIME  with --restore or --recover: grant no locks for\n"
         "                           TIME, such as 90s or 5min (default: until all\n"
         "                           earlier leases have expired; a fixed lease counts\n"
@@ -90,6 +91,7 @@ struct arguments {
         const char *peers;
         const char *restore;                 /* the backup */
         bool recover, accept_loss, facts;
+        bool tokens_given;
         uint64_t tokens_above;
         bool grants_given;
         uint64_t grants_after_ms;
@@ -133,8 +135,10 @@ static int read_operands(int argc, char **argv, struct arguments *arguments)
 
 static int read_dev_operands(int argc, char **argv, unsigned option_count, struct arguments *arguments)
 {
-        if (option_count > 1 || argc > (arguments->dev_directory ? 0 : 1))
-                return misused("--dev with other arguments: expected at most a directory");
+        if (option_count > (arguments->tokens_given ? 2 : 1) || argc > (arguments->dev_directory ? 0 : 1))
+                return misused("--dev with other arguments: expected at most --tokens-above, and then a directory");
+        if (arguments->tokens_above > LIMIT_TOKEN / 2)
+                return misused("--tokens-above leaves too few tokens: expected a number below 2^52");
         if (argc == 1)
                 arguments->dev_directory = argv[0];
         if (arguments->dev_directory && !*arguments->dev_directory)
@@ -217,6 +221,7 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 case TOKENS_ABOVE:
                         if (!parse_u64(optarg, &arguments->tokens_above))
                                 return misused_value("--tokens-above", optarg, "a token, which is a number");
+                        arguments->tokens_given = true;
                         break;
                 case GRANTS_AFTER:
                         if (!parse_duration_ms(optarg, &arguments->grants_after_ms) || arguments->grants_after_ms > LIMIT_TTL_MS)
@@ -478,7 +483,7 @@ int main(int argc, char **argv)
                 return rescue(&arguments);
         take_all_descriptors();
         if (arguments.dev)
-                return dev_run(arguments.dev_directory);
+                return dev_run(arguments.dev_directory, arguments.tokens_above);
         r = load_or_wait(&arguments, &config);
         if (r >= 0)
                 return r;

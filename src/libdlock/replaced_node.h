@@ -1,7 +1,7 @@
 /* replaced_node.h - lets a running program go on when its node of "dlockd --dev" is replaced by an empty one, as when a
  * container loses its volume.
  *
- * The new node is a new cluster. It knows none of the handle's locks, and its tokens begin again. So each hold is lost
+ * The new node is a new cluster. It knows none of the handle's locks, and its tokens may repeat. So each hold is lost
  * at once, and no open request may name a token or a session of the former cluster (SAFETY.md A7). */
 #pragma once
 

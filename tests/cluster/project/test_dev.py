@@ -1,4 +1,5 @@
 """Nodes without systemd: "dlockd --dev", and the directories of the daemons."""
+import json
 import pathlib
 import shutil
 import signal
@@ -59,6 +60,18 @@ def test_clients_accept_a_new_cluster_in_the_same_directory():
             ann.run("dlockctl", "--client", client, "preempt", "db")
             stop(node)
             shutil.rmtree(ann.home / "here")
+
+
+def test_only_a_new_node_begins_above_the_given_token() -> None:
+    """Each node is killed, so the second one loads the first base snapshot."""
+    for floor in (0, 1, 1000, 2**52 - 1):
+        with Programmer() as ann:
+            for name, given in (("first", floor), ("second", 2**40)):
+                node = ann.start_node(f"--tokens-above={given}", "here")
+                assert floor < json.loads(ann.run("dlockctl", "lock", "--json", name))["token"] < floor + 20
+                assert "first" in ann.run("dlockctl", "history")
+                node.kill()
+                assert finish(node, -signal.SIGKILL) == ""
 
 
 def test_a_user_who_knows_a_real_cluster_can_use_both():
@@ -123,7 +136,8 @@ def test_under_nohup_a_node_outlives_its_terminal():
 
 def test_wrong_arguments_get_one_line():
     with Programmer() as ann:
-        for words, status in ((["a", "b"], 2), ([""], 2), (["--recover"], 2), (["-c", "."], 2), (["/dev/null"], 1)):
+        for words, status in ((["a", "b"], 2), ([""], 2), (["--recover"], 2), (["-c", "."], 2), (["/dev/null"], 1),
+                              ([f"--tokens-above={2**52}"], 2), (["--tokens-above=1", "--recover"], 2)):
             assert ann.run("dlockd", "--dev", *words, status=status).count("\n") == 1
         assert list(ann.home.rglob("*")) == [ann.tmp]
 

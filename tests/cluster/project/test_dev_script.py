@@ -90,6 +90,25 @@ def test_three_ports_serve_another_host_and_the_volume_keeps_their_locks() -> No
 
 
 @needs_root
+def test_a_token_from_before_a_new_volume_neither_renews_nor_releases_a_new_hold() -> None:
+    """SAFETY.md A7. A client of HTTP names its hold only by the token."""
+    with Container() as container:
+        request = "PUT", "/v1/locks/web", "--json", '{"ttl_ms": 600000}'
+        script = container.up()
+        old = container.http(*request)[1]["token"]
+        stop(script)
+        shutil.rmtree(container.volume / "dlock.state")
+
+        script = container.up()
+        new = container.http(*request)[1]["token"]
+        assert container.http("POST", "/v1/locks/web", "--json", json.dumps({"token": old}))[0] == 404
+        container.http("DELETE", f"/v1/locks/web?token={old}")
+        assert container.http(*request)[0] == 409
+        assert old < new
+        stop(script)
+
+
+@needs_root
 def test_a_foreign_host_or_origin_gets_403_and_the_named_variable_allows_a_host() -> None:
     with Container() as container:
         script = container.up()
@@ -150,7 +169,7 @@ def test_a_start_that_fails_says_why() -> None:
         assert "another process" in finish(container.script(), 1)
         assert "cannot listen" in finish(container.script("data/second"), 1)
         stop(script)
-        for names in ("locks:7480", "locks\nallow_remote = yes"):
+        for names in ("*", "locks:7480", "locks\nallow_remote = yes"):
             container.variables["DLOCK_WEB_HOSTS"] = names
             assert "invalid DLOCK_WEB_HOSTS" in finish(container.script(), 1)
 
