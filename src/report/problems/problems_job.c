@@ -227,6 +227,7 @@ static bool find_outdated_hosts(struct problems *problems, const struct job *job
                 return false;
         struct problem problem = make_problem(job, PROBLEM_JOB_HOSTS_DIFFER);
         problem.may_heal = job->age_ms < job->deployed_age_ms + DEPLOY_MS;
+        problem.harms = harms_of_degree(HARM_FAILING);
         problem.since_wall_ms = wall_ms_at(job, job->deployed_age_ms);
         problem.command = phrase("dlockctl job apply --table %s --remove FILE", job_table_name(job->name));
         problems_add(problems, problem, "%s was %s, and is skipped on %s: apply the newest file of its table there",
@@ -243,6 +244,7 @@ static void find_differing_hosts(struct problems *problems, const struct job *jo
                 return;
         struct problem problem = make_problem(job, PROBLEM_JOB_HOSTS_DIFFER);
         problem.may_heal = may_heal;
+        problem.harms = harms_of_degree(HARM_UNSTEADY);
         problem.since_wall_ms = wall_ms_at(job, since_ms);
         problems_add(problems, problem, "The hosts of %s differ: %s", job->name, job_hosts_describe(job));
 }

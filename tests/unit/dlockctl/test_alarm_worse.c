@@ -89,6 +89,20 @@ TEST(a_problem_that_an_older_version_has_told_is_not_repeated_but_can_get_worse)
         ck_assert(!mails_job(".", JOB_MISSED) && mails_job("x.", JOB_FAILING));
 }
 
+TEST(hosts_that_differ_do_not_hide_that_some_skip_the_job)
+{
+        struct job job = { .name = "backup", .age_ms = UINT32_MAX, .host_count = 2 };
+
+        job.hosts[0] = (struct job_host){ .name = "a", .id = 1, .has_timer = true, .command_hash = 1 };
+        job.hosts[1] = (struct job_host){ .name = "b", .id = 2, .has_timer = true, .command_hash = 2 };
+        problems_find_job(problems, &job);
+        ck_assert(is_mailed());
+        job.deployed_hash = 2;
+        job.deployed_age_ms = 1;
+        problems_find_job(problems, &job);
+        ck_assert(strstr(problems->all->sentence, "is skipped on") && is_mailed());
+}
+
 /* --- hosts and limits --- */
 
 static bool mails_absence(bool is_voter)
