@@ -77,18 +77,6 @@ static bool find_remaining(const struct lock_table *table, const struct lock_fli
         return false;
 }
 
-/* True if an ended session still holds locks. If DELAYS, only sessions with a lock-delay count. So the end of a large
- * session does not keep new holders from a shared lock that has many (SAFETY.md F10). */
-static bool some_have_ended(const struct lock_table *table, bool delays)
-{
-        struct lock_session_view session = { .id = 0 };
-
-        for (unsigned i = 0; lock_table_next_ended(table, session.id, &session); i++)
-                if (!delays || session.delay_ms != 0 || i == HOLDERS_LOOKED_AT)
-                        return true;
-        return false;
-}
-
 /* Some holder may go; or, if DELAYS, some of those whose loss begins a lock-delay. So does one of many, as far as is looked. The end of a session
  * names no locks. Every other entry that frees a lock names it. */
 static bool some_may_go(const struct lock_table *table, const struct lock_flight *flight, const struct lock_name *name, bool delays)
@@ -96,7 +84,7 @@ static bool some_may_go(const struct lock_table *table, const struct lock_flight
         bool some_end = delays ? lock_flight_delays_some(flight) : lock_flight_ends_some(flight);
         struct lock_view view = { .token = 0 };
 
-        if (!some_end && !some_have_ended(table, delays))
+        if (!some_end && !lock_table_has_ended(table, delays))
                 return false;
         if (lock_flight_moves(flight, name))
                 return true;

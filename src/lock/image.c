@@ -428,7 +428,7 @@ static struct record *load_session(struct lock_table *table, struct bytes_reader
         session->broken = flags & SESSION_BROKEN;
         session->fixed = flags & SESSION_FIXED;
         if (session->ended)
-                TAILQ_INSERT_TAIL(&table->ended, session, end);
+                lock_table_add_ended(table, session);
         return &session->record;
 }
 

@@ -345,6 +345,11 @@ bool lock_table_next_session(const struct lock_table *table, uint64_t after, str
         return view_session(lock_table_session_after(table, after), ret_view);
 }
 
+bool lock_table_has_ended(const struct lock_table *table, bool only_delayed)
+{
+        return only_delayed ? table->ended_with_delay > 0 : !TAILQ_EMPTY(&table->ended);
+}
+
 bool lock_table_next_ended(const struct lock_table *table, uint64_t after, struct lock_session_view *ret_view)
 {
         return view_session(after == 0 ? TAILQ_FIRST(&table->ended) : TAILQ_NEXT(lock_table_get_session(table, after), end), ret_view);

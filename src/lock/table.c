@@ -667,6 +667,18 @@ struct delay_record *lock_table_add_delay(struct lock_table *table, const struct
         return delay;
 }
 
+void lock_table_add_ended(struct lock_table *table, struct session_record *session)
+{
+        TAILQ_INSERT_TAIL(&table->ended, session, end);
+        table->ended_with_delay += session->delay_ms != 0;
+}
+
+void lock_table_remove_ended(struct lock_table *table, struct session_record *session)
+{
+        TAILQ_REMOVE(&table->ended, session, end);
+        table->ended_with_delay -= session->delay_ms != 0;
+}
+
 void lock_table_forget_session(struct lock_table *table, struct session_record *session)
 {
         RB_REMOVE(session_record_tree, &table->sessions, session);

@@ -25,6 +25,7 @@ struct waiting_admin {
         enum admin_outcome in_vain;          /* what is said at the deadline */
         uint64_t lacking_since;              /* too few voters have been connected for so long; 0: they were not, last time */
         uint64_t applied;                    /* RESET_PERIOD: it looks when this entry is applied; 0: not begun */
+        uint64_t served;                     /* EVICT: replica->number_next at its last step; 0: it has made none */
         struct eviction eviction[];          /* EVICT: one */
 };
 
@@ -203,6 +204,23 @@ static bool all_know_entry_of(const struct replica *replica, const struct admin_
         return raft_configuration(replica->raft)->level >= level_of(request);
 }
 
+/* The evictions share one batch, and take turns at it (SAFETY.md F10). Of those that can go on, this returns the one that
+ * has waited longest. NULL: none can. */
+static const struct waiting_admin *find_next_eviction(const struct replica *replica)
+{
+        const struct waiting_admin *next = NULL;
+        struct question *question = question_first(replica, FOR_LEADER, 0);
+
+        /* An eviction is in lap 0. This runs in each iteration, and thousands of requests may wait in later laps (SAFETY.md F11). */
+        for (; question && question->number == 0; question = question_next(question)) {
+                const struct waiting_admin *admin = question->goes_on ? (struct waiting_admin *)question : NULL;
+
+                if (admin && replica_eviction_has_more(replica, admin->eviction) && (!next || admin->served < next->served))
+                        next = admin;
+        }
+        return next;
+}
+
 static enum admin_outcome evict(struct replica *replica, struct waiting_admin *admin)
 {
         struct question *question = &admin->question;
@@ -211,6 +229,11 @@ static enum admin_outcome evict(struct replica *replica, struct waiting_admin *a
                 replica_evict(replica, &admin->request, admin->eviction);
         question->goes_on = true;
         admin->in_vain = ADMIN_GOES_ON;
+        if (replica_eviction_has_more(replica, admin->eviction)) {
+                if (find_next_eviction(replica) != admin)
+                        return 0;
+                admin->served = replica->number_next++;
+        }
         return replica_eviction_iterate(replica, admin->eviction);
 }
 
@@ -338,13 +361,7 @@ static void decide(struct replica *replica, struct question *question)
 
 bool replica_admins_have_more(const struct replica *replica)
 {
-        struct question *question = replica_may_decide(replica) ? question_first(replica, FOR_LEADER, 0) : NULL;
-
-        /* An eviction is in lap 0. This runs in each iteration, and thousands of requests may wait in later laps (SAFETY.md F11). */
-        for (; question && question->number == 0; question = question_next(question))
-                if (question->goes_on && replica_eviction_has_more(replica, ((struct waiting_admin *)question)->eviction))
-                        return true;
-        return false;
+        return replica_may_decide(replica) && find_next_eviction(replica);
 }
 
 /* --- the others' part --- */

@@ -140,17 +140,22 @@ static void fill(const struct mass *mass)
         }
 }
 
+static void evict(const char *user)
+{
+        struct admin_request request = { .kind = ADMIN_EVICT };
+
+        ck_assert(principal_set(&request.evicted, user, strlen(user)) && principal_set(&request.by, "uid:0", 5));
+        replica_admin(nodes[1].replica, &(struct replica_origin){ .connection = 2 }, &request, now + LONG_MS);
+}
+
 /* From here on, only commit_once commits. */
 static void begin(const struct mass *mass)
 {
-        struct admin_request eviction = { .kind = ADMIN_EVICT };
-
         fill(mass);
         run(SHORT_MS);
         hold_disks(2, 3, true);
-        ck_assert(principal_set(&eviction.evicted, "uid:1", 5) && principal_set(&eviction.by, "uid:0", 5));
         for (unsigned i = 0; i < mass->evictions; i++)
-                replica_admin(nodes[1].replica, &(struct replica_origin){ .connection = 2 }, &eviction, now + LONG_MS);
+                evict("uid:1");
         run(200);
         ck_assert_uint_gt(count_in_flight(), 0);
 }
@@ -200,6 +205,27 @@ TEST_TITLED_LOOP(another_user_gets_its_locks_within_two_commits, 0, ARRAY_SIZE(m
         }
 }
 
+TEST(a_reader_joins_many_others_however_many_sessions_have_ended)
+{
+        uint64_t sessions[60];
+
+        for (unsigned i = 0; i < 40; i++)
+                (void)get_yes(ask_to_read());
+        for (size_t i = 0; i < ARRAY_SIZE(sessions); i++)
+                sessions[i] = fill_session("uid:1", 100, LONG_MS);
+        hold_disks(2, 3, true);
+        for (size_t i = 0; i < ARRAY_SIZE(sessions); i++)
+                close_session("uid:1", sessions[i]);
+        settle(1);
+        commit_once();
+
+        const struct lock_request request = ask_to_read();
+
+        submit(1, 3, &request);
+        commit_once();
+        ck_assert(answer_of(1, 3) && answer_of(1, 3)->outcome == LOCK_YES);
+}
+
 TEST(no_reader_joins_a_lock_that_an_ended_session_with_a_lock_delay_still_holds)
 {
         struct lock_request request = request_by("uid:1", LOCK_CHANGE_OPEN, NULL);
@@ -223,6 +249,7 @@ TEST(no_reader_joins_a_lock_that_an_ended_session_with_a_lock_delay_still_holds)
         hold_disks(2, 3, false);
         run(200);
         ck_assert(answer_of(1, 2) && answer_of(1, 2)->outcome == LOCK_DELAYED);
+        ck_assert(!lock_table_has_ended(replica_table(nodes[1].replica), true));
 }
 
 TEST(more_waiters_than_fit_a_batch_get_their_locks_without_a_pause)
@@ -267,6 +294,20 @@ TEST(a_small_session_does_not_wait_for_the_end_of_large_ones)
                 commit_once();
         ck_assert(!lock_table_find_session(replica_table(nodes[1].replica), small, &view));
         ck_assert_uint_gt(count_locks(), LOCKS);
+}
+
+TEST_LOOP(a_small_eviction_does_not_wait_for_the_end_of_large_ones, 1, 4)
+{
+        const uint64_t session = fill_session("uid:2", 1, LONG_MS);
+        struct lock_session_view view;
+
+        begin(&(struct mass){ .evictions = (unsigned)_i });
+        evict("uid:2");
+        settle(1);
+        for (int i = 0; i < _i + 2; i++)
+                commit_once();
+        ck_assert(!lock_table_find_session(replica_table(nodes[1].replica), session, &view));
+        ck_assert_uint_gt(count_locks(), 0);
 }
 
 TEST(a_lease_expires_during_an_eviction)
