@@ -225,6 +225,7 @@ def test_the_crashes_of_a_drained_host_do_not_return_with_it(labs: Labs) -> None
     b.run(f"dlockctl service add cart {LEASE}", bound=180, check=False)
     a.run("dlockctl drain", bound=180)
     wait_until(lambda: "crashes=" not in a.read("/run/dlock-check/cart.state"), "the supervisor to forget, before its minute is over", 30)
+    wait_until(lambda: not problems(c), "the problem to end")
     a.run("dlockctl undrain")
     settle((a, b), Service("cart"), ill=[a])
     assert not problems(c)

@@ -187,7 +187,7 @@ static uint64_t count_allowed_mails(const struct trial *trial)
         if (given->ending == ENDS_IN_HANG && given->ready_ms == 0)
                 return 5;
         /* A move adds a stop. If only that makes an outage of five minutes, it is worse than the earlier ones. */
-        if (trial->moved_ms > 0 && off_ms < 5 * MINUTE_MS && off_ms + given->stop_ms >= 5 * MINUTE_MS)
+        if (given->hosts > 1 && off_ms < 5 * MINUTE_MS && off_ms + given->stop_ms >= 5 * MINUTE_MS)
                 return 2;
         /* After the good run during the warning, the next start still counts as a run. So a service with long pauses is
          * first unreliable, and then runs nowhere. */
