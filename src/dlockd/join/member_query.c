@@ -79,7 +79,8 @@ struct node {
         struct with_code_answer answer; /* answer.reply.join is the cluster's verdict on the key */
 
         /* From the member's address, which is dialled only if the key is that of a member. */
-        bool has_original; /* another host has answered there with the same key */
+        bool has_original;               /* another host has answered there with the same key */
+        struct address original_address; /* where it has answered */
 };
 
 /* --- its files --- */
@@ -215,15 +216,25 @@ static struct address address_of_original(const struct node *node)
         return node->config.peers;
 }
 
+static bool find_original_at(struct node *node, const struct address *address)
+{
+        /* Ask only at an IP address that this host does not have. At any other, this very node might answer. */
+        if (!listen_lacks_address(address) || !ask_for_original(node, address))
+                return false;
+        node->original_address = *address;
+        return true;
+}
+
 /* Uses the network, and may take some seconds. */
-static bool search_for_original(const struct node *node)
+static bool search_for_original(struct node *node)
 {
         const struct address address = address_of_original(node);
+        const bool is_advertised = node->config.has_advertise && strcmp(address.host, node->config.peers.host) != 0;
 
-        /* Ask only at an IP address that this host does not have. At any other, this very node might answer. */
-        if (!listen_lacks_address(&address))
-                return false;
-        return ask_for_original(node, &address);
+        /* An answer at "peers" is the better one, because it shows which of the two is the copy (SAFETY.md K9). */
+        if (is_advertised && find_original_at(node, &node->config.peers))
+                return true;
+        return find_original_at(node, &address);
 }
 
 /* --- the standing --- */
@@ -315,11 +326,8 @@ static void print_answer(const struct node *node, enum standing standing)
         /* These two are the name and the address of the member that has answered. */
         (void)printf("member=%s\njoin=%s\n", node->answer.member, node->answer.join);
         (void)printf("cluster=%s\n", id128_format(reply.cluster, cluster));
-        if (node->has_original) {
-                const struct address twin = address_of_original(node);
-
-                (void)printf("twin=%s\n", address_format(&twin, address));
-        }
+        if (node->has_original)
+                (void)printf("twin=%s\n", address_format(&node->original_address, address));
 }
 
 static void print_node(const struct node *node, enum standing standing)

@@ -118,6 +118,17 @@ def test_a_clone_that_advertises_the_address_of_its_original_is_told_how_to_join
 
 
 @takes_long
+def test_a_stopped_clone_joins_unasked_although_its_original_advertises_another_address():
+    with Machines(2) as (a, b):
+        a.lead(more=f"[peer]\nadvertise = {PUBLIC}:7402\n")
+        clone(a, b)
+        b.cut_power()
+        settings = b.config / "leader.ini"
+        settings.write_text(settings.read_text().replace(PUBLIC, address(2)))
+        assert "has joined" in b.tool(*a.invite()).stdout
+
+
+@takes_long
 def test_a_first_host_behind_nat_is_no_clone():
     with Machines(1) as (a,):
         a.lead(more=f"[peer]\nadvertise = {PUBLIC}:7402\n")
