@@ -21,7 +21,8 @@ def join_as_advised(host: Machine, join: tuple[str, ...]) -> None:
     command = re.search(r'clone.*"systemctl (disable --now .*?)"', refused.stderr)
     assert refused.returncode == 2 and command, refused
     host.systemctl(*command[1].split())
-    assert "has joined" in host.tool(*join).stdout
+    assert "add --yes" in host.tool(*join, check=False).stderr
+    assert "has joined" in host.tool(*join, "--yes").stdout
 
 
 def is_in_already(host: Machine, join: tuple[str, ...]) -> bool:

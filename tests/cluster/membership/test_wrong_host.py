@@ -81,7 +81,9 @@ def test_join_asks_before_it_ends_the_original_of_a_clone():
         assert json.loads(a.tool("--json", *join, "--print").stdout)["changed"]
         a.cut_power()
         assert 'run "dlockctl invite" here, and let the clone join' in assert_asks(a, (*join, "--quiet"))
-        a.systemctl("boot")
+        a.systemctl("disable", "dlock-leader")
+        assert_asks(a, join)
+        a.systemctl("enable", "--now", "dlock-leader")
         a.wait_for_leader()
         assert "has joined" in b.at_terminal("y", *a.invite())
         assert_lock_is_held(b)

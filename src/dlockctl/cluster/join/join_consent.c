@@ -51,9 +51,6 @@ static bool warn_if_maybe_original(const struct join_plan *plan, const struct jo
 
         if (!node->has_own_log || has_address_of_twin(found) || follows_copied_leader(plan, found))
                 return false;
-        /* A person has stopped and disabled it, and so has ended it already. */
-        if (!found->runs && !units_is_in_use(found->number))
-                return false;
 
         /* A witness has no socket, and dlockd prints no facts for it. */
         const char *facts = found->socket ? join_probe_read_facts(found->number) : "";
