@@ -1,6 +1,7 @@
 """join ends no original unasked (K9), changes nothing when it is refused (K10), and tells of a clone's clients (K11)."""
 import json
 import pathlib
+import uuid
 
 from kinds import needs_root, takes_long
 from machines import Machine, Machines, clone, make_cluster
@@ -126,7 +127,72 @@ def test_join_asks_on_an_original_whose_clone_was_removed():
         assert "has joined" in a.tool(*join, "--yes").stdout
 
 
+@takes_long
+def test_links_to_its_own_members_do_not_make_a_host_pass_for_its_twin():
+    with Machines(4) as (a, b, c, d):
+        use_and_clone(a, b)
+        c.tool(*b.invite())
+        d.tool(*a.invite())
+        b.systemctl("stop", "dlock-leader")
+        c.wait_for_voters("follower-1")
+        join = c.invite()
+        assert_refused(a, join, "if this host is the original")
+        assert_lock_is_held(a)
+        a.cut_power()
+        assert_refused(a, join, "is stopped again")
+        a.systemctl("disable", "dlock-leader")
+        assert_refused(a, join, 'run "dlockctl leave"')
+        a.tool("leave", "--yes")
+        assert "has joined" in a.tool(*join).stdout
+
+
 # --- refusals ---
+
+
+@takes_long
+def test_join_does_not_start_the_stopped_clone_of_an_only_voter():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b)
+        a.systemctl("stop", "dlock-leader")
+        b.wait_for_voters("follower-1")
+        clone(b, c)
+        c.cut_power()
+        a.systemctl("boot")
+        b.wait_for_voters("leader", "follower-1")
+        b.systemctl("stop", "dlock-follower@1")
+        a.wait_for_voters("leader")
+        join = a.invite()
+        assert_asks(c, join)
+        assert "has joined" in c.tool(*join, "--yes").stdout
+
+
+@takes_long
+def test_root_forgets_its_cluster_only_if_the_join_succeeds():
+    def remembered() -> dict[pathlib.Path, str]:
+        return {file: file.read_text() for file in b.top.glob("home/dlock/cluster-*")}
+
+    def remember_another() -> None:
+        for file in remembered():
+            file.write_text(f"{uuid.uuid4()}\n")
+        assert "forget-cluster" in b.tool("status", check=False).stderr
+
+    with Machines(2) as (a, b):
+        a.lead()
+        clone(a, b)
+        b.wait_for_leader()
+        remember_another()
+        before, expired = remembered(), expired_invite(a)
+        assert_refused(b, expired, "the code has expired")
+        b.cut_power()
+        assert_refused(b, expired, "the code has expired")
+        assert remembered() == before
+
+        join = a.invite()
+        b.tool(*join)
+        b.tool("lock", "one")
+        remember_another()
+        assert "in the cluster already" in b.tool(*join).stdout
+        b.tool("lock", "two")
 
 
 @needs_root

@@ -32,6 +32,7 @@
 #include "join_end.h"
 #include "join_dlockd.h"
 #include "join_here.h"
+#include "join_memory.h"
 #include "join_nodes.h"
 #include "join_wait.h"
 #include "dlockctl/cluster/trial.h"
@@ -102,7 +103,7 @@ static _Noreturn void refuse_join(const char *description, unsigned spared)
                  description, command);
 }
 
-/* The same for a host that may be a clone, or else its original. Nothing asks again once its nodes are disabled. */
+/* The same for a host that may be a clone, or else its original. */
 static _Noreturn void refuse_clone(const char *description, unsigned spared)
 {
         tool_warn("if this host joins, its locks, rules and runs of jobs will be lost; " JOIN_ADVICE_FOR_ORIGINAL);
@@ -144,16 +145,33 @@ static void require_good_code(const struct join_request *request, const struct j
                 refuse_join("another cluster", JOIN_NO_NUMBER);
 }
 
+/* Ends the command because the node that it has started is no member after all. The node is stopped again. */
+static _Noreturn void refuse_started_clone(unsigned number, bool was_enabled)
+{
+        if (was_enabled)
+                tool_require(units_stop(number));
+        else
+                tool_require(units_end(number, /* directory= */ NULL, /* spared= */ NULL));
+        tool_warn(JOIN_ADVICE_FOR_ORIGINAL);
+        tool_die(EXIT_USAGE,
+                 "%s shows no link to the named host (is this one a clone?), and is stopped again: "
+                 "to give up its locks, rules and runs of jobs, run \"dlockctl leave\", and this command again",
+                 units_of(number).service);
+}
+
 /* The plan keeps a node if the named host knows its key. But a clone has the same key as its original, and is noticed
  * at that step only if the original can be reached. So a kept node is checked again once it runs. */
 static void require_no_hidden_clone(const struct join_request *request, const struct join_member *member,
-                                    struct dlock *dlock)
+                                    struct dlock *dlock, bool was_enabled)
 {
         /* A member without the id of its cluster was found by join_dlockd_make_member(), and not by the plan. */
         const bool was_kept = member->origin != JOIN_NEW_NODE && member->cluster[0] != '\0';
 
-        if (was_kept && !join_is_proven_original(request, dlock))
-                refuse_clone("a cluster that shows no link to the named host (is this one a clone?)", JOIN_NO_NUMBER);
+        if (!was_kept || join_is_proven_original(request, dlock))
+                return;
+        if (member->origin == JOIN_STOPPED_MEMBER)
+                refuse_started_clone(member->number, was_enabled);
+        refuse_clone("a cluster that shows no link to the named host (is this one a clone?)", JOIN_NO_NUMBER);
 }
 
 /* --- what is printed --- */
@@ -286,21 +304,22 @@ static struct node_settings require_settings(const struct join_member *member)
         return settings;
 }
 
-/* Waits for the running member, and prints the result and advice. socket is "" if the member serves no clients. */
-static void finish_join(const struct join_request *request, const struct join_member *member, const char *socket)
+/* Waits for the running member, and prints the result and advice. socket is "" if the member serves no clients.
+ * was_enabled is what its unit was before this command. */
+static void finish_join(const struct join_request *request, const struct join_member *member, const char *socket,
+                        bool was_enabled)
 {
         const struct tool *tool = request->tool;
         _cleanup_dlock_ struct dlock *dlock = NULL;
 
-        if (socket[0] != '\0') {
+        if (socket[0] != '\0')
                 tool_require(tool_new_handle(tool, socket, &dlock));
-                /* Root's clients on this host belong to this cluster from now on. */
-                (void)dlock_forget_cluster(dlock);
-        }
 
         const bool votes = join_wait(tool, member, dlock);
-        if (dlock)
-                require_no_hidden_clone(request, member, dlock);
+        if (dlock) {
+                require_no_hidden_clone(request, member, dlock, was_enabled);
+                join_memory_forget(dlock);
+        }
 
         print_result(tool, member, votes);
         if (dlock && member->origin == JOIN_NEW_NODE)
@@ -317,6 +336,7 @@ static void join_cluster(const struct join_request *request, const struct join_h
         if (member.has_moved)
                 join_dlockd_move_member(request, &member);
         const struct node_settings settings = require_settings(&member);
+        const bool was_enabled = units_is_enabled(member.number);
 
         /* The other nodes are ended before the member starts. If the command were interrupted in the opposite order,
          * the next attempt would find a running member, skip this block, and never end them. */
@@ -326,19 +346,22 @@ static void join_cluster(const struct join_request *request, const struct join_h
                 tool_require(units_start(member.number, phrase("%s has joined", member.name)));
         }
         node_write_generation(member.cluster);
-        finish_join(request, &member, settings.socket);
+        finish_join(request, &member, settings.socket, was_enabled);
 }
 
-static struct join_here adopt_and_judge_local_cluster(const struct join_request *request)
+static struct join_here judge_and_adopt_local_cluster(const struct join_request *request)
 {
-        _cleanup_(local_cluster_close) struct local_cluster cluster = local_cluster_adopt(request->tool);
+        _cleanup_(local_cluster_close) struct local_cluster cluster = local_cluster_open(request->tool);
+        const struct join_here here = join_judge_here(request, &cluster);
 
-        return join_judge_here(request, &cluster);
+        if (here.verdict == JOIN_HERE_MEMBER && !request->is_successor_code)
+                join_memory_forget_other(cluster.dlock, here.cluster);
+        return here;
 }
 
 static void join_unless_member(const struct join_request *request)
 {
-        const struct join_here here = adopt_and_judge_local_cluster(request);
+        const struct join_here here = judge_and_adopt_local_cluster(request);
 
         /* A successor code must replace its damaged node, whatever else runs here. */
         if (request->is_successor_code) {
@@ -380,6 +403,7 @@ static int command_join(struct tool *tool, char **operands)
         if (!has_access)
                 tool_die(EXIT_USAGE, "only root can let this host join: run this command with sudo");
 
+        join_memory_hide();
         join_unless_member(&request);
         return EXIT_YES;
 }

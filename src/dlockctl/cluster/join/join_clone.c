@@ -29,6 +29,19 @@ static bool is_own_address(const char *text)
         return address_is_any(&ip) || address_is_local(&ip) || node_has_interface_at(ip.host, /* choices= */ NULL);
 }
 
+const struct member *join_find_maker(const struct members *members, const struct invite_code *code)
+{
+        const struct member *maker = NULL;
+        char *hex = "";
+
+        for (size_t i = 0; i < INVITE_KEY_BYTES; i++)
+                phrase_add(&hex, "%02x", code->key[i]);
+        for (size_t i = 0; i < members->count; i++)
+                if (text_after(members->all[i].link.key, hex))
+                        maker = &members->all[i];
+        return maker;
+}
+
 bool join_links_other_host(const struct members *members)
 {
         for (size_t i = 0; i < members->count; i++)
@@ -96,12 +109,23 @@ bool join_is_named_host(const struct join_request *request, struct dlock *dlock)
         return advertises_host(&settings, request->named_address) && lists_invite(dlock, &request->code);
 }
 
+/* A node that is behind may not know the maker of the code yet, so only the list of one that has caught up counts. */
+static bool surely_lacks_maker(const struct join_request *request, struct dlock *dlock)
+{
+        if (!node_has_caught_up(dlock))
+                return false;
+
+        _cleanup_members_ struct members *members = members_ask(dlock);
+        return members && members->has_links && !join_find_maker(members, &request->code);
+}
+
 bool join_is_proven_original(const struct join_request *request, struct dlock *dlock)
 {
         _cleanup_members_ struct members *members = members_ask(dlock);
 
+        /* Other hosts may have joined a clone too. */
         if (members && join_links_other_host(members))
-                return true;
+                return join_find_maker(members, &request->code) || !surely_lacks_maker(request, dlock);
 
         return join_is_named_host(request, dlock);
 }

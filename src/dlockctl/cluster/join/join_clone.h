@@ -13,6 +13,9 @@
 
 #include "join.h"
 
+/* A code contains the first bytes of the fingerprint of its maker's key. Returns NULL if no member has that key. */
+const struct member *join_find_maker(const struct members *members, const struct invite_code *code);
+
 /* Returns true if the local node has a link to a member on another host. No other host accepts the links of a clone. */
 bool join_links_other_host(const struct members *members);
 
@@ -22,6 +25,6 @@ bool join_is_proven_peer(const struct join_request *request, const struct member
 /* Returns true if this host is the named host, and not just a clone of it. */
 bool join_is_named_host(const struct join_request *request, struct dlock *dlock);
 
-/* Returns true if the local node is linked to another host, or if this host is the named host. This is the test for the
- * end of a join, when the node has had time to make its links. */
+/* Returns true if the local node is linked to another host of the code's cluster, or if this host is the named host.
+ * This is the test for the end of a join, when the node has had time to make its links. */
 bool join_is_proven_original(const struct join_request *request, struct dlock *dlock);

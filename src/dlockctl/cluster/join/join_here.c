@@ -41,20 +41,6 @@ static enum join_verdict verdict_of(enum finding finding)
         return JOIN_HERE_UNKNOWN;
 }
 
-/* A code contains the first bytes of the fingerprint of its maker's key. Returns NULL if no member has that key. */
-static const struct member *find_maker(const struct members *members, const struct invite_code *code)
-{
-        const struct member *maker = NULL;
-        char *hex = "";
-
-        for (size_t i = 0; i < INVITE_KEY_BYTES; i++)
-                phrase_add(&hex, "%02x", code->key[i]);
-        for (size_t i = 0; i < members->count; i++)
-                if (text_after(members->all[i].link.key, hex))
-                        maker = &members->all[i];
-        return maker;
-}
-
 /* Returns true if no member has an address other than loopback. The only node of a cluster may have announced none. */
 static bool is_trial(const struct members *members)
 {
@@ -133,7 +119,7 @@ struct join_here join_judge_here(const struct join_request *request, const struc
                 return (struct join_here){ .verdict = JOIN_HERE_UNKNOWN, .cluster = cluster->id };
 
         const struct member *local = members_find(members, cluster->node_name);
-        const struct member *maker = find_maker(members, &request->code);
+        const struct member *maker = join_find_maker(members, &request->code);
         const enum finding finding = examine_local_node(request, cluster->dlock, members, local, maker);
         struct join_here here = {
                 .verdict = verdict_of(finding),

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/id128.h"
 #include "base/os/clock.h"
 #include "format/status_line.h"
 #include "join.h"
@@ -79,24 +78,6 @@ static uint32_t choose_timeout_ms(void)
         return may_have_trial() ? SETTLE_MS : LISTEN_MS;
 }
 
-static bool has_any_node(void)
-{
-        for (unsigned number = 0; number < UNITS_NODES; number++)
-                if (access(units_directory(number), F_OK) == 0 || units_is_enabled(number))
-                        return true;
-        return false;
-}
-
-/* Returns false if libdlock remembers no cluster, or cannot forget it. */
-static bool forget_remembered_cluster(struct dlock *dlock)
-{
-        char remembered[ID128_TEXT_BYTES];
-
-        if (dlock_get_cluster(dlock, remembered, sizeof(remembered)) != 0)
-                return false;
-        return dlock_forget_cluster(dlock) == 0;
-}
-
 static struct members *ask_members(struct dlock *dlock)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_MEMBERS, .timeout_ms = NODE_ANSWER_MS };
@@ -110,7 +91,7 @@ static struct members *ask_members(struct dlock *dlock)
         return members;
 }
 
-struct local_cluster local_cluster_adopt(const struct tool *tool)
+struct local_cluster local_cluster_open(const struct tool *tool)
 {
         struct local_cluster cluster = { .id = "", .node_name = "" };
         struct dlock_answer answer;
@@ -118,17 +99,8 @@ struct local_cluster local_cluster_adopt(const struct tool *tool)
         if (tool_new_handle(tool, tool->servers ? tool->servers : "local", &cluster.dlock) != 0)
                 return cluster;
 
-        const uint32_t timeout_ms = choose_timeout_ms();
-        if (!wait_for_status(cluster.dlock, timeout_ms, &answer)) {
-                /* A host without a node may use a remote cluster. It must still know that one if the join is refused.
-                 */
-                if (!tool->servers && !has_any_node())
-                        return cluster;
-                if (!forget_remembered_cluster(cluster.dlock))
-                        return cluster;
-                if (!wait_for_status(cluster.dlock, timeout_ms, &answer))
-                        return cluster;
-        }
+        if (!wait_for_status(cluster.dlock, choose_timeout_ms(), &answer))
+                return cluster;
 
         /* The next request overwrites the answer, so its strings are copied. */
         cluster.id = phrase("%s", answer.status->cluster);

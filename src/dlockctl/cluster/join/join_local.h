@@ -15,9 +15,6 @@ struct local_cluster {
 };
 
 /* Waits until the local node has started, and asks it about its cluster. It never exits. The caller frees the result
- * with local_cluster_close().
- *
- * libdlock remembers the cluster that a user has last used, and refuses the nodes of another one. So if the first
- * attempt fails, this deletes that memory and tries again: the user "adopts" the cluster that runs here. */
-struct local_cluster local_cluster_adopt(const struct tool *tool);
+ * with local_cluster_close(). */
+struct local_cluster local_cluster_open(const struct tool *tool);
 void local_cluster_close(struct local_cluster *cluster);

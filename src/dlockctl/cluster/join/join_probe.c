@@ -68,13 +68,18 @@ const char *join_probe_read_facts(unsigned number)
         return node_run_dlockd(arguments, number, &facts) == 0 ? facts : "";
 }
 
-/* Returns true if the database of the unit dlock-leader lists no other member, and no process is using it. */
-static bool is_leader_alone_and_stopped(void)
+/* Returns true if the node's database lists no other voter, and no process is using it. */
+static bool is_stopped_only_voter(const struct local_node *node)
 {
-        const char *facts = join_probe_read_facts(JOIN_LEADER_UNIT);
-        const bool is_alone = strcmp(fields_get(facts, "members"), "1") == 0;
+        if (node->runs)
+                return false;
+
+        const char *facts = join_probe_read_facts(node->number);
+        /* dlockd up to 1.7.0 prints only the number of members. */
+        const bool is_only_voter =
+                fields_get_number(facts, "only_voter") == 1 || fields_get_number(facts, "members") == 1;
         const bool is_stopped = strcmp(fields_get(facts, "node_runs"), "0") == 0;
-        return is_alone && is_stopped;
+        return is_only_voter && is_stopped;
 }
 
 bool join_probe_is_hidden_copy(const struct local_node *node, bool is_known_clone)
@@ -82,10 +87,13 @@ bool join_probe_is_hidden_copy(const struct local_node *node, bool is_known_clon
         if (node->standing != STANDING_MEMBER && node->standing != STANDING_MOVED)
                 return false;
 
-        /* Case 1: the first host was cloned before others joined it. If this stopped node really were the only member,
-         * nobody could have answered for its cluster. But somebody just has. */
+        /* Case 1: a host was cloned while it had the only vote, as the first one has before others join it. If this
+         * stopped node really were the only voter, no leader could have answered for its cluster. But one just has.
+         * The look is slow, so a follower gets it only if it lacks its address. A witness never votes alone. */
         if (node->number == JOIN_LEADER_UNIT)
-                return !node->runs && is_leader_alone_and_stopped();
+                return is_stopped_only_voter(node);
+        if (node->standing == STANDING_MOVED && node->socket && is_stopped_only_voter(node))
+                return true;
 
         /* Case 2: the original listens on the loopback address of its own host, where no other host can reach it. If
          * another node here is a copy, this one was copied with it. */
