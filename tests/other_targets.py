@@ -15,7 +15,7 @@ import plans
 from outcomes import closing_line
 
 BUILD = pathlib.Path(os.environ.get("BUILD", "build"))
-ONCE = {"BENCH_SECONDS": 1, "BENCH_ROUNDS": 1}
+ONCE = {"BENCH_SECONDS": 1, "BENCH_ROUNDS": 1, "BENCH_ITEMS": 2000}
 SHORTEST = {
     "bench": ONCE,
     "bench-peers": ONCE,

@@ -36,12 +36,12 @@ def list_rows(stack, peers, seconds, state):
                load(dlock, 64, "server"), load(start(Released), 64, "server"))
     else:
         print(f"{Released.program} is missing, so nothing is compared with 1.1.0.", file=sys.stderr)
-    # A lock is two operations. Python takes leases and renews them in a thread, unlike the load of libdlock. So this ratio has no goal.
+    # A lock is two operations. Python renews its leases in a thread, unlike the load of libdlock. So this ratio has no goal.
     yield "Python against libdlock, 1 thread", "none", lambda: 2 * measure_python(dlock, 1, 0, seconds), load(dlock, 1)
     if Etcd.name in peers:
         web, etcd = start(DlockWeb), start(EtcdGateway)
-        for clients in 16, 256:
-            yield f"dlock-web against etcd's HTTP gateway, {clients} clients", "at least 2", load(web, clients), load(etcd, clients)
+        for clients, goal in (16, "at least 2"), (256, "at least 2.5"):
+            yield f"dlock-web against the HTTP gateway of etcd {etcd.version()}, {clients} clients", goal, load(web, clients), load(etcd, clients)
 
 
 def main():

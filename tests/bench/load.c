@@ -1,6 +1,10 @@
 /* load.c - a closed loop of clients, all in one thread: load_SERVICE SERVER CLIENTS SECONDS KIND
  *
- * own: each client acquires and releases a lock of its own, and each answer is an operation.
+ * own: each client acquires and releases a lock of its own, with a lease, and each answer is an operation.
+ * unleased: the same without a lease.
+ * long: the same as own, with names of 240 bytes.
+ * random: the same as own, with a new random name for each acquisition.
+ * fill: the clients acquire random names without a lease, and keep them. Their number stands in the place of SECONDS.
  * contended: all clients want the same lock, and each hand-off is an operation, from the release to the next grant.
  * plain, consistent: each client acquires a lock of its own once, and each check of it is an operation.
  *
@@ -10,7 +14,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <inttypes.h>
+#include <stdint.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdarg.h>
@@ -26,23 +30,50 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define EVENTS 256
-/* How often clients are called that have nothing to read: some have to send a sign of life. */
-#define LOOK_MS 100
+/* How often clients are called that have nothing to read: some have to send a sign of life. Each call is a system
+ * call, so a shorter time would charge a load of many clients for it. */
+#define LOOK_MS 1000
+/* dlock-redis puts a prefix before the name, which must still fit. */
+#define LONG_NAME_BYTES 240
+
+enum names { NAMES_OWN, NAMES_LONG, NAMES_RANDOM, NAMES_SAME };
+/* What a client does when it has its lock. */
+enum then { THEN_RELEASE, THEN_KEEP, THEN_CHECK, THEN_CHECK_CONSISTENTLY };
+
+static const struct kind {
+        const char *word;
+        enum names names;
+        enum then then;
+        bool has_lease;
+} kinds[] = {
+        { "own", NAMES_OWN, THEN_RELEASE, .has_lease = true },
+        { "unleased", NAMES_OWN, THEN_RELEASE, .has_lease = false },
+        { "long", NAMES_LONG, THEN_RELEASE, .has_lease = true },
+        { "random", NAMES_RANDOM, THEN_RELEASE, .has_lease = true },
+        { "fill", NAMES_RANDOM, THEN_KEEP, .has_lease = false },
+        { "contended", NAMES_SAME, THEN_RELEASE, .has_lease = true },
+        { "plain", NAMES_OWN, THEN_CHECK, .has_lease = false },
+        { "consistent", NAMES_OWN, THEN_CHECK_CONSISTENTLY, .has_lease = false },
+};
 
 struct runner {
         struct client *client;
+        struct runner *next_on_connection;
         uint64_t asked; /* ns */
         bool holds, is_checking;
+        char lock[LOAD_NAME_BYTES];
 };
 
 struct load {
+        const struct kind *kind;
         struct runner *runners;
         unsigned count, busy; /* busy: clients that wait for an answer */
-        bool is_contended, checks, is_consistent;
+        uint64_t acquisitions_left;
         uint64_t released; /* ns: contended: the last release was sent */
         uint64_t until;    /* ns: then nobody acquires any more */
         uint64_t *times;   /* ns: of each operation */
         size_t operations, room;
+        size_t late_operations; /* after the end: they count for the processor time, but not for the rate */
 };
 
 void load_fail(const char *format, ...)
@@ -101,6 +132,10 @@ __attribute__((weak)) struct client *client_free(struct client *client)
         return NULL;
 }
 
+__attribute__((weak)) void client_flush_all(void)
+{
+}
+
 static uint64_t now_ns(void)
 {
         struct timespec now;
@@ -109,28 +144,68 @@ static uint64_t now_ns(void)
         return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
 }
 
-static void add_time(struct load *load, uint64_t time_ns)
+static void add_time(struct load *load, uint64_t began, uint64_t now)
 {
+        if (now >= load->until) {
+                load->late_operations++;
+                return;
+        }
         if (load->operations == load->room) {
                 load->room = load->room ? 2 * load->room : 1 << 20;
                 load->times = reallocarray(load->times, load->room, sizeof(load->times[0]));
                 if (!load->times)
                         load_fail("out of memory");
         }
-        load->times[load->operations++] = time_ns;
+        load->times[load->operations++] = now - began;
 }
 
+static bool has_checks(const struct kind *kind)
+{
+        return kind->then == THEN_CHECK || kind->then == THEN_CHECK_CONSISTENTLY;
+}
+
+/* A load that has failed leaves its locks behind, so each load has its own names. */
+static void name_lock(const struct load *load, struct runner *runner)
+{
+        const unsigned number = (unsigned)(runner - load->runners);
+
+        switch (load->kind->names) {
+        case NAMES_OWN:
+                (void)snprintf(runner->lock, sizeof(runner->lock), "%d-%u", (int)getpid(), number);
+                return;
+        case NAMES_LONG:
+                (void)snprintf(runner->lock, sizeof(runner->lock), "%09d-%0*u", (int)getpid(), LONG_NAME_BYTES - 10,
+                               number);
+                return;
+        case NAMES_RANDOM:
+                (void)snprintf(runner->lock, sizeof(runner->lock), "%08lx%08lx%08lx%08lx", (unsigned long)random(),
+                               (unsigned long)random(), (unsigned long)random(), (unsigned long)random());
+                return;
+        case NAMES_SAME:
+                (void)snprintf(runner->lock, sizeof(runner->lock), "%d", (int)getpid());
+                return;
+        }
+}
+
+/* Sends nothing if the load is over, and the client has nothing to release. */
 static void send_next_request(struct load *load, struct runner *runner, uint64_t now)
 {
+        const bool is_over = now >= load->until || load->acquisitions_left == 0;
+
+        if (is_over && !runner->holds)
+                return;
         load->busy++;
         runner->asked = now;
-        runner->is_checking = load->checks && runner->holds && now < load->until;
+        runner->is_checking = has_checks(load->kind) && runner->holds && !is_over;
         if (runner->is_checking) {
-                client_check(runner->client, load->is_consistent);
+                client_check(runner->client, load->kind->then == THEN_CHECK_CONSISTENTLY);
         } else if (runner->holds) {
                 load->released = now;
                 client_release(runner->client);
         } else {
+                if (load->kind->names == NAMES_RANDOM)
+                        name_lock(load, runner);
+                load->acquisitions_left--;
                 client_acquire(runner->client);
         }
 }
@@ -143,28 +218,29 @@ static void receive(struct load *load, struct runner *runner)
                 return;
         now = now_ns();
         load->busy--;
-        runner->holds = runner->is_checking || !runner->holds;
-        if (now < load->until && !load->is_contended)
-                add_time(load, now - runner->asked);
-        else if (now < load->until && runner->holds && load->released)
-                add_time(load, now - load->released);
-        if (now < load->until || runner->holds)
-                send_next_request(load, runner, now);
+        if (load->kind->then != THEN_KEEP)
+                runner->holds = runner->is_checking || !runner->holds;
+        if (load->kind->names != NAMES_SAME)
+                add_time(load, runner->asked, now);
+        else if (runner->holds && load->released)
+                add_time(load, load->released, now);
+        send_next_request(load, runner, now);
 }
 
-static void run(struct load *load, int epoll, uint64_t seconds)
+static void run(struct load *load, int epoll)
 {
         uint64_t now = now_ns(), look = now;
         struct epoll_event ready[EVENTS];
 
-        load->until = now + seconds * SECOND_NS;
         for (unsigned i = 0; i < load->count; i++)
                 send_next_request(load, &load->runners[i], now);
         while (load->busy > 0) {
-                int count = epoll_wait(epoll, ready, EVENTS, LOOK_MS);
+                client_flush_all();
+                const int count = epoll_wait(epoll, ready, EVENTS, LOOK_MS);
 
                 for (int i = 0; i < count; i++)
-                        receive(load, ready[i].data.ptr);
+                        for (struct runner *runner = ready[i].data.ptr; runner; runner = runner->next_on_connection)
+                                receive(load, runner);
                 if (now_ns() - look < LOOK_MS * SECOND_NS / 1000)
                         continue;
                 look = now_ns();
@@ -173,17 +249,44 @@ static void run(struct load *load, int epoll, uint64_t seconds)
         }
 }
 
+/* These two return the seconds in which operations were counted. */
+static double run_for_seconds(struct load *load, int epoll, uint64_t seconds)
+{
+        load->until = now_ns() + seconds * SECOND_NS;
+        load->acquisitions_left = UINT64_MAX;
+        run(load, epoll);
+        return (double)seconds;
+}
+
+static double run_until_filled(struct load *load, int epoll, uint64_t locks)
+{
+        const uint64_t began = now_ns();
+
+        load->until = UINT64_MAX;
+        load->acquisitions_left = locks;
+        run(load, epoll);
+        return (double)(now_ns() - began) / (double)SECOND_NS;
+}
+
 static void connect_all(struct load *load, int epoll, const char *server)
 {
         for (unsigned i = 0; i < load->count; i++) {
                 struct runner *runner = &load->runners[i];
+                struct runner *earlier = i >= LOAD_SHARED_CONNECTIONS ? runner - LOAD_SHARED_CONNECTIONS : NULL;
                 struct epoll_event event = { .events = EPOLLIN, .data.ptr = runner };
-                char lock[32];
+                const struct client_setup setup = {
+                        .server = server,
+                        .lock = runner->lock,
+                        .number = i,
+                        .has_lease = load->kind->has_lease,
+                        .is_contended = load->kind->names == NAMES_SAME,
+                };
 
-                /* A load that has failed leaves its locks behind, so each load has its own names. */
-                (void)snprintf(lock, sizeof(lock), "%d-%u", (int)getpid(), load->is_contended ? 0 : i);
-                runner->client = client_new(server, lock, i, load->is_contended);
-                if (epoll_ctl(epoll, EPOLL_CTL_ADD, client_get_fd(runner->client), &event) < 0)
+                name_lock(load, runner);
+                runner->client = client_new(&setup);
+                if (earlier && client_get_fd(earlier->client) == client_get_fd(runner->client))
+                        earlier->next_on_connection = runner;
+                else if (epoll_ctl(epoll, EPOLL_CTL_ADD, client_get_fd(runner->client), &event) < 0)
                         load_fail("client %u: %s", i, strerror(errno));
         }
 }
@@ -211,20 +314,27 @@ static double own_processor_seconds(void)
                (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
 }
 
+static const struct kind *find_kind(const char *word)
+{
+        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+                if (strcmp(kinds[i].word, word) == 0)
+                        return &kinds[i];
+        load_fail("invalid kind %s: expected own, unleased, long, random, fill, contended, plain or consistent", word);
+}
+
 int main(int argc, char **argv)
 {
         struct load load = { 0 };
-        uint64_t seconds = argc == 5 ? strtoul(argv[3], NULL, 10) : 0;
+        uint64_t amount = argc == 5 ? strtoul(argv[3], NULL, 10) : 0;
         int epoll = epoll_create1(EPOLL_CLOEXEC);
-        double processor;
+        double processor, seconds;
 
         load.count = argc == 5 ? (unsigned)strtoul(argv[2], NULL, 10) : 0;
-        if (load.count == 0 || seconds == 0 || epoll < 0)
-                load_fail("usage: load_SERVICE SERVER CLIENTS SECONDS own|contended|plain|consistent");
-        load.is_contended = strcmp(argv[4], "contended") == 0;
-        load.is_consistent = strcmp(argv[4], "consistent") == 0;
-        load.checks = load.is_consistent || strcmp(argv[4], "plain") == 0;
-        if (load.checks && !client_check)
+        if (load.count == 0 || amount == 0 || epoll < 0)
+                load_fail("usage: load_SERVICE SERVER CLIENTS SECONDS KIND");
+        load.kind = find_kind(argv[4]);
+        srandom((unsigned)now_ns());
+        if (has_checks(load.kind) && !client_check)
                 load_fail("this service has no checks");
         load.runners = calloc(load.count, sizeof(load.runners[0]));
         if (!load.runners)
@@ -235,16 +345,22 @@ int main(int argc, char **argv)
         if (getchar() == EOF)
                 load_fail("expected a line on standard input");
         processor = own_processor_seconds();
-        run(&load, epoll, seconds);
+        if (load.kind->then == THEN_KEEP)
+                seconds = run_until_filled(&load, epoll, amount);
+        else
+                seconds = run_for_seconds(&load, epoll, amount);
         processor = own_processor_seconds() - processor;
         if (!load.times)
-                load_fail("no operation was done within %" PRIu64 " s", seconds);
+                load_fail("no operation was done within %.0f s", seconds);
         qsort(load.times, load.operations, sizeof(load.times[0]), compare_times);
-        (void)printf("{\"operations\": %zu, \"p50_us\": %.1f, \"p99_us\": %.1f, \"load_seconds\": %.6f}\n",
-                     load.operations, percentile_us(&load, 50), percentile_us(&load, 99), processor);
+        (void)printf(
+                "{\"operations\": %zu, \"seconds\": %.6f, \"p50_us\": %.1f, \"p99_us\": %.1f,"
+                " \"load_seconds\": %.6f, \"late_operations\": %zu}\n",
+                load.operations, seconds, percentile_us(&load, 50), percentile_us(&load, 99), processor,
+                load.late_operations);
         (void)fflush(stdout);
-        for (unsigned i = 0; i < load.count; i++)
-                client_free(load.runners[i].client);
+        for (unsigned i = load.count; i > 0; i--)
+                client_free(load.runners[i - 1].client);
         free(load.runners);
         free(load.times);
         return 0;

@@ -10,35 +10,33 @@
 
 struct client {
         struct dlock *dlock;
-        char *lock;
-        bool is_contended;
+        struct client_setup setup;
         uint64_t token; /* of what it holds */
 };
 
-struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)
+struct client *client_new(const struct client_setup *setup)
 {
         struct client *client = calloc(1, sizeof(*client));
         struct dlock_answer answer;
         char error[256], id[32];
 
-        if (!client || asprintf(&client->lock, "%s", lock) < 0)
+        if (!client)
                 load_fail("out of memory");
-        if (dlock_new(&client->dlock, server, error, sizeof(error)) < 0)
+        if (dlock_new(&client->dlock, setup->server, error, sizeof(error)) < 0)
                 load_fail("%s", error);
-        client->is_contended = is_contended;
-        (void)snprintf(id, sizeof(id), "client-%u", number);
+        client->setup = *setup;
+        (void)snprintf(id, sizeof(id), "client-%u", setup->number);
         /* The check connects it. */
-        if (dlock_set_client(client->dlock, id) < 0 || dlock_check(client->dlock, lock, &answer) < 0)
+        if (dlock_set_client(client->dlock, id) < 0 || dlock_check(client->dlock, setup->lock, &answer) < 0)
                 load_fail("%s", dlock_get_error(client->dlock));
         if (answer.outcome != DLOCK_NO)
-                load_fail("%s: %s, expected no: %s", lock, dlock_outcome_name(answer.outcome), answer.reason);
+                load_fail("%s: %s, expected no: %s", setup->lock, dlock_outcome_name(answer.outcome), answer.reason);
         return client;
 }
 
 struct client *client_free(struct client *client)
 {
         dlock_free(client->dlock);
-        free(client->lock);
         free(client);
         return NULL;
 }
@@ -50,7 +48,7 @@ int client_get_fd(const struct client *client)
 
 static void send_request(struct client *client, struct dlock_request request)
 {
-        request.lock = client->lock;
+        request.lock = client->setup.lock;
         if (dlock_submit(client->dlock, &request) < 0 || dlock_process(client->dlock) < 0)
                 load_fail("%s", dlock_get_error(client->dlock));
 }
@@ -59,10 +57,10 @@ void client_acquire(struct client *client)
 {
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT };
 
-        if (client->is_contended) {
+        if (client->setup.is_contended)
                 request.wait_ms = DLOCK_WAIT_FOREVER;
+        if (client->setup.has_lease)
                 request.ttl_ms = LEASE_MS;
-        }
         send_request(client, request);
 }
 
@@ -85,7 +83,7 @@ bool client_receive(struct client *client)
         if (dlock_next(client->dlock, &answer) <= 0)
                 return false;
         if (answer.outcome != DLOCK_YES)
-                load_fail("%s: %s %s", client->lock, dlock_outcome_name(answer.outcome), answer.reason);
+                load_fail("%s: %s %s", client->setup.lock, dlock_outcome_name(answer.outcome), answer.reason);
         client->token = answer.token;
         return true;
 }

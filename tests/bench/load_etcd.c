@@ -20,18 +20,26 @@
 #define LEASE_SECONDS 3600
 
 struct message {
-        uint8_t data[512];
+        uint8_t data[128 + 2 * LOAD_NAME_BYTES];
         size_t size;
 };
 
-struct client {
+/* Each call is a stream of its own, so several clients can share this. */
+struct connection {
         int fd;
-        nghttp2_session *session;
-        char server[64];
-        const char *lock;
-        bool is_contended, is_answered, is_good;
-        uint64_t lease;
+        nghttp2_session *session; /* NULL: it is not open */
+        uint64_t lease;           /* for all own locks of its clients, as a session of etcd's library has one */
+};
+
+static struct connection connections[LOAD_SHARED_CONNECTIONS];
+
+struct client {
+        struct client_setup setup;
+        struct connection *connection;
+        bool is_answered, is_good;
+        uint64_t lease; /* 0: none */
         struct message request, reply;
+        size_t sent;    /* bytes of the request, with its prefix */
         unsigned proof; /* the field that every good answer to this request has */
 };
 
@@ -101,25 +109,28 @@ static uint64_t find_field(const struct message *message, unsigned field, size_t
 static ssize_t give_request(nghttp2_session *session, int32_t stream, uint8_t *buffer, size_t room, uint32_t *flags,
                             nghttp2_data_source *source, void *userdata)
 {
-        const struct client *client = userdata;
-        uint32_t size = htonl((uint32_t)client->request.size);
+        struct client *client = source->ptr;
+        const uint32_t size = htonl((uint32_t)client->request.size);
+        const size_t left = PREFIX_BYTES + client->request.size - client->sent, count = left < room ? left : room;
+        uint8_t whole[PREFIX_BYTES + sizeof(client->request.data)];
 
-        (void)session, (void)stream, (void)source;
-        if (room < PREFIX_BYTES + client->request.size)
-                load_fail("etcd: no room for a request");
-        buffer[0] = 0;
-        (void)memcpy(buffer + 1, &size, sizeof(size));
-        (void)memcpy(buffer + PREFIX_BYTES, client->request.data, client->request.size);
-        *flags |= NGHTTP2_DATA_FLAG_EOF;
-        return (ssize_t)(PREFIX_BYTES + client->request.size);
+        (void)session, (void)stream, (void)userdata;
+        whole[0] = 0;
+        (void)memcpy(whole + 1, &size, sizeof(size));
+        (void)memcpy(whole + PREFIX_BYTES, client->request.data, client->request.size);
+        (void)memcpy(buffer, whole + client->sent, count);
+        client->sent += count;
+        if (count == left)
+                *flags |= NGHTTP2_DATA_FLAG_EOF;
+        return (ssize_t)count;
 }
 
 static int take_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name, size_t name_size,
                        const uint8_t *value, size_t value_size, uint8_t flags, void *userdata)
 {
-        struct client *client = userdata;
+        struct client *client = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
 
-        (void)session, (void)frame, (void)flags;
+        (void)flags, (void)userdata;
         if (name_size == strlen("grpc-status") && memcmp(name, "grpc-status", name_size) == 0)
                 client->is_good = value_size == 1 && value[0] == '0';
         if (name_size == strlen("grpc-message") && memcmp(name, "grpc-message", name_size) == 0 && value_size > 0)
@@ -130,40 +141,56 @@ static int take_header(nghttp2_session *session, const nghttp2_frame *frame, con
 static int take_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *data, size_t size,
                      void *userdata)
 {
-        (void)session, (void)flags, (void)stream;
-        put(&((struct client *)userdata)->reply, data, size);
+        struct client *client = nghttp2_session_get_stream_user_data(session, stream);
+
+        (void)flags, (void)userdata;
+        put(&client->reply, data, size);
         return 0;
 }
 
 static int end_call(nghttp2_session *session, int32_t stream, uint32_t error, void *userdata)
 {
-        struct client *client = userdata;
+        struct client *client = nghttp2_session_get_stream_user_data(session, stream);
 
-        (void)session, (void)stream;
+        (void)userdata;
         if (error || !client->is_good)
                 load_fail("etcd: a call failed: %s", nghttp2_http2_strerror(error));
         client->is_answered = true;
         return 0;
 }
 
-/* All frames that are due, in one piece. */
-static void send_frames(struct client *client)
+static void send_bytes(const struct connection *connection, const uint8_t *data, size_t size)
 {
-        uint8_t data[4096];
+        if (size > 0 && send(connection->fd, data, size, MSG_NOSIGNAL) != (ssize_t)size)
+                load_fail("etcd: %s", strerror(errno));
+}
+
+/* All frames that are due, in few pieces. */
+static void send_frames(const struct connection *connection)
+{
+        uint8_t data[65536]; /* a frame has at most 16 KiB */
         const uint8_t *frame;
         size_t size = 0;
         ssize_t n;
 
-        while ((n = nghttp2_session_mem_send(client->session, &frame)) > 0) {
-                if (size + (size_t)n > sizeof(data))
-                        load_fail("etcd: frames of more than %zu bytes", sizeof(data));
+        while ((n = nghttp2_session_mem_send(connection->session, &frame)) > 0) {
+                if (size + (size_t)n > sizeof(data)) {
+                        send_bytes(connection, data, size);
+                        size = 0;
+                }
                 (void)memcpy(data + size, frame, (size_t)n);
                 size += (size_t)n;
         }
         if (n < 0)
                 load_fail("etcd: %s", nghttp2_strerror((int)n));
-        if (size > 0 && send(client->fd, data, size, MSG_NOSIGNAL) != (ssize_t)size)
-                load_fail("etcd: %s", strerror(errno));
+        send_bytes(connection, data, size);
+}
+
+void client_flush_all(void)
+{
+        for (size_t i = 0; i < LOAD_SHARED_CONNECTIONS; i++)
+                if (connections[i].session)
+                        send_frames(&connections[i]);
 }
 
 #define HEADER(name, value)                                                                               \
@@ -172,50 +199,43 @@ static void send_frames(struct client *client)
                         NGHTTP2_NV_FLAG_NONE                                                              \
         }
 
-/* Sends the request. */
+/* Queues the request for send_frames(). */
 static void call(struct client *client, const char *method, unsigned proof)
 {
         const nghttp2_nv headers[] = {
                 HEADER(":method", "POST"),
                 HEADER(":scheme", "http"),
                 HEADER(":path", method),
-                HEADER(":authority", client->server),
+                HEADER(":authority", client->setup.server),
                 HEADER("content-type", "application/grpc"),
                 HEADER("te", "trailers"),
         };
-        nghttp2_data_provider provider = { .read_callback = give_request };
-        int stream = nghttp2_submit_request(client->session, NULL, headers, sizeof(headers) / sizeof(headers[0]),
-                                            &provider, NULL);
+        nghttp2_data_provider provider = { .source.ptr = client, .read_callback = give_request };
+        int stream = nghttp2_submit_request(client->connection->session, NULL, headers,
+                                            sizeof(headers) / sizeof(headers[0]), &provider, client);
 
         if (stream < 0)
                 load_fail("etcd: %s", nghttp2_strerror(stream));
         client->proof = proof;
         client->reply.size = 0;
         client->is_answered = client->is_good = false;
-        send_frames(client);
+        client->sent = 0;
 }
 
-/* True: it completed the answer. */
-static bool receive(struct client *client, int flags)
+/* Sets is_answered of each client whose answer is complete. */
+static void receive_frames(const struct connection *connection, int flags)
 {
-        bool was_answered = client->is_answered;
-        uint8_t data[16384];
-        ssize_t n = recv(client->fd, data, sizeof(data), flags);
+        char data[65536];
+        const size_t size = load_receive(connection->fd, data, sizeof(data), flags);
+        const ssize_t n = nghttp2_session_mem_recv(connection->session, (const uint8_t *)data, size);
 
-        if (n < 0 && errno == EAGAIN)
-                return false;
-        if (n <= 0)
-                load_fail("etcd: %s", n < 0 ? strerror(errno) : "it closed the connection");
-        n = nghttp2_session_mem_recv(client->session, data, (size_t)n);
         if (n < 0)
                 load_fail("etcd: %s", nghttp2_strerror((int)n));
-        send_frames(client);
-        return !was_answered && client->is_answered;
 }
 
 /* --- a client --- */
 
-static void start_session(struct client *client)
+static void start_session(struct connection *connection)
 {
         nghttp2_session_callbacks *callbacks;
 
@@ -224,54 +244,66 @@ static void start_session(struct client *client)
         nghttp2_session_callbacks_set_on_header_callback(callbacks, take_header);
         nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, take_data);
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, end_call);
-        if (nghttp2_session_client_new(&client->session, callbacks, client) != 0 ||
-            nghttp2_submit_settings(client->session, NGHTTP2_FLAG_NONE, NULL, 0) != 0)
+        if (nghttp2_session_client_new(&connection->session, callbacks, NULL) != 0 ||
+            nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, NULL, 0) != 0)
                 load_fail("out of memory");
         nghttp2_session_callbacks_del(callbacks);
 }
 
-/* The place of a client in a queue belongs to a lease. */
-static void get_lease(struct client *client)
+static uint64_t get_lease(struct client *client)
 {
         size_t at;
 
         client->request.size = 0;
         put_number(&client->request, 1, LEASE_SECONDS);
         call(client, "/etcdserverpb.Lease/LeaseGrant", 2);
-        while (!receive(client, 0))
-                ;
-        client->lease = find_field(&client->reply, 2, &at);
+        while (!client->is_answered) {
+                send_frames(client->connection);
+                receive_frames(client->connection, 0);
+        }
+        return find_field(&client->reply, 2, &at);
 }
 
-struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)
+/* The first client of a connection opens, reads and closes it. */
+static bool owns_connection(const struct client *client)
+{
+        return client->setup.number < LOAD_SHARED_CONNECTIONS;
+}
+
+struct client *client_new(const struct client_setup *setup)
 {
         struct client *client = calloc(1, sizeof(*client));
 
-        (void)number;
         if (!client)
                 load_fail("out of memory");
-        client->lock = strdup(lock);
-        client->is_contended = is_contended;
-        (void)snprintf(client->server, sizeof(client->server), "%s", server);
-        client->fd = load_connect(server);
-        start_session(client);
-        if (is_contended)
-                get_lease(client);
+        client->setup = *setup;
+        client->connection = &connections[setup->number % LOAD_SHARED_CONNECTIONS];
+        if (owns_connection(client)) {
+                client->connection->fd = load_connect(setup->server);
+                start_session(client->connection);
+                client->connection->lease = get_lease(client);
+        }
+        /* The place of a client in a queue belongs to a lease, so each waiter needs its own. */
+        if (setup->is_contended)
+                client->lease = get_lease(client);
+        else if (setup->has_lease)
+                client->lease = client->connection->lease;
         return client;
 }
 
 struct client *client_free(struct client *client)
 {
-        nghttp2_session_del(client->session);
-        (void)close(client->fd);
-        free((char *)(uintptr_t)client->lock);
+        if (owns_connection(client)) {
+                nghttp2_session_del(client->connection->session);
+                (void)close(client->connection->fd);
+        }
         free(client);
         return NULL;
 }
 
 int client_get_fd(const struct client *client)
 {
-        return client->fd;
+        return client->connection->fd;
 }
 
 static void create_key(struct client *client)
@@ -280,9 +312,10 @@ static void create_key(struct client *client)
 
         put_number(&compare, 1, 0); /* equal */
         put_number(&compare, 2, 1); /* the revision that created the key */
-        put_bytes(&compare, 3, client->lock, strlen(client->lock));
+        put_bytes(&compare, 3, client->setup.lock, strlen(client->setup.lock));
         put_number(&compare, 5, 0); /* none */
-        put_bytes(&pair, 1, client->lock, strlen(client->lock));
+        put_bytes(&pair, 1, client->setup.lock, strlen(client->setup.lock));
+        put_number(&pair, 3, client->lease);
         put_bytes(&operation, 2, pair.data, pair.size);
         put_bytes(&client->request, 1, compare.data, compare.size);
         put_bytes(&client->request, 2, operation.data, operation.size);
@@ -292,11 +325,11 @@ static void create_key(struct client *client)
 void client_acquire(struct client *client)
 {
         client->request.size = 0;
-        if (!client->is_contended) {
+        if (!client->setup.is_contended) {
                 create_key(client);
                 return;
         }
-        put_bytes(&client->request, 1, client->lock, strlen(client->lock));
+        put_bytes(&client->request, 1, client->setup.lock, strlen(client->setup.lock));
         put_number(&client->request, 2, client->lease);
         call(client, "/v3lockpb.Lock/Lock", 2);
 }
@@ -306,8 +339,8 @@ void client_release(struct client *client)
         size_t at = 0, size;
 
         client->request.size = 0;
-        if (!client->is_contended) {
-                put_bytes(&client->request, 1, client->lock, strlen(client->lock));
+        if (!client->setup.is_contended) {
+                put_bytes(&client->request, 1, client->setup.lock, strlen(client->setup.lock));
                 call(client, "/etcdserverpb.KV/DeleteRange", 2);
                 return;
         }
@@ -320,7 +353,7 @@ void client_release(struct client *client)
 void client_check(struct client *client, bool is_consistent)
 {
         client->request.size = 0;
-        put_bytes(&client->request, 1, client->lock, strlen(client->lock));
+        put_bytes(&client->request, 1, client->setup.lock, strlen(client->setup.lock));
         put_number(&client->request, 7, !is_consistent); /* serializable */
         call(client, "/etcdserverpb.KV/Range", 2);
 }
@@ -329,9 +362,12 @@ bool client_receive(struct client *client)
 {
         size_t at;
 
-        if (!receive(client, MSG_DONTWAIT))
+        if (owns_connection(client))
+                receive_frames(client->connection, MSG_DONTWAIT);
+        if (!client->is_answered)
                 return false;
+        client->is_answered = false;
         if (find_field(&client->reply, client->proof, &at) == 0)
-                load_fail("etcd: %s is held by another client", client->lock);
+                load_fail("etcd: %s is held by another client", client->setup.lock);
         return true;
 }

@@ -1,6 +1,7 @@
 /* load_http_dlock.c - clients of dlock-web, each with its own lock and one connection of HTTP/1.1.
  *
- * As the manual says, each acquisition has a new holder. Clients of etcd do what those in load_etcd.c do. */
+ * As the manual says, each acquisition has a new holder. Clients of etcd do what those in load_etcd.c do, but
+ * without a lease. Only the kind "own" has a meaning here. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,14 +37,14 @@ static void send_request(struct client *client, const char *line, const char *bo
         load_send(client->fd, text);
 }
 
-struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)
+struct client *client_new(const struct client_setup *setup)
 {
         struct client *client = calloc(1, sizeof(*client));
 
-        if (!client || is_contended)
-                load_fail("%s: expected memory, and a lock for each client", lock);
-        client->fd = load_connect(server);
-        client->number = number;
+        if (!client || setup->is_contended)
+                load_fail("%s: expected memory, and a lock for each client", setup->lock);
+        client->fd = load_connect(setup->server);
+        client->number = setup->number;
         return client;
 }
 

@@ -1,4 +1,4 @@
-/* load_redis.c - clients of Redis: SET NX and DEL for own locks.
+/* load_redis.c - clients of Redis: SET NX PX and DEL for own locks.
  *
  * A contended lock is a list with one element. BLPOP waits for it in order, and RPUSH hands it on. Redis has nothing
  * that costs less. */
@@ -15,11 +15,13 @@
 #define RELEASE "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('del', KEYS[1])"
 
 struct exchange {
-        char question[256], answer[128];
+        char question[256 + LOAD_NAME_BYTES], answer[128];
 };
 
 struct client {
         int fd;
+        struct client_setup setup;
+        char lock[LOAD_NAME_BYTES]; /* the name that these two have */
         struct exchange acquire, release;
         const char *expected; /* the answer to the request in flight */
         char received[128];
@@ -75,27 +77,38 @@ static void make_list(struct client *client, const char *lock)
                 ;
 }
 
-struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)
+static void set_own_exchanges(struct client *client)
+{
+        const char *lock = client->setup.lock;
+
+        (void)snprintf(client->lock, sizeof(client->lock), "%s", lock);
+        if (client->setup.has_lease)
+                set_exchange(&client->acquire, (const char *const[]){ "SET", lock, "1", "NX", "PX", "60000", NULL },
+                             "+OK");
+        else
+                set_exchange(&client->acquire, (const char *const[]){ "SET", lock, "1", "NX", NULL }, "+OK");
+        if (AS_LIBRARY)
+                set_exchange(&client->release, (const char *const[]){ "EVAL", RELEASE, "1", lock, "1", NULL }, ":1");
+        else
+                set_exchange(&client->release, (const char *const[]){ "DEL", lock, NULL }, ":1");
+}
+
+struct client *client_new(const struct client_setup *setup)
 {
         struct client *client = calloc(1, sizeof(*client));
+        const char *lock = setup->lock;
         char popped[64];
 
         if (!client)
                 load_fail("out of memory");
-        client->fd = load_connect(server);
-        if (is_contended) {
+        client->setup = *setup;
+        client->fd = load_connect(setup->server);
+        if (setup->is_contended) {
                 (void)snprintf(popped, sizeof(popped), "*2\r\n$%zu\r\n%s\r\n$1\r\n1", strlen(lock), lock);
                 set_exchange(&client->acquire, (const char *const[]){ "BLPOP", lock, "0", NULL }, popped);
                 set_exchange(&client->release, (const char *const[]){ "RPUSH", lock, "1", NULL }, ":1");
-                if (number == 0)
+                if (setup->number == 0)
                         make_list(client, lock);
-        } else if (AS_LIBRARY) {
-                set_exchange(&client->acquire, (const char *const[]){ "SET", lock, "1", "NX", "PX", "60000", NULL },
-                             "+OK");
-                set_exchange(&client->release, (const char *const[]){ "EVAL", RELEASE, "1", lock, "1", NULL }, ":1");
-        } else {
-                set_exchange(&client->acquire, (const char *const[]){ "SET", lock, "1", "NX", NULL }, "+OK");
-                set_exchange(&client->release, (const char *const[]){ "DEL", lock, NULL }, ":1");
         }
         return client;
 }
@@ -107,6 +120,8 @@ int client_get_fd(const struct client *client)
 
 void client_acquire(struct client *client)
 {
+        if (!client->setup.is_contended && strcmp(client->lock, client->setup.lock) != 0)
+                set_own_exchanges(client);
         send_command(client, &client->acquire);
 }
 

@@ -15,12 +15,18 @@
 #define SESSION_MS 30000
 
 struct client {
-        zhandle_t *handle;
+        struct client_setup setup;
+        zhandle_t *handle; /* belongs to the first client that has it */
         int fd;
-        bool is_contended, is_answered;
-        char queue[64]; /* contended: the parent of all nodes */
-        char node[128]; /* what this client creates, and then what it has created */
+        bool is_answered;
+        char queue[64];                  /* contended: the parent of all nodes */
+        char node[LOAD_NAME_BYTES + 16]; /* what this client creates, and then what it has created */
 };
+
+static bool owns_handle(const struct client *client)
+{
+        return client->setup.number < LOAD_SHARED_CONNECTIONS;
+}
 
 static void check(int code, const char *what)
 {
@@ -64,22 +70,33 @@ static void ignore(zhandle_t *handle, int type, int state, const char *path, voi
         (void)handle, (void)type, (void)state, (void)path, (void)context;
 }
 
-struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)
+static void open_handle(struct client *client)
 {
-        struct client *client = calloc(1, sizeof(*client));
-
-        (void)number;
-        if (!client)
-                load_fail("out of memory");
         zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
-        client->is_contended = is_contended;
-        client->handle = zookeeper_init(server, ignore, SESSION_MS, NULL, NULL, 0);
+        client->handle = zookeeper_init(client->setup.server, ignore, SESSION_MS, NULL, NULL, 0);
         if (!client->handle)
                 load_fail("ZooKeeper: %s", strerror(errno));
         while (zoo_state(client->handle) != ZOO_CONNECTED_STATE)
                 process(client, 1000);
-        (void)snprintf(client->queue, sizeof(client->queue), "/%s", lock);
-        if (is_contended) {
+}
+
+struct client *client_new(const struct client_setup *setup)
+{
+        static const struct client *owners[LOAD_SHARED_CONNECTIONS];
+        struct client *client = calloc(1, sizeof(*client));
+
+        if (!client)
+                load_fail("out of memory");
+        client->setup = *setup;
+        if (owns_handle(client)) {
+                open_handle(client);
+                owners[setup->number] = client;
+        } else {
+                client->handle = owners[setup->number % LOAD_SHARED_CONNECTIONS]->handle;
+                client->fd = owners[setup->number % LOAD_SHARED_CONNECTIONS]->fd;
+        }
+        if (setup->is_contended) {
+                (void)snprintf(client->queue, sizeof(client->queue), "/%s", setup->lock);
                 check(zoo_acreate(client->handle, client->queue, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, parent_created,
                                   client),
                       "create");
@@ -91,7 +108,8 @@ struct client *client_new(const char *server, const char *lock, unsigned number,
 
 struct client *client_free(struct client *client)
 {
-        (void)zookeeper_close(client->handle);
+        if (owns_handle(client))
+                (void)zookeeper_close(client->handle);
         free(client);
         return NULL;
 }
@@ -149,7 +167,7 @@ static void created(int code, const char *path, const void *data)
 
         check(code, "create");
         (void)snprintf(client->node, sizeof(client->node), "%s", path);
-        if (client->is_contended)
+        if (client->setup.is_contended)
                 look_at_queue(client);
         else
                 client->is_answered = true;
@@ -163,11 +181,16 @@ static void deleted(int code, const void *data)
 
 void client_acquire(struct client *client)
 {
+        int mode = client->setup.has_lease ? ZOO_EPHEMERAL : ZOO_PERSISTENT;
+
         client->is_answered = false;
-        (void)snprintf(client->node, sizeof(client->node), "%s%s", client->queue, client->is_contended ? "/" : "");
-        check(zoo_acreate(client->handle, client->node, "", 0, &ZOO_OPEN_ACL_UNSAFE,
-                          client->is_contended ? ZOO_EPHEMERAL_SEQUENTIAL : ZOO_EPHEMERAL, created, client),
-              "create");
+        if (client->setup.is_contended) {
+                mode = ZOO_EPHEMERAL_SEQUENTIAL;
+                (void)snprintf(client->node, sizeof(client->node), "%s/", client->queue);
+        } else {
+                (void)snprintf(client->node, sizeof(client->node), "/%s", client->setup.lock);
+        }
+        check(zoo_acreate(client->handle, client->node, "", 0, &ZOO_OPEN_ACL_UNSAFE, mode, created, client), "create");
 }
 
 void client_release(struct client *client)
@@ -178,8 +201,10 @@ void client_release(struct client *client)
 
 bool client_receive(struct client *client)
 {
-        bool was_answered = client->is_answered;
-
-        process(client, 0);
-        return !was_answered && client->is_answered;
+        if (owns_handle(client))
+                process(client, 0);
+        if (!client->is_answered)
+                return false;
+        client->is_answered = false;
+        return true;
 }

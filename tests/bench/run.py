@@ -12,6 +12,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/cluster"))
 from nodes import DLOCKCTL, Cluster  # noqa: E402
+from peers import CLIENTS  # noqa: E402
 
 
 def sync_us(directory, count=300):
@@ -36,7 +37,8 @@ def resident_kib(node):
 
 def bench(cluster, servers, seconds):
     environment = {**os.environ, "XDG_STATE_HOME": str(cluster.directory / "state")}
-    subprocess.run([DLOCKCTL, "--server", ",".join(servers), "--client", "bench", "bench", "--clients", "1,16,64,256", "--seconds", seconds, "--spread"],
+    subprocess.run([DLOCKCTL, "--server", ",".join(servers), "--client", "bench", "bench", "--clients", ",".join(map(str, CLIENTS)),
+                    "--ttl", "30s", "--seconds", seconds, "--spread"],
                    check=True, env=environment)
 
 
@@ -46,9 +48,9 @@ def main():
         print(f"{os.cpu_count()} CPUs, shared by three nodes and the load; write 4 KiB + fdatasync here: "
               "p50 {:.0f} us, p99 {:.0f} us".format(*sync_us(cluster.directory)))
         print("idle nodes, resident: " + ", ".join(f"{node.name} {resident_kib(node)} KiB" for node in cluster.nodes), flush=True)
-        print("\nthrough the leader", flush=True)
+        print("\nleases through the leader", flush=True)
         bench(cluster, [cluster.leader.address], seconds)
-        print("\nthrough two followers", flush=True)
+        print("\nleases through two followers", flush=True)
         bench(cluster, [node.address for node in cluster.followers], seconds)
         time.sleep(4)  # A node gives memory back after a second with little to do.
         print("\nafter it, resident: " + ", ".join(f"{node.name} {resident_kib(node)} KiB" for node in cluster.nodes))

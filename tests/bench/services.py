@@ -1,11 +1,12 @@
 """dlock and the services that make bench-peers compares it with: each on loopback, on free ports, in a directory of its own.
 
-Run as a program, it says which Debian packages are missing for the named peers: services.py PEER...
+Run as a program, it says which Debian packages are missing for the named peers, and downloads etcd: services.py PEER...
 """
 import contextlib
 import functools
 import json
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -16,6 +17,7 @@ import urllib.request
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "web"))
+import etcd
 from gateways import Gateway, allow_gateways
 from nodes import BUILD, DLOCKD, Cluster, Port, wait_until
 from serving import Web
@@ -26,7 +28,7 @@ PACKAGES = {
     "redis": {"redis-server": "/usr/bin/redis-server"},
     "zookeeper": {"zookeeper": ZOOKEEPER_JAR, "libzookeeper-st-dev": "/usr/include/zookeeper/zookeeper.h",
                   "python3-kazoo": "/usr/lib/python3/dist-packages/kazoo"},
-    "etcd": {"etcd-server": "/usr/bin/etcd", "libnghttp2-dev": "/usr/include/nghttp2/nghttp2.h"},
+    "etcd": {"libnghttp2-dev": "/usr/include/nghttp2/nghttp2.h"},
     "copies": {},
     "gateway": {},
 }
@@ -52,6 +54,14 @@ def repeated_once(measure):
     return attempts
 
 
+def find_version(text: str) -> str:
+    return re.search(r"\d+\.\d+\.\d+", text)[0]
+
+
+def version_of(program: str | pathlib.Path) -> str:
+    return find_version(subprocess.check_output([program, "--version"], text=True))
+
+
 class Dlock:
     name = load = "dlock"
     program = DLOCKD
@@ -65,6 +75,9 @@ class Dlock:
 
     def __exit__(self, *error):
         self.cluster.__exit__(*error)
+
+    def version(self) -> str:
+        return version_of(self.program)
 
     def pids(self) -> list[int]:
         return [node.process.pid for node in self.cluster.nodes]
@@ -172,6 +185,9 @@ class Service:
     def follower(self) -> str:
         return next(address for address in self.addresses if not self.leads(address))
 
+    def version(self) -> str:
+        raise NotImplementedError
+
     def command(self, number: int, data: pathlib.Path) -> list[str]:
         raise NotImplementedError
 
@@ -203,6 +219,9 @@ class Redis(Service):
     """One copy of the data, which is what most users of its locks have."""
     name, count = "Redis", 1
 
+    def version(self) -> str:
+        return version_of("redis-server")
+
     def command(self, number, data):
         port = str(self.ports[number][0].number)
         return ["redis-server", "--bind", "127.0.0.1", "--port", port, "--appendonly", "yes", "--appendfsync", "always", "--save", ""]
@@ -213,6 +232,9 @@ class Redis(Service):
 
 class ZooKeeper(Service):
     name = "ZooKeeper"
+
+    def version(self) -> str:
+        return find_version(ask(self.addresses[0], b"srvr").decode())
 
     def command(self, number, data):
         servers = [f"server.{each}=127.0.0.1:{ports[1].number}:{ports[2].number}" for each, ports in enumerate(self.ports)]
@@ -229,12 +251,17 @@ class ZooKeeper(Service):
 class Etcd(Service):
     name = "etcd"
 
+    def version(self) -> str:
+        return version_of(etcd.get_program(BUILD))
+
     def command(self, number, data):
         peers = [f"http://127.0.0.1:{ports[1].number}" for ports in self.ports]
         client = f"http://{self.addresses[number]}"
-        return ["etcd", "--name", str(number), "--data-dir", str(data), "--listen-client-urls", client, "--advertise-client-urls", client,
+        return [str(etcd.get_program(BUILD)), "--name", str(number), "--data-dir", str(data),
+                "--listen-client-urls", client, "--advertise-client-urls", client,
                 "--listen-peer-urls", peers[number], "--initial-advertise-peer-urls", peers[number],
                 "--initial-cluster", ",".join(f"{each}={peer}" for each, peer in enumerate(peers)),
+                "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m",
                 "--quota-backend-bytes", str(8 << 30), "--logger", "zap", "--log-level", "error"]
 
     def leads(self, address):
@@ -256,6 +283,8 @@ def main() -> None:
     files = {package: file for peer in sys.argv[1:] for package, file in PACKAGES[peer].items()}
     if missing := [package for package, file in files.items() if not pathlib.Path(file).exists()]:
         sys.exit(f"make bench-peers needs: apt-get install {' '.join(missing)}")
+    if Etcd.name in sys.argv[1:]:
+        etcd.get_program(BUILD)
 
 
 if __name__ == "__main__":

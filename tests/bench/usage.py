@@ -1,10 +1,13 @@
 """What a process uses."""
 import os
 import pathlib
+import resource
 import shutil
 import subprocess
+import sys
 
 TICKS = os.sysconf("SC_CLK_TCK")
+FILES_PER_CLIENT = 2  # of a handle of libdlock
 
 
 def processor_seconds(pid: int) -> float:
@@ -34,6 +37,22 @@ class SystemCalls:
         if self.perf:
             count = self.perf.communicate()[1].partition(b",")[0]
             self.count = int(count) if count.isdigit() else None
+
+
+def allow_clients(clients: int) -> bool:
+    """Raises the limit of open files for this process and its children. Says so and returns False if it stays too low for a load."""
+    needed = FILES_PER_CLIENT * clients + 100
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    if hard < needed:
+        print(f"{clients:,} clients are left out: they need {needed:,} open files, and `ulimit -Hn` is {hard:,}.", file=sys.stderr)
+    return hard >= needed
+
+
+def choose_clients(*usual: int) -> list[int]:
+    """The numbers of clients to measure: these, or those of BENCH_CLIENTS."""
+    chosen = [int(word) for word in os.environ.get("BENCH_CLIENTS", "").split()]
+    return [clients for clients in chosen or usual if allow_clients(clients)]
 
 
 def resident_bytes(pid: int) -> int:
