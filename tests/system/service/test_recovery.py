@@ -227,7 +227,7 @@ def test_the_crashes_of_a_drained_host_do_not_return_with_it(labs: Labs) -> None
     wait_until(lambda: "crashes=" not in a.read("/run/dlock-check/cart.state"), "the supervisor to forget, before its minute is over", 30)
     wait_until(lambda: not problems(c), "the problem to end")
     a.run("dlockctl undrain")
-    settle((a, b), Service("cart"), ill=[a])
+    wait_until(lambda: listed(c, Service("cart")).get("next"), "the host to wait again")
     assert not problems(c)
 
 
