@@ -96,6 +96,8 @@ bool apply_read_file(const struct tool *tool, const char *path, struct apply_pla
                         has_text = true;
 
                 const char *problem = parse_line(options, &file, line, &job);
+                if (!problem && job.name)
+                        problem = sudo_check_name(tool, job.name);
                 if (problem) {
                         tool_warn("%s: %s", place, problem);
                         is_valid = false;

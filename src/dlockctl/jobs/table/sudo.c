@@ -7,6 +7,8 @@
 
 #include "dlockctl/jobs/cron.h"
 
+#define SHELL_SYNTAX " !\"#$&'()*;<=>?[\\]^`{|}~"
+
 /* The saved ids stay those of root. They allow the way back, and keep the user from tracing this process. */
 void sudo_become_user(const struct passwd *user)
 {
@@ -40,6 +42,13 @@ void sudo_check_options(const struct tool *tool)
 {
         if (tool->servers && find_deploy_user(tool))
                 tool_die(EXIT_USAGE, "through sudo, --table takes no --server: expected it in /etc/dlock/client.ini");
+}
+
+const char *sudo_check_name(const struct tool *tool, const char *job_name)
+{
+        if (strpbrk(job_name, SHELL_SYNTAX) && find_deploy_user(tool))
+                return "through sudo, a name must be safe in a shell: expected letters, digits and _./:@%+,-";
+        return NULL;
 }
 
 const char *sudo_load_file(const struct tool *tool, const char *path)
