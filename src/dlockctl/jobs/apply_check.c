@@ -133,17 +133,37 @@ static bool is_exported_line(const struct job_setup *installed, const char *line
         return TEXT_IS_ONE_OF(line, installed->line, exec_words_to_shell(installed->exec_words));
 }
 
+/* Returns the program of the installed job if a search for this one could find it, and otherwise this one. */
+static const char *guess_full_path(const struct job_setup *installed, const char *job_path, const char *program)
+{
+        const char *words = installed->exec_words;
+        const char *full_path = exec_words_take(&words);
+        const char *slash = strrchr(full_path, '/');
+
+        if (!slash || strcmp(slash + 1, program) != 0)
+                return program;
+
+        const char *directory = phrase(":%.*s:", (int)(slash - full_path), full_path);
+        return strstr(phrase(":%s:", job_path), directory) ? full_path : program;
+}
+
 /* "job add" stores a program with its full path. So "gzip log" in a file matches an installed "/usr/bin/gzip log". */
 static bool matches_with_full_path(const struct job_setup *installed, const struct job_setup *wanted)
 {
         const char *arguments = wanted->line;
         const char *program = crontab_take_word(&arguments);
-        char full_path[PATH_MAX];
+        const char *job_path = get_variable(wanted, "PATH", DEFAULT_PATH);
+        char found[PATH_MAX];
+        char *full_line;
 
-        if (search_program_in(get_variable(wanted, "PATH", DEFAULT_PATH), program, full_path) != 0)
+        /* A search by root would tell the author of a table which private directories exist (SAFETY.md L28). */
+        if (wanted->table)
+                full_line = phrase("%s", guess_full_path(installed, job_path, program));
+        else if (search_program_in(job_path, program, found) == 0)
+                full_line = phrase("%s", found);
+        else
                 return false;
 
-        char *full_line = phrase("%s", full_path);
         if (arguments[0] != '\0')
                 phrase_add(&full_line, " %s", arguments);
 
