@@ -8,6 +8,7 @@
 #include <unictype.h>
 #include <unistr.h>
 
+#include "base/alloc.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "command.h"
@@ -66,7 +67,9 @@ static const char *trim_blanks(const char *text)
 
 char *crontab_take_word(const char **text)
 {
-        char *word = phrase("%s", "");
+        /* Each deploy reads the variables of all tables with this, so phrase_add() for each byte would be too slow. */
+        _cleanup_free_ char *word = alloc_zeroed(strlen(*text) + 1, 1);
+        size_t length = 0;
         char open_quote = '\0';
         const char *at;
 
@@ -79,18 +82,18 @@ char *crontab_take_word(const char **text)
 
                 if (escapes_next) {
                         at++;
-                        phrase_add(&word, "%c", *at);
+                        word[length++] = *at;
                 } else if (*at == open_quote) {
                         open_quote = '\0';
                 } else if (!is_quoted && is_quote(*at)) {
                         open_quote = *at;
                 } else {
-                        phrase_add(&word, "%c", *at);
+                        word[length++] = *at;
                 }
         }
 
         *text = skip_blanks(at);
-        return word;
+        return phrase("%s", word);
 }
 
 /* --- variables --- */
