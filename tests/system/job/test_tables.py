@@ -109,6 +109,12 @@ def test_a_deploy_user_reaches_neither_root_nor_another_table(labs) -> None:
     assert "OF_ADMIN=admin" in host.read("/var/tmp/out/root") and "tr0ub" not in host.read("/var/tmp/out/root")
     assert "tr0ub" not in host.out("systemctl show 'dlock-job-*'; grep -rs -D skip tr0ub /etc /run", user="blog", check=False)
 
+    deploy(host, "shop", "odd: @yearly echo \ufffe >/var/tmp/out/job\n")
+    host.run("dlockctl job export | dlockctl job apply - && dlockctl job run shop::odd")
+    assert host.read("/var/tmp/out/job") == "\ufffe\n"
+    assert "safe in a shell" in deploy(host, "shop", "'$(id)': @yearly true\n", check=False).stderr
+    deploy(host, "shop", VARIABLES)
+
     # Even a careless line, which lets the user append words, gives nothing away.
     before = host.out("dlockctl job export")
     host.write("/etc/sudoers.d/blog", f"{sudoers_line('blog').strip()} *\n", 0o440)
