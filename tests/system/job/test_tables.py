@@ -134,7 +134,7 @@ def test_400_jobs_apply_about_as_fast_in_a_table_as_in_a_plain_file(labs) -> Non
         """The timers fire at once, so it waits until their starts have ended."""
         text = variables + "".join(f"{name}{number}: @yearly true {name} {number}\n" for number in range(400))
         begin = time.monotonic()
-        host.run(f"dlockctl job apply --user daemon {option} -", stdin=text, bound=900)
+        host.run(f"dlockctl job apply --user root {option} -", stdin=text, bound=900)
         took = time.monotonic() - begin
         wait_until(lambda: not host.ok("pgrep -x dlockctl"), "the first starts to end", 300)
         host.run("cd /etc/systemd/system; systemctl stop 'dlock-job-*'; rm dlock-job-* timers.target.wants/dlock-job-*; systemctl daemon-reload")
