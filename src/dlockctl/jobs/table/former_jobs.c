@@ -71,6 +71,12 @@ uint64_t former_jobs_find_end_ms(const struct handover *handover)
                 if (former->is_deleted && former->done_wall_ms <= now_ms + LIMIT_DUE_SKEW_MS)
                         end_ms = MAX(end_ms, former->done_wall_ms);
         }
+        for (size_t i = 0; i < handover->deploy->plain.count; i++) {
+                const struct table_record *plain = &handover->deploy->plain.all[i];
+
+                if (plain->done_wall_ms <= now_ms + LIMIT_DUE_SKEW_MS)
+                        end_ms = MAX(end_ms, plain->done_wall_ms);
+        }
 
         return end_ms;
 }
@@ -141,7 +147,7 @@ void former_jobs_warn(const struct handover *handover, uint64_t end_wall_ms)
                 const struct table_record *plain = &handover->deploy->plain.all[i];
 
                 tool_warn(
-                        "the table does the work of %s now. Take it out of its file, or type on each host: "
+                        "the table does the work of %s now. Take it out of any file or crontab, and type on each host: "
                         "dlockctl job remove %s",
                         plain->name, jobs_quote(plain->name));
                 job_warn_of_own_files(plain->name);

@@ -11,6 +11,7 @@
 struct check {
         struct deploy *deploy;
         struct apply_steps new_work; /* the wanted jobs whose commands the table does not run yet */
+        struct apply_steps new_here; /* the other wanted jobs that this host lacks so far */
         bool has_problems;
 };
 
@@ -55,18 +56,34 @@ static const char *list_hosts(const struct job *job)
         return job->host_count > 0 ? job_hosts_list(job, /* only_timers= */ false) : "its hosts";
 }
 
+static void refuse_unpaused(struct check *check, const struct job *plain, const struct apply_step *step)
+{
+        tool_warn("%s seems to do the work of %s, on %s, so both would run. First: dlockctl job pause %s", plain->name,
+                  step->setup.name, list_hosts(plain), jobs_quote(plain->name));
+        check->has_problems = true;
+}
+
 static void judge_same_work(struct check *check, const struct job *plain, const struct apply_step *step)
 {
         if (!plain->due.is_paused) {
-                tool_warn("%s seems to do the work of %s, on %s, so both would run. First: dlockctl job pause %s",
-                          plain->name, step->setup.name, list_hosts(plain), jobs_quote(plain->name));
-                check->has_problems = true;
+                refuse_unpaused(check, plain, step);
         } else if (plain->due.is_running) {
                 tool_warn("%s comes, but %s still runs on %s; try again when it has ended", step->setup.name,
                           plain->name, plain->runs[0].host);
                 check->has_problems = true;
         } else {
                 table_records_append(&check->deploy->plain, plain, step->hash);
+        }
+}
+
+/* Only its own hosts know the command of a "job add". So the table may have got the same work from another host. */
+static void check_installed_job(struct check *check, const struct job *plain, const struct job_setup *installed)
+{
+        for (size_t i = 0; i < check->new_here.count; i++) {
+                PHRASE_SCOPE;
+
+                if (apply_is_same_work(installed, &check->new_here.all[i].setup))
+                        refuse_unpaused(check, plain, &check->new_here.all[i]);
         }
 }
 
@@ -92,6 +109,8 @@ static void check_job(const struct job *job, void *data)
         if (job->schedule[0] == '\0')
                 return;
 
+        if (is_installed && !job->due.is_paused)
+                check_installed_job(check, job, &setup);
         for (size_t i = 0; i < check->new_work.count; i++) {
                 const struct apply_step *step = &check->new_work.all[i];
 
@@ -117,10 +136,13 @@ bool plain_jobs_check(const struct tool *tool, struct deploy *deploy)
 
                 if (!record || record->is_deleted || record->hash != step->hash)
                         apply_steps_append(&check.new_work, step);
+                else if (step->change == APPLY_ADDED)
+                        apply_steps_append(&check.new_here, step);
         }
-        if (check.new_work.count > 0)
+        if (check.new_work.count > 0 || check.new_here.count > 0)
                 tool_require(jobs_read(tool, /* name= */ NULL, /* consistent= */ true, check_job, &check));
         free(check.new_work.all);
+        free(check.new_here.all);
 
         return !check.has_problems;
 }
