@@ -56,6 +56,8 @@ void apply_plan_done(struct apply_plan *plan);
 void apply_plan_add_table(struct apply_plan *plan, const char *table);
 /* Adds the removal of a job. Returns false, after a message, if --remove is missing. */
 bool apply_plan_removal(const struct job_options *options, struct apply_plan *plan, const struct job_setup *job);
+/* True if the files have other jobs of its table, and so speak for all hosts. */
+bool apply_plan_ends_everywhere(const struct apply_plan *plan, const struct job_setup *removed);
 
 /* Returns NULL if no step has a job of this name. */
 const struct apply_step *apply_steps_find(const struct apply_steps *steps, const char *name);

@@ -229,7 +229,9 @@ static bool find_outdated_hosts(struct problems *problems, const struct job *job
         problem.may_heal = job->age_ms < job->deployed_age_ms + DEPLOY_MS;
         problem.harms = harms_of_degree(HARM_FAILING);
         problem.since_wall_ms = wall_ms_at(job, job->deployed_age_ms);
-        problem.command = phrase("dlockctl job apply --table %s --remove FILE", job_table_name(job->name));
+        /* Without --user, the file of a deploy user could choose any user for its jobs. */
+        problem.command = phrase("dlockctl job apply --table %s%s --remove FILE", job_table_name(job->name),
+                                 job_is_of_root(job) ? "" : " --user USER");
         problems_add(problems, problem, "%s was %s, and is skipped on %s: apply the newest file of its table there",
                      job->name, job->removed ? "deleted" : "changed", hosts);
         return true;
