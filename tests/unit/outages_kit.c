@@ -56,9 +56,13 @@ uint64_t __wrap_clock_wall_ms(void)
 static const struct behaviour *behaviour_on(const struct host *host)
 {
         static const struct behaviour ok = { .run_ms = NEVER };
+        static const struct behaviour broken = { .run_ms = 4000, .ready_ms = NEVER };
+        const bool is_last = host == &world.hosts[world.behaviour->hosts - 1];
 
-        if (world.behaviour->last_host_is_ok && host == &world.hosts[world.behaviour->hosts - 1])
+        if (is_last && world.behaviour->last_host_is_ok)
                 return &ok;
+        if (is_last && world.behaviour->last_host_fails)
+                return &broken;
         return world.behaviour;
 }
 

@@ -70,6 +70,7 @@ static enum yield choose_yield_by_start(struct move_facts facts)
                 return was_moved_by_person ? YIELD_TO_NONE : YIELD_TO_UNTRIED;
         case START_ORDINARY:
         case START_OVERDUE:
+        case START_FAILED:
                 break;
         }
         return YIELD_TO_HEALTHY;

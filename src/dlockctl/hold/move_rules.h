@@ -10,8 +10,8 @@
  * One row is enough. The reasons to stay keep a service that is unhealthy everywhere from moving in circles.
  *
  * A slow start limits the last row (SAFETY.md V26). Within --grace, the service stays. A start that is "prolonged",
- * because the last one here was interrupted, gives way only to an "untried" host: a healthy one that has no such
- * interruption behind it. The others would only begin the same slow start again.
+ * because the last one here was interrupted, gives way only to an "untried" host: a healthy one whose last start has
+ * neither run out of time nor failed. The others would only begin the same slow start again, or hand it back.
  *
  * The functions read no clock and ask nobody, so tests can run them in virtual time. */
 #pragma once

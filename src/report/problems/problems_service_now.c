@@ -133,13 +133,18 @@ static const char *advise_on_bad_holder(const struct service *service, const str
         return "dlockctl service";
 }
 
+static bool has_slow_start(const struct service_host *host)
+{
+        return host->state.start != START_ORDINARY && host->state.start != START_FAILED;
+}
+
 /* Returns true if the holder is in a start, and this start or one on a standby has needed more time than usual. */
 static bool may_need_grace(const struct service *service, const struct service_host *holder)
 {
         if (holder->state.phase != SERVICE_STARTING)
-                return holder->state.start != START_ORDINARY;
+                return has_slow_start(holder);
         for (size_t i = 0; service_host_at(service, i) != NULL; i++)
-                if (service_host_at(service, i)->state.start != START_ORDINARY)
+                if (has_slow_start(service_host_at(service, i)))
                         return true;
         return false;
 }

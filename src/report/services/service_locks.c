@@ -142,7 +142,7 @@ bool services_has_untried_waiter(const struct dlock_answer *queue)
                 struct service_state state;
 
                 service_state_parse(dlock_answer_state(queue, i), &state);
-                if (!client_id_is_unhealthy(queue->rows[i].owner) && state.start != START_PROLONGED)
+                if (!client_id_is_unhealthy(queue->rows[i].owner) && state.start == START_ORDINARY)
                         return true;
         }
         return false;

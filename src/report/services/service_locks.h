@@ -41,7 +41,7 @@ bool services_is_stale(const struct dlock_answer *answer);
 bool services_has_successor(const struct dlock_answer *queue, bool only_healthy);
 /* Returns true if a host that passes the check of --check-standbys can get the lock. */
 bool services_has_fit_waiter(const struct dlock_answer *queue);
-/* Returns true if a healthy host can get the lock, and its last start of the service has not run out of time. */
+/* Returns true if a healthy host can get the lock, and its last start has neither run out of time nor failed. */
 bool services_has_untried_waiter(const struct dlock_answer *queue);
 /* Returns true if the hold unit with this client id waits, and no foreign client is before it. */
 bool services_can_reach(const struct dlock_answer *queue, const char *client);

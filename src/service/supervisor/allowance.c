@@ -58,6 +58,13 @@ void allowance_note_interruption(struct allowance *allowance)
         allowance->length_ms = 0;
 }
 
+/* This host will seem healthy again in ten minutes. If it took the service each time, no longer start could finish. */
+void allowance_note_failures(struct allowance *allowance)
+{
+        if (allowance->length_ms > 0)
+                allowance->has_failed = true;
+}
+
 uint64_t allowance_find_end_ms(const struct allowance *allowance)
 {
         if (allowance->stage == STAGE_NONE)
@@ -91,5 +98,7 @@ bool allowance_is_start_slow(const struct allowance *allowance, const struct che
 /* A start that was interrupted early, as by a drain, says nothing against this host. */
 enum service_start allowance_judge_standby(const struct allowance *allowance, const struct check_settings *check)
 {
-        return allowance->time_ms > check->grace_ms ? START_PROLONGED : START_ORDINARY;
+        if (allowance->time_ms > check->grace_ms)
+                return START_PROLONGED;
+        return allowance->has_failed ? START_FAILED : START_ORDINARY;
 }

@@ -25,6 +25,7 @@ enum start_stage {
 /* It begins as all zero, except that the caller restores time_ms from the last supervisor. */
 struct allowance {
         uint64_t time_ms; /* 0: no start was interrupted here since the check last passed */
+        bool has_failed;  /* since then, starts have kept failing here */
 
         /* The latest start. */
         enum start_stage stage;
@@ -41,6 +42,8 @@ void allowance_note_passed_check(struct allowance *allowance);
 void allowance_note_unit_down(struct allowance *allowance);
 /* Call this when the supervisor restarts the service, or the host lacks the lock. A finished start does not count. */
 void allowance_note_interruption(struct allowance *allowance);
+/* Call this when a unit has failed so often that the service should move. A finished start does not count. */
+void allowance_note_failures(struct allowance *allowance);
 
 /* Returns the time until which the present start must go on, or 0 if there is no start. */
 uint64_t allowance_find_end_ms(const struct allowance *allowance);

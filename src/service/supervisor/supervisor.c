@@ -155,6 +155,7 @@ static void report_failure(struct supervisor *supervisor, struct look *look, con
                 diag_warning("failure %u of %d: %s", remedy->recent_failures, REMEDY_FAILURES, reason);
         if (!remedy->asks_for_move)
                 return;
+        allowance_note_failures(&supervisor->allowance);
         look->for_mark.unit_failure = phrase("%s", reason);
         if (supervisor->failing_part[0] == '\0')
                 (void)strcpy(supervisor->failing_part, unit);
@@ -523,6 +524,7 @@ static void update_series(struct supervisor *supervisor, const struct supervisor
                 supervisor->crashes = (struct crash_series){ 0 };
                 supervisor->state.crashes = 0;
                 supervisor->relapses = (struct relapses){ 0 };
+                supervisor->allowance.has_failed = false; /* that person may repair the host */
         }
         supervisor->state.relapses = relapses_count(&supervisor->relapses, facts->now_ms);
 }

@@ -6,6 +6,7 @@
 /* As in libdlock, the state of a row follows the name of its user. */
 #define UNTRIED "uid:0\0starting"
 #define INTERRUPTED "uid:0\0starting; start=prolonged"
+#define FAILED "uid:0\0starting; start=failed"
 
 static const struct {
         const char *holder, *standby;
@@ -15,6 +16,8 @@ static const struct {
         { "starting", INTERRUPTED, .moves = true },
         { "failing; start=overdue", INTERRUPTED, .moves = true },
         { "failing; start=prolonged", INTERRUPTED, .moves = false },
+        { "failing; start=prolonged", FAILED, .moves = false },
+        { "failing; start=overdue", FAILED, .moves = true },
         { "failing; start=prolonged", UNTRIED, .moves = true },
         { "failing; start=prolonged", UNTRIED, .was_moved_here = true, .moves = false },
         { "failing; start=prolonged; preferred=yes", UNTRIED, .was_moved_here = true, .moves = true },

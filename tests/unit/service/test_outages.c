@@ -412,6 +412,26 @@ TEST_LOOP(a_start_that_would_finish_without_dlock_finishes_with_it, 0, ARRAY_SIZ
         }
 }
 
+/* Every ten minutes, that standby seems healthy again. */
+TEST_LOOP(a_slow_start_finishes_beside_a_standby_on_which_each_start_fails, 0, 4 * ARRAY_SIZE(starts_ms))
+{
+        PHRASE_SCOPE;
+        const struct behaviour given = { .ending = _i % 2 ? ENDS_IN_CRASH : ENDS_CLEANLY,
+                                         .pause_ms = pauses_ms[_i / 2 % 2],
+                                         .ready_ms = starts_ms[_i / 4],
+                                         .run_ms = NEVER,
+                                         .hosts = 2,
+                                         .has_check = true,
+                                         .last_host_fails = true };
+        struct trial trial;
+
+        begin_trial(&trial, given, WITH_CHECK);
+        while (trial.worked_ms == 0 && trial.passed_ms < 3 * given.ready_ms + 5 * MINUTE_MS)
+                pass_until_look(&trial);
+        EXPECT(&trial, trial.worked_ms > 0);
+        end_trial(&trial);
+}
+
 TEST_LOOP(a_healthy_standby_that_comes_late_need_not_wait_for_a_prolonged_start, 2, 30)
 {
         PHRASE_SCOPE;
