@@ -49,9 +49,11 @@ void relapses_note_holder(struct relapses *relapses, enum service_phase phase, e
                 relapses->wants_move = mark != MARK_HEALTHY;
 }
 
-void relapses_note_standby(struct relapses *relapses, uint64_t started_at_ms, uint64_t now_ms)
+void relapses_note_standby(struct relapses *relapses, enum service_fitness fitness, uint64_t started_at_ms,
+                           uint64_t now_ms)
 {
-        if (relapses->wants_move)
+        /* The check of --check-standbys moves a service without a mark. */
+        if (relapses->wants_move || fitness == FITNESS_FAILS)
                 relapses_note_restart(relapses, started_at_ms, now_ms);
         relapses->wants_move = false;
         relapses->has_run = false;

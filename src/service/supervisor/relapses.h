@@ -24,6 +24,7 @@ struct relapses {
 void relapses_note_restart(struct relapses *relapses, uint64_t started_at_ms, uint64_t now_ms);
 /* Each look ends with one of these two. */
 void relapses_note_holder(struct relapses *relapses, enum service_phase phase, enum mark_action mark, uint64_t now_ms);
-void relapses_note_standby(struct relapses *relapses, uint64_t started_at_ms, uint64_t now_ms);
+void relapses_note_standby(struct relapses *relapses, enum service_fitness fitness, uint64_t started_at_ms,
+                           uint64_t now_ms);
 /* Returns 0 if the series is over. */
 uint64_t relapses_count(const struct relapses *relapses, uint64_t now_ms);

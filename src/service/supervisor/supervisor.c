@@ -518,7 +518,8 @@ static void update_series(struct supervisor *supervisor, const struct supervisor
                 relapses_note_holder(&supervisor->relapses, supervisor->state.phase, supervisor->mark.action,
                                      facts->now_ms);
         else
-                relapses_note_standby(&supervisor->relapses, find_last_start_ms(supervisor), facts->now_ms);
+                relapses_note_standby(&supervisor->relapses, supervisor->state.fitness, find_last_start_ms(supervisor),
+                                      facts->now_ms);
         /* The host leaves the queue, so the alarm calls its crashes over. They must not return (SAFETY.md O21). */
         if (facts->is_stopped_by_person) {
                 supervisor->crashes = (struct crash_series){ 0 };

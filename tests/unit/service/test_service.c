@@ -521,6 +521,27 @@ TEST(a_holder_whose_check_has_never_passed_stops_what_somebody_else_has_started)
         ck_assert_str_eq(fake_actions(), "stop " APP);
 }
 
+TEST_LOOP(a_move_is_a_relapse_if_the_holder_has_become_unfit, 0, 2)
+{
+        const bool has_recovered = _i;
+
+        supervisor.check.target = CHECK_HOST;
+        (void)look_after(0);
+        (void)end_check("");
+        change(HOLD, UNIT_ACTIVE);
+        (void)look_after(90);
+        change(APP, UNIT_ACTIVE);
+        (void)look_after(4900);
+        for (int i = 0; i < REMEDY_FAILURES; i++) {
+                (void)end_check("no");
+                (void)look_after(5000);
+        }
+        (void)end_check(has_recovered ? "" : "no");
+        change(HOLD, UNIT_STARTING);
+        (void)look_after(100);
+        ck_assert_uint_eq(supervisor.state.relapses, has_recovered ? 0 : 1);
+}
+
 TEST(a_standby_that_has_passed_starts_at_once_and_three_quick_failures_make_it_unfit)
 {
         supervisor.check.target = CHECK_HOST;
