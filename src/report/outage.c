@@ -23,6 +23,8 @@
 #define MOVE_MS 60000
 /* A supervisor that restarts, as in an upgrade, knows the phase again within this time. */
 #define NEW_SUPERVISOR_MS 15000
+/* "service stop" ends the holder's hold unit, which needs at least its RestartSec= to ask again. */
+#define SHORTEST_STOP_MS 1000
 
 /* Returns the availability of the service in the time between two entries. */
 static enum availability judge_interval(struct outage_entry last, struct outage_entry next)
@@ -127,17 +129,27 @@ static void follow_change_of_holder(struct service_outage *outage, const struct 
         outage->expects_start = true;
 }
 
+/* Returns true if the holder had left in good order, and no host asked for the service until this entry, as after
+ * "service stop" or "service remove". In a move, a waiter gets the lock without a "preempt". A hold unit that was
+ * restarted by hand, or has released the lock that it had lost, asks again at once. */
+static bool ends_stop(const struct service_outage *outage, const struct dlock_event *event)
+{
+        if (time_between(outage->released_wall_ms, event->wall_ms) < SHORTEST_STOP_MS)
+                return false;
+        return outage->is_released && strcmp(event->kind, "preempt") == 0;
+}
+
 void outage_follow_entry(struct service_outage *outage, const struct dlock_event *event)
 {
         /* These entries concern only the queue. */
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
-        /* In a move, a waiter gets the lock without a "preempt". So here the holder has left in good order, and no host
-         * has asked for the service, as after "service stop" or "service remove". The alarm tells that as the end of
-         * the problem, so the outages before it count no more (SAFETY.md O21). */
-        if (outage->is_released && strcmp(event->kind, "preempt") == 0)
+        /* The alarm tells a stop as the end of the problem, so earlier outages count no more (SAFETY.md O21). */
+        if (ends_stop(outage, event))
                 *outage = (struct service_outage){ .is_first_start = true };
         outage->is_released = strcmp(event->kind, "release") == 0;
+        if (outage->is_released && outage->last.availability != AVAILABILITY_UNKNOWN)
+                outage->released_wall_ms = event->wall_ms;
 
         if (strcmp(event->kind, "state") == 0)
                 follow_state(outage, event);

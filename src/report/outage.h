@@ -40,8 +40,9 @@ struct service_outage {
         uint64_t ran_until_wall_ms; /* when it was last running or failing; 0: not in this history */
         unsigned failed_starts;     /* since then */
 
-        bool is_released;    /* the last entry is a release */
-        bool is_first_start; /* it was off on purpose, and has only been starting since */
+        uint64_t released_wall_ms; /* when a holder that had reported a phase last released the lock */
+        bool is_released;          /* the last entry is a release */
+        bool is_first_start;       /* it was off on purpose, and has only been starting since */
 
         struct downtime downtime; /* the sums of the last ten minutes */
 

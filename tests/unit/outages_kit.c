@@ -293,7 +293,7 @@ static void release_lock(struct host *host)
 {
         host->hold = UNIT_STARTING;
         append_entry("release", "");
-        if (world.is_stopped)
+        if (world.is_stopped || world.behaviour->hosts == 1)
                 return;
         do {
                 send_first_to_back();
@@ -433,6 +433,11 @@ bool world_step(void)
 void world_set_stopped(bool is_stopped)
 {
         world.is_stopped = is_stopped;
+}
+
+void world_restart_hold(void)
+{
+        world.queue[0]->hold = UNIT_STOPPING;
 }
 
 struct deeds world_get_deeds(void)

@@ -48,6 +48,8 @@ void world_begin(const struct behaviour *behaviour);
 bool world_step(void);
 /* "dlockctl service stop" and "start". */
 void world_set_stopped(bool is_stopped);
+/* "systemctl restart" of the hold unit on the only host. */
+void world_restart_hold(void);
 struct deeds world_get_deeds(void);
 /* Adds what a reading finds now. */
 void world_find_problems(struct problems *problems);

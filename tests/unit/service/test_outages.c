@@ -373,6 +373,21 @@ TEST_LOOP(a_service_that_needs_dlock_once_an_hour_is_told_once, 1, WORLD_HOSTS_M
         EXPECT(&trial, trial.is_told && trial.mails == 1);
 }
 
+/* With no standby, the log shows a release and a new grant, as it does after "service stop" and "start". */
+TEST(restarts_of_the_only_hold_unit_hide_no_outage)
+{
+        PHRASE_SCOPE;
+        const struct behaviour given = { .run_ms = NEVER, .ready_ms = 80000, .has_check = true, .hosts = 1 };
+        struct trial trial;
+
+        begin_trial(&trial, given, WITH_CHECK);
+        while (trial.down_ms < 5 * MINUTE_MS + SLACK_MS) {
+                pass_time(&trial, 90000);
+                world_restart_hold();
+        }
+        EXPECT(&trial, trial.is_told && trial.mails == 1);
+}
+
 /* --- a slow start --- */
 
 static void play_slow_start(struct behaviour given)
