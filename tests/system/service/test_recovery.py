@@ -169,6 +169,7 @@ def test_a_service_that_ends_before_its_check_passes_leaves_its_host(labs: Labs)
     begin = time.monotonic()
     wait_until(lambda: time.sleep(1) or b.ok("test -e /run/api/ready"), "the standby to run it", 120)
     print(f"      moved after {time.monotonic() - begin:.0f} s", flush=True)
+    wait_until(lambda: "start=failed" in a.read("/run/dlock-check/api.state"), "the broken host to report its failed starts")
 
 
 def test_a_daemon_whose_pipeline_hides_its_status_is_told_and_a_worker_is_not(labs: Labs) -> None:
