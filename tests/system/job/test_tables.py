@@ -123,6 +123,15 @@ def test_a_deploy_user_reaches_neither_root_nor_another_table(labs) -> None:
         assert done.returncode == 2 and "dlockctl: " in done.stderr, done
     assert host.out("dlockctl job export") == before
 
+    # Root's own file is for an administrator's shell, and not for a deploy user's script or line.
+    command = "dlockctl job apply --table blog --user blog --remove /root/blog.jobs"
+    host.write("/root/blog.jobs", "a: @yearly true\n", 0o600)
+    host.write("/usr/local/bin/deploy", f"#!/bin/sh\n{command}\n", 0o755)
+    for allowed, typed in ("/usr/local/bin/deploy", "deploy"), ("/bin/sh /usr/local/bin/deploy", "sh /usr/local/bin/deploy"), ("ALL", command):
+        host.write("/etc/sudoers.d/blog", f"blog ALL=(root) NOPASSWD: {allowed}\n", 0o440)
+        assert "has called sudo, and cannot read" in host.run(f"sudo {typed}", user="blog", check=False).stderr
+    assert host.out("sudo -i", user="blog", stdin=command) == "blog::a: added"
+
     host.run("apt-get purge -y dlockctl", bound=300)
     assert host.out("find /etc/systemd -name '*shop::*'") == ""
 

@@ -5,8 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/os/child.h"
 #include "dlockctl/jobs/cron.h"
 
+#define SUDO_ANSWER_MS 30000
 #define SHELL_SYNTAX " !\"#$&'()*;<=>?[\\]^`{|}~"
 
 /* The saved ids stay those of root. They allow the way back, and keep the user from tracing this process. */
@@ -27,6 +29,22 @@ void sudo_become_root(void)
                 tool_die(EXIT_USAGE, "cannot act as root again: %s", strerror(errno));
 }
 
+/* SUDO_USER also stays set in an administrator's shell after "sudo -s", and in a script that sudoers lets a deploy user
+ * run. To tell these apart, this asks sudo whether the caller may have a shell as root. No answer counts as no. */
+static bool is_in_shell_of_administrator(const char *caller)
+{
+        const char *command = getenv("SUDO_COMMAND") ?: "dlockctl";
+        const char *program = phrase("%.*s", (int)strcspn(command, " "), command);
+        const char *const question[] = { "/usr/bin/sudo", "-n", "-l", "-U", caller, "-u", "root", "/bin/sh", NULL };
+        char answer[CHILD_LINE_BYTES];
+
+        /* A line for dlockctl itself may need no password, even if the same user needs one for a shell. */
+        if (strcmp(basename(program), "dlockctl") == 0)
+                return false;
+
+        return child_run(question, SUDO_ANSWER_MS, answer) == 0;
+}
+
 /* Returns who has called sudo, or NULL. Whoever may choose the table or run jobs as root needs no limits. */
 static const char *find_deploy_user(const struct tool *tool)
 {
@@ -35,7 +53,9 @@ static const char *find_deploy_user(const struct tool *tool)
 
         if (!options->table || !options->user || strcmp(options->user, "root") == 0)
                 return NULL;
-        return caller && strcmp(caller, "root") != 0 ? caller : NULL;
+        if (!caller || strcmp(caller, "root") == 0 || is_in_shell_of_administrator(caller))
+                return NULL;
+        return caller;
 }
 
 void sudo_check_options(const struct tool *tool)
