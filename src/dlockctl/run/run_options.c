@@ -134,7 +134,7 @@ static const struct command_option option_table[] = {
                  VALUE_IN(struct run_options, table_hash),
                  .min = 1,
                  .max = UINT32_MAX },
-               .word = "HASH", .help = "only for the units of job apply --table", .since = 8),
+               .word = "HASH", .help = "only for the units of a named table of jobs", .since = 8),
         OPTION(TERM_ONCE_PER,
                .help = "skip the command and exit 0 if a run with --once-per began less than TIME ago (1s to 366d)",
                .suggests_at = true),
