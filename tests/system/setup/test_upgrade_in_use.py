@@ -1,11 +1,11 @@
-"""Hosts of 1.1.0 to 1.6.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+"""Hosts of 1.1.0 to 1.7.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
 import contextlib
 import time
 
 import layer
 import test_jobs as jobs
 from dlock import AT, BUILD, FOLLOWER_2, NODES, PATIENCE, ask, debs, preempt
-from lab import wait_until
+from lab import Host, wait_until
 from pace import paced
 from services import REDIS, WITH_WEB, add, find_unlocked_code, listed, service_hosts, settle, wait_for_no_problem
 from test_failover import VANISHED_S
@@ -59,7 +59,7 @@ def expect_each_minute_once_and_no_alarm(hosts, kinds):
     wait_for_no_problem(hosts)
 
 
-def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext):
+def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext, service_options=""):
     """The caller has started LONG_JOB as "report". kinds: the notes of the jobs that run each minute."""
     a, b, c = hosts
 
@@ -69,7 +69,7 @@ def upgrade_in_use(hosts, names, kinds, more_load=contextlib.nullcontext):
         return [*tokens, *units, a.unit(REDIS.name, "MainPID"), listed(a, REDIS)["token"]]
 
     a.lab.each(jobs.write_crontab)
-    add(hosts, REDIS, f"--address {ADDRESS}")
+    add(hosts, REDIS, f"--address {ADDRESS} {service_options}")
     preempt(b, "held", client="holder")
     wait_for_runs(hosts, kinds)
     before = holders()
@@ -287,3 +287,53 @@ def test_hosts_of_1_6_keep_ten_jobs_which_job_apply_then_adopts(labs):
 
 
 test_hosts_of_1_6_keep_ten_jobs_which_job_apply_then_adopts.takes_long = True
+
+
+def move_into_a_table(hosts: list[Host], names: list[str]) -> None:
+    """As dlock-jobs(7) says. A paused job skips its due times, so the move begins just after one."""
+    a = hosts[0]
+    wait_for_runs(hosts, names)
+    for name in names:
+        a.run(f"dlockctl job pause {name}")
+    wait_until(lambda: all(run["result"] == "ok" for name in names for run in ask(a, "jobs", name)[1]["runs"]), "the runs to end")
+    for host in hosts:
+        said = host.out("dlockctl job apply --table shop --remove /root/shop.jobs")
+        assert all(f"shop::{name}: added" in said for name in names) and "is lost" not in said, said
+    for host in hosts:
+        for name in names:
+            host.run(f"dlockctl job remove {name}")
+
+
+@layer.needs("redis")
+def test_hosts_of_1_7_keep_their_check_and_their_applied_file_which_then_moves_into_a_table(labs) -> None:
+    lab, hosts = service_hosts(labs, REDIS, packages=debs(BUILD / "released-1.7.0/build", WITH_WEB))
+    a, b, c = hosts
+    applied = ["bill", "index"]
+    kinds = ["success", "added", *applied]
+
+    lab.each(jobs.set_up)
+    for host in hosts:
+        host.write("/root/shop.jobs", "WORD=kept\n" + "".join(f"{name}: * * * * * root /usr/local/bin/note {name} $WORD\n" for name in applied))
+        host.run("dlockctl job apply /root/shop.jobs")
+        host.run("dlockctl job add added '* * * * *' -- /usr/local/bin/note added ran")
+        host.run(f"dlockctl job add report @yearly -- {LONG_JOB}")
+    report = b.start("dlockctl job run report", bound=1800)
+    upgrade_in_use(hosts, WITH_WEB, kinds, service_options="--check 'redis-cli incr checks'")
+    assert report.wait(PATIENCE) == 0, report.stderr.read()
+    checks, invocation = int(a.out("redis-cli get checks")), a.unit(REDIS.name, "InvocationID")
+    for host in hosts:
+        said = host.out("dlockctl job apply --remove /root/shop.jobs")
+        assert not said, f"the same file changes something after the upgrade: {said}"
+
+    move_into_a_table(hosts, applied)
+    wait_for_runs(hosts, kinds)
+    expect_each_minute_once_and_no_alarm(hosts, kinds)
+    for name in applied:
+        assert {text for _, text in jobs.notes(hosts, name)} == {"kept"}
+        job = ask(c, "jobs", f"shop::{name}")[1]
+        assert job["runs"] and len(job["hosts"]) == 3, job
+        assert not any(host.is_active(f"dlock-job-{name}.timer") for host in hosts)
+    assert int(a.out("redis-cli get checks")) > checks and a.unit(REDIS.name, "InvocationID") == invocation
+
+
+test_hosts_of_1_7_keep_their_check_and_their_applied_file_which_then_moves_into_a_table.takes_long = True
