@@ -59,12 +59,21 @@ static void check_connections(const struct daemon *daemon)
         size_t percent = connection_percent_used(daemon->connections, &user);
 
         if (percent >= LIMIT_NEAR_PERCENT) {
+                char key[KEY_BYTES];
+                const bool is_full = percent >= 100;
+                const struct trouble_report report = {
+                        .key = make_key(daemon, "connections", key),
+                        .command = "ss -xtp",
+                        .kind = is_full ? TROUBLE_KIND_FULL : TROUBLE_KIND_NEARLY_FULL,
+                        .after_ms = FULL_MS,
+                };
+
                 (void)text_add(text, sizeof(text), "%s clients away, because it has too many connections",
-                               percent >= 100 ? "turns" : "will soon turn");
+                               is_full ? "turns" : "will soon turn");
                 if (user[0] != '\0')
                         (void)text_add(text, sizeof(text), ", most of them from %.*s", (int)principal_user_size(user),
                                        user);
-                report_fault(daemon, "connections", FULL_MS, "ss -xtp", text);
+                trouble_report(report, "%s %s", daemon->config.name, text);
         } else if (percent < LIMIT_WELL_PERCENT) {
                 end_fault(daemon, "connections");
         }

@@ -14,6 +14,11 @@
 /* The key of the last trouble in a list that was cut. */
 #define TROUBLE_KEY_MORE "more-troubles"
 
+/* The kinds of a node with too many connections. People see both as "host-trouble", but the alarm knows that the second
+ * is worse (SAFETY.md N7). */
+#define TROUBLE_KIND_NEARLY_FULL "node-nearly-full"
+#define TROUBLE_KIND_FULL "node-full"
+
 struct trouble {
         char kind[32]; /* a word of problem_kind_name. "", or a word that the reader does not know: "host-trouble" */
         char key[160]; /* what is in trouble, such as a unit. A host has one trouble for each key */

@@ -49,6 +49,16 @@ static bool is_old_job_report(const struct trouble *trouble)
         return trouble->kind[0] == '\0' && text_after(trouble->key, JOB_UNIT_PREFIX);
 }
 
+/* A node at its limit keeps changing between these two kinds. So "nearly full" does not end the harm of "full". */
+static struct harms harms_of_kind(const char *kind)
+{
+        if (strcmp(kind, TROUBLE_KIND_FULL) == 0)
+                return harms_of_degree(HARM_FAILING);
+        if (strcmp(kind, TROUBLE_KIND_NEARLY_FULL) == 0)
+                return (struct harms){ .said = HARM_UNSTEADY };
+        return (struct harms){ .said = 0 };
+}
+
 static void add_troubles(struct problems *problems, const char *host, const char *list)
 {
         struct trouble trouble;
@@ -61,6 +71,7 @@ static void add_troubles(struct problems *problems, const char *host, const char
                         .command = trouble.command,
                         .report = trouble.text,
                         .since_wall_ms = trouble.since_wall_ms,
+                        .harms = harms_of_kind(trouble.kind),
                         .may_heal = is_old_job_report(&trouble),
                 };
 

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "dlockctl/alarm/changes.h"
+#include "format/trouble.h"
 #include "report/maps.h"
 #include "report/problems/problems_internal.h"
 #include "unit/suite.h"
@@ -200,4 +201,26 @@ TEST(the_problem_of_a_slow_start_names_the_option)
         ck_assert(mails_service("starting", "starting; start=prolonged", "add --again app --grace TIME"));
         ck_assert(!mails_service("failing; start=overdue", "starting", "add --again app --grace TIME"));
         ck_assert(!mails_service("starting; start=assured", "starting", "until its --grace is over"));
+}
+
+static bool mails_trouble(const struct trouble *trouble)
+{
+        _cleanup_(bytes_done) struct bytes list = {};
+
+        trouble_put(&list, trouble);
+        problems->own_host = "web1";
+        problems->own_troubles = phrase("%.*s", (int)list.size, (const char *)list.data);
+        problems_find_hosts(problems, "");
+        return is_mailed();
+}
+
+TEST(the_warning_of_a_host_is_told_again_once_when_it_becomes_a_fault)
+{
+        const struct trouble warning = { .key = "connections",
+                                         .text = "nearly full",
+                                         .kind = TROUBLE_KIND_NEARLY_FULL };
+        const struct trouble fault = { .key = "connections", .text = "full", .kind = TROUBLE_KIND_FULL };
+
+        ck_assert(mails_trouble(&warning) && !mails_trouble(&warning) && mails_trouble(&fault));
+        ck_assert(!mails_trouble(&warning) && !mails_trouble(&fault));
 }
