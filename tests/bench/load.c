@@ -56,6 +56,18 @@ static const struct kind {
         { "consistent", NAMES_OWN, THEN_CHECK_CONSISTENTLY, .has_lease = false },
 };
 
+/* ZooKeeper's library seeds random() itself, so names from that generator can repeat. */
+static unsigned long draw_bits(void)
+{
+        static unsigned short state[3];
+        static bool is_seeded;
+
+        if (!is_seeded && getentropy(state, sizeof(state)) < 0)
+                load_fail("cannot get a random seed");
+        is_seeded = true;
+        return (uint32_t)jrand48(state);
+}
+
 struct runner {
         struct client *client;
         struct runner *next_on_connection;
@@ -178,8 +190,8 @@ static void name_lock(const struct load *load, struct runner *runner)
                                number);
                 return;
         case NAMES_RANDOM:
-                (void)snprintf(runner->lock, sizeof(runner->lock), "%08lx%08lx%08lx%08lx", (unsigned long)random(),
-                               (unsigned long)random(), (unsigned long)random(), (unsigned long)random());
+                (void)snprintf(runner->lock, sizeof(runner->lock), "%08lx%08lx%08lx%08lx", draw_bits(), draw_bits(),
+                               draw_bits(), draw_bits());
                 return;
         case NAMES_SAME:
                 (void)snprintf(runner->lock, sizeof(runner->lock), "%d", (int)getpid());
@@ -333,7 +345,6 @@ int main(int argc, char **argv)
         if (load.count == 0 || amount == 0 || epoll < 0)
                 load_fail("usage: load_SERVICE SERVER CLIENTS SECONDS KIND");
         load.kind = find_kind(argv[4]);
-        srandom((unsigned)now_ns());
         if (has_checks(load.kind) && !client_check)
                 load_fail("this service has no checks");
         load.runners = calloc(load.count, sizeof(load.runners[0]));
