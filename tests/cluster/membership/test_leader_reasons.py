@@ -27,8 +27,15 @@ def wait_for_reason(node: Node, pattern: str) -> re.Match[str]:
     return found
 
 
+def wait_for_all_links(cluster: Cluster) -> None:
+    """A node without a link to the candidate misses its request for a vote, and so sees another reason."""
+    wait_until(lambda: all(f"link to {other.name} is up" in node.log() for node in cluster.followers for other in cluster.followers if other is not node),
+               "the link between the followers")
+
+
 def test_a_leader_that_steps_down_tells_who_was_silent_and_for_how_long() -> None:
     with Cluster() as cluster:
+        wait_for_all_links(cluster)
         assert tool(cluster, "transfer", "leader")[0] == 0
         cluster.followers[0].kill()
         pause(cluster.followers[1:])
@@ -39,6 +46,7 @@ def test_a_leader_that_steps_down_tells_who_was_silent_and_for_how_long() -> Non
 
 def test_a_paused_leader_tells_of_its_pause_and_its_followers_of_its_silence() -> None:
     with Cluster() as cluster:
+        wait_for_all_links(cluster)
         assert tool(cluster, "transfer", "leader")[0] == 0
         term = cluster.leader.status()["term"]
         pause([cluster.leader])
@@ -57,6 +65,7 @@ def test_a_paused_leader_tells_of_its_pause_and_its_followers_of_its_silence() -
 
 def test_the_followers_of_a_dead_leader_tell_that_its_connection_has_ended() -> None:
     with Cluster(settings=STEADY) as cluster:
+        wait_for_all_links(cluster)
         cluster.leader.kill()
         for node in cluster.followers:
             wait_for_reason(node, r"no longer follows leader on \S+ in term 1: the connection to it has ended")
@@ -66,6 +75,7 @@ def test_the_followers_of_a_dead_leader_tell_that_its_connection_has_ended() -> 
 
 def test_a_transfer_a_removal_and_a_stop_are_told_apart() -> None:
     with Cluster(settings=STEADY) as cluster:
+        wait_for_all_links(cluster)
         leader, first, second = cluster.nodes
         assert tool(cluster, "transfer", "follower-1")[0] == 0
         wait_for_reason(leader, r"term 1: it has transferred leadership to follower-1 on \S+, because an operator asked")
@@ -91,6 +101,7 @@ def test_a_voter_tells_that_its_slow_disk_delays_the_election() -> None:
     disk = Disk(DISK, cluster.directory / "disk", slow.data)
     slow.environment |= {**disk.environment, "ASAN_OPTIONS": "verify_asan_link_order=0"}
     with cluster:
+        wait_for_all_links(cluster)
         assert tool(cluster, "transfer", "leader")[0] == 0
         disk.stall(3600)
         assert tool(cluster, "lock", "unwritten")[0] == 0
@@ -103,6 +114,7 @@ def test_a_voter_tells_that_its_slow_disk_delays_the_election() -> None:
 
 def test_the_level_debug_adds_each_vote_with_its_reason() -> None:
     with Cluster(settings=STEADY + DEBUG) as cluster:
+        wait_for_all_links(cluster)
         leader, first, second = cluster.nodes
         second.kill()
         assert tool(cluster, "lock", "missed", server=leader.address)[0] == 0
