@@ -44,7 +44,7 @@ def test_a_leader_that_steps_down_tells_who_was_silent_and_for_how_long() -> Non
         assert all(1000 <= int(ms) < 10000 for ms in found.groups()), found[0]
 
 
-def test_a_paused_leader_tells_of_its_pause_and_its_followers_of_its_silence() -> None:
+def does_leader_tell_of_pause() -> bool:
     with Cluster() as cluster:
         wait_for_all_links(cluster)
         assert tool(cluster, "transfer", "leader")[0] == 0
@@ -59,8 +59,14 @@ def test_a_paused_leader_tells_of_its_pause_and_its_followers_of_its_silence() -
         paused_ms = 1000 * (time.monotonic() - begin)
         go_on([cluster.leader])
         # The followers count from the last heartbeat. So the pause itself can be a little shorter than the timeout.
-        found = wait_for_reason(cluster.leader, rf"steps down in term {term}: .*paused or overloaded for (\d+) ms")
-        assert paused_ms / 2 < int(found[1]) < 10 * paused_ms
+        found = wait_for_reason(cluster.leader, rf"steps down in term {term}: .*(?:paused or overloaded for (\d+) ms|knows of a newer election$)")
+        assert not found[1] or paused_ms / 2 < int(found[1]) < 10 * paused_ms
+        return bool(found[1])
+
+
+def test_a_paused_leader_tells_of_its_pause_and_its_followers_of_its_silence() -> None:
+    """A leader that is paused within an iteration can read of the election before it reads its clock. That is rare."""
+    assert any(does_leader_tell_of_pause() for _ in range(4))
 
 
 def test_the_followers_of_a_dead_leader_tell_that_its_connection_has_ended() -> None:
