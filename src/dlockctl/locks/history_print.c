@@ -211,6 +211,13 @@ static struct json_object *make_grant_json(const struct history_grant *grant)
         return JSON_ADD(object, JSON_TEXT("note", grant->note));
 }
 
+static void put_requester(struct json_object *object, const struct requester *who)
+{
+        JSON_ADD(object, JSON_TEXT("user", who->user));
+        user_text_put_host(object, who->host);
+        JSON_ADD(object, JSON_TEXT("note", who->note));
+}
+
 static void print_json(const struct history_entry *entry)
 {
         const struct dlock_event *event = entry->event;
@@ -229,9 +236,17 @@ static void print_json(const struct history_entry *entry)
         JSON_ADD(object, JSON_STRING("kind", event->kind), JSON_TEXT("lock", event->lock));
         JSON_ADD(object, JSON_TEXT("client", event->client), JSON_TOKEN("token", event->token), { "detail", detail });
         JSON_ADD(object, JSON_NUMBER("cluster_ms", event->cluster_ms), JSON_NUMBER("wall_ms", event->wall_ms));
-        JSON_ADD(object, JSON_TEXT("user", who.user));
-        user_text_put_host(object, who.host);
-        JSON_ADD(object, JSON_TEXT("note", who.note), { "granted", granted });
+        if (is_request && !is_split) {
+                /* A stored history must read as it did in older versions, which printed null here. */
+                struct json_object *requester = json_object_new_object();
+
+                put_requester(object, &(struct requester){ .note = NULL });
+                put_requester(requester, &who);
+                JSON_ADD(object, { "requester", requester });
+        } else {
+                put_requester(object, &who);
+        }
+        JSON_ADD(object, { "granted", granted });
         tool_put_json(object);
 }
 

@@ -32,7 +32,7 @@ def test_each_lock_of_run_also_has_its_user_host_and_note_in_each_format() -> No
         assert (single["user"], single["note"]) == (f"uid:{os.getuid()}", NOTE)
         for lock, other in ("disk/a", "disk/b"), ("disk/b", "disk/a"):
             (event,) = requests(cluster, lock)
-            assert [event[name] for name in WHO] == [single[name] for name in WHO]
+            assert [event["requester"][name] for name in WHO] == [single[name] for name in WHO]
             assert event["detail"] == f"with {other}"
             assert f"  with {other}  {single['user']} on {single['host']}: {NOTE}\n" in tool(cluster, "history", lock)[1]
             table = on_terminal(cluster, "history", lock, node=cluster.leader, columns=200)
@@ -46,7 +46,7 @@ def test_long_names_leave_room_for_the_user_of_a_wait() -> None:
         assert tool(cluster, "--client", "ann", "lock", first)[0] == 0
         with started(cluster, "run", "--wait", "--note", NOTE, "--also", second, first, "true"):
             (event,) = wait_until(lambda: requests(cluster, second), "the command waits")
-        assert (event["kind"], event["user"], event["note"]) == ("wait", f"uid:{os.getuid()}", NOTE)
+        assert (event["kind"], event["requester"]["user"], event["requester"]["note"]) == ("wait", f"uid:{os.getuid()}", NOTE)
 
 
 @needs_history

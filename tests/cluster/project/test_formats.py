@@ -40,11 +40,6 @@ def check(cluster, node, directory, command, *arguments, moves=MOVES):
     else:
         new = lines(tool(cluster, "--json", command, *arguments, server=node.address)[1])
     assert len(new) == len(old) or command == "history", (node.name, command, len(new), len(old))
-    for entry in old:
-        # Before 1.8.0, the history lacked these for a request for several locks.
-        if (entry.get("detail") or "").startswith("with "):
-            for name in ("user", "host", "host_verified", "note"):
-                entry.pop(name, None)
     for each in zip(new, old):
         assert holds(*each, moves), (node.name, command, each)
 
