@@ -4,6 +4,7 @@
  *   leave   the guardian leaves the process group of the parent, while SIGTSTP is on its way to it
  *   join    the command's process is about to join that group, which gets SIGTERM
  *   begin   the command's process is about to execute the command, and is stopped
+ *   started the guardian has just let that process execute the command, and is stopped
  *   look    the command has ended, and the guardian is about to look whether the parent is busy; the parent gets
  *           SIGTERM, and waits for its sender
  *   report  the guardian has read its last order, and has not sent its final report; the parent gets SIGUSR1,
@@ -53,6 +54,9 @@ ssize_t send(int fd, const void *data, size_t size, int flags)
                 (void)poll(&order, 1, -1);
         }
         sent = next(fd, data, size, flags);
+        /* Only spawn_begin() sends a single byte. */
+        if (is_moment("started") && size == 1)
+                (void)raise(SIGSTOP);
         if (is_moment("report") && size == sizeof(struct run_order) &&
             ((const struct run_order *)data)->number == SIGUSR1)
                 (void)poll(&end, 1, -1);

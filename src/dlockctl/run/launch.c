@@ -22,7 +22,17 @@ int launch_prepare(struct child *child, const struct parent_link *parent)
         return 0;
 }
 
-bool launch_begin(struct child *child, const struct ending *ending, uint64_t deadline_ms)
+/* The parent and the watcher watch the deadline from now on. */
+static void announce_start(const struct child *child, const struct parent_link *parent)
+{
+        parent_link_send(parent, &(struct run_report){ .news = RUN_STARTS });
+        /* The watcher needs this call even if there is nothing to move. */
+        if (!needs_systemd_scope(child->plan))
+                run_confine(child->plan, child->process.pid);
+}
+
+bool launch_begin(struct child *child, const struct parent_link *parent, const struct ending *ending,
+                  uint64_t deadline_ms)
 {
         struct run_shared *shared = child->plan->shared;
         enum run_phase expected = RUN_ASKING;
@@ -32,14 +42,8 @@ bool launch_begin(struct child *child, const struct ending *ending, uint64_t dea
                 return false;
         environment_complete(shared, child->process.pid, deadline_ms);
         ending_record_start(ending);
+        /* The guardian may hang at any moment, so the others must know before the command runs (SAFETY.md T26). */
+        announce_start(child, parent);
         child_begin(child);
         return true;
-}
-
-void launch_announce(const struct child *child, const struct parent_link *parent)
-{
-        parent_link_send(parent, &(struct run_report){ .news = RUN_STARTS });
-        /* The watcher needs this call even if there is nothing to move. */
-        if (!needs_systemd_scope(child->plan))
-                run_confine(child->plan, child->process.pid);
 }

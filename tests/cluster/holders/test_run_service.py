@@ -14,6 +14,8 @@ from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from runs import LOST, Run, at_moment, children_of, environment_of, is_alive, run, state_of
 from waiters import queue_of, started, wait_for_queue
 
+# A command that writes its own pid and that of its guardian.
+SLEEPER = "sh", "-c", 'echo $$ $PPID >"$PIDS"; exec sleep 1000'
 NOTIFY = """
 import os, socket, sys
 def notify(text, *files):
@@ -107,7 +109,7 @@ def test_stopped_processes_of_a_script_without_a_terminal_stay():
 def test_a_run_in_a_script_reports_the_loss_after_it_stood_still():
     """The watcher has killed the command by then."""
     script = "sh", "-c", '"$@"; exit $?', "sh", DLOCKCTL
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "4s", "x", "sh", "-c", 'echo $$ $PPID >"$PIDS"; exec sleep 1000', program=script) as job:
+    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "4s", "x", *SLEEPER, program=script) as job:
         command, guardian = job.wait_for_pids()
         (front,) = children_of(job.process.pid)
         job.pids.append(front)
@@ -117,6 +119,24 @@ def test_a_run_in_a_script_reports_the_loss_after_it_stood_still():
         os.kill(guardian, signal.SIGCONT)
         wait_until(lambda: not is_alive(guardian), "the guardian has reported")
         os.kill(front, signal.SIGCONT)
+        assert job.finish()[0] == LOST
+
+
+def test_the_parent_kills_a_command_whose_guardian_hangs_from_its_start():
+    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "4s", "x", *SLEEPER, environment=at_moment(cluster, "started")) as job:
+        command, _ = job.wait_for_pids()
+        wait_until(lambda: not is_alive(command), "the command is killed")
+        status, _, error = job.finish()
+        assert status == LOST and "hung or was paused" in error, (status, error)
+
+
+@needs_root
+def test_the_watcher_kills_a_command_whose_guardian_hangs_from_its_start():
+    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "4s", "x", *SLEEPER, environment=at_moment(cluster, "started")) as job:
+        command, _ = job.wait_for_pids()
+        job.process.send_signal(signal.SIGSTOP)
+        wait_until(lambda: not is_alive(command), "the command is killed")
+        job.process.send_signal(signal.SIGCONT)
         assert job.finish()[0] == LOST
 
 
