@@ -21,9 +21,11 @@ struct observer {
 
 uint32_t cluster_machine(void)
 {
-        sd_id128_t id = SD_ID128_NULL;
+        /* Each request needs it, and the hash is slow. It stays null on a host without a machine id. */
+        static sd_id128_t id;
 
-        (void)sd_id128_get_machine_app_specific(APPLICATION, &id);
+        if (sd_id128_is_null(id))
+                (void)sd_id128_get_machine_app_specific(APPLICATION, &id);
         return (uint32_t)id.bytes[0] << 24 | (uint32_t)id.bytes[1] << 16 | (uint32_t)id.bytes[2] << 8 | id.bytes[3];
 }
 
