@@ -17,6 +17,7 @@
 
 #include "net/listen.h"
 #include "net/owner.h"
+#include "web/http/hangup.h"
 #include "web/http/linger.h"
 
 /* What clients share. limits.h has the amounts. */
@@ -34,6 +35,7 @@ struct peer {
         size_t uses[SHARE_COUNT];        /* waits, streams and answers count until their exchange ends */
         bool is_spare;                   /* it is above the limit of connections */
         bool is_last_answer;             /* we have told its client that the connection ends */
+        struct hangup_watch hangup;
         struct lingering linger;
 };
 
@@ -47,3 +49,5 @@ void connections_done(struct server *server);
 /* libmicrohttpd calls this when it takes a connection over, and when it closes one. It keeps *peer in between. */
 void connections_notify(void *context, struct MHD_Connection *connection, void **peer,
                         enum MHD_ConnectionNotificationCode code);
+/* Returns the peer that libmicrohttpd keeps for this connection. */
+struct peer *connections_get_peer(struct MHD_Connection *connection);

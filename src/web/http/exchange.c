@@ -24,7 +24,7 @@ void exchange_answer(struct exchange *exchange, unsigned status, struct MHD_Resp
         exchange->response = response;
         if (exchange->stage == EXCHANGE_SLEEPING) {
                 exchange->stage = EXCHANGE_HANDLED;
-                server_wake(exchange->server, exchange->connection, &exchange->hangup);
+                server_wake(exchange->server, exchange->connection);
         }
 }
 
@@ -128,7 +128,7 @@ void *exchange_begin(void *context, const char *target, struct MHD_Connection *c
 
         exchange->server = server;
         exchange->connection = connection;
-        exchange->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+        exchange->peer = connections_get_peer(connection);
         exchange->stage = EXCHANGE_READING_HEADERS;
         exchange->has_valid_url = url_parse(&exchange->url, target);
         exchange->request = (struct server_request){ .path = exchange->url.path,
@@ -217,7 +217,7 @@ static void on_hangup(void *context, _unused_ uint32_t events)
 
         cancel_route(exchange);
         exchange->stage = EXCHANGE_DEAD;
-        server_wake(exchange->server, exchange->connection, &exchange->hangup);
+        server_wake(exchange->server, exchange->connection);
 }
 
 void exchange_stop_waiting(struct exchange *exchange)
@@ -276,7 +276,7 @@ static enum MHD_Result respond_or_sleep(struct exchange *exchange)
         }
 
         exchange->stage = EXCHANGE_SLEEPING;
-        server_sleep(exchange->server, exchange->connection, on_hangup, exchange, &exchange->hangup);
+        server_sleep(exchange->server, exchange->connection, on_hangup, exchange);
         return MHD_YES;
 }
 

@@ -38,7 +38,6 @@ struct exchange {
         struct url url;
         bool has_valid_url, is_head;
         enum exchange_stage stage;
-        struct loop_source *hangup; /* while it sleeps */
         char *body;
         size_t body_size_max;
 
