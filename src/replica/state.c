@@ -162,6 +162,8 @@ static const struct raft_entry *apply_next(struct replica *replica)
 static bool has_full_backlog(const struct replica *replica)
 {
         const struct backlog backlog = {
+                .node = raft_id(replica->raft),
+                .base_index = replica->base_index,
                 .entries = replica->applied - replica->base_index,
                 .records = lock_table_dirty_count(replica->table),
                 .locks = lock_table_dirty_lock_count(replica->table),

@@ -10,7 +10,11 @@
  *
  * So the backlog may grow with the number of "busy clients": those that have a result in the database, and have made
  * another change since. An eviction, a mass expiry and clients that ask only once add no busy clients. Waiting would
- * save none of their rows, so their transactions stay small. */
+ * save none of their rows, so their transactions stay small.
+ *
+ * Some busy clients leave a new record with each lock, as those of dlock-web do, so their snapshots are frequent. All
+ * nodes apply the same entries. With the same limit they would all write at once, and no majority could take a request
+ * meanwhile. So each node draws its own limit of records (S6). */
 #pragma once
 
 #include <stdbool.h>
@@ -18,6 +22,8 @@
 #include <stdint.h>
 
 struct backlog {
+        uint64_t node;       /* the id of this node */
+        uint64_t base_index; /* of its last base snapshot */
         uint64_t entries;
         uint64_t records; /* that are dirty */
         uint64_t locks;   /* among these records */

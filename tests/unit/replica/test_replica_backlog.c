@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/limits.h"
+#include "replica/rows/backlog.h"
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
@@ -207,7 +208,7 @@ TEST(few_clients_that_fill_the_table_cause_small_transactions)
                             LOCK_CHANGE_PREEMPT);
         pass_time(1000);
         ck_assert_uint_ge(tally.rows, 8000);
-        ck_assert_uint_le(tally.most_rows, SMALL_ROWS);
+        ck_assert_uint_le(tally.most_rows, SMALL_ROWS + 8 * 40);
 }
 
 TEST(clients_that_ask_once_and_their_expiry_cause_small_transactions)
@@ -216,4 +217,30 @@ TEST(clients_that_ask_once_and_their_expiry_cause_small_transactions)
         pass_time(10000);
         ck_assert_uint_eq(lock_table_session_count(replica_table(replica)), 0);
         ck_assert_uint_le(tally.most_rows, SMALL_ROWS);
+}
+
+/* Returns the index of a node's next snapshot, if each entry of 256 busy clients leaves a new record. */
+static uint64_t find_next_snapshot(uint64_t node, uint64_t last_index)
+{
+        struct backlog backlog = { .node = node, .base_index = last_index, .busy_clients = 256 };
+
+        while (!backlog_is_full(&backlog))
+                backlog.records = ++backlog.entries;
+        ck_assert_uint_ge(backlog.records, 1024 + 256 * 20);
+        ck_assert_uint_le(backlog.records, 1024 + 256 * 40);
+        return last_index + backlog.entries;
+}
+
+TEST_LOOP(two_nodes_seldom_write_at_the_same_entry, 2, 6)
+{
+        uint64_t index = 0, others_index = 0;
+        unsigned together = 0;
+
+        for (unsigned i = 0; i < 200; i++) {
+                index = find_next_snapshot(1, index);
+                while (others_index < index)
+                        others_index = find_next_snapshot((uint64_t)_i, others_index);
+                together += others_index == index;
+        }
+        ck_assert_uint_lt(together, 20);
 }
