@@ -148,6 +148,7 @@ def observe_all(count: int) -> dict[str, Figures]:
         }
         if IS_ROOT:
             acquire_many(owner, "plain", count)
+            time.sleep(2)  # The nodes write the last of these locks, which is no part of the eviction.
             figures["an eviction"] = observe(
                 cluster, lambda: run_tool(cluster, "evict", "--reason", "benchmark", f"uid:{NOBODY}")
             )
