@@ -77,7 +77,7 @@ struct raft_ballot {
         enum raft_verdict verdict;
 };
 
-/* What has happened in one iteration. The arrays belong to Raft. */
+/* The events of one iteration. The arrays belong to Raft. */
 struct raft_reasons {
         const struct raft_loss *losses;
         const struct raft_ballot *ballots;

@@ -37,7 +37,7 @@
 #define LONG_NAME_BYTES 240
 
 enum names { NAMES_OWN, NAMES_LONG, NAMES_RANDOM, NAMES_SAME };
-/* What a client does when it has its lock. */
+/* A client's next step when it has its lock. */
 enum then { THEN_RELEASE, THEN_KEEP, THEN_CHECK, THEN_CHECK_CONSISTENTLY };
 
 static const struct kind {

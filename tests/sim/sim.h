@@ -80,7 +80,7 @@ struct disk {
 
 /* --- one node --- */
 
-/* What a node has told since its start (reasons.c). */
+/* The reasons that a node has given since its start (reasons.c). */
 struct sim_reasons {
         uint64_t leader, term;               /* after its last turn */
         struct raft_loss last_loss;

@@ -1,4 +1,4 @@
-"""What a host needs to build images without a registry or a network: a minimal Debian, and an archive of packages."""
+"""Gives a host a minimal Debian and an archive of packages, so that it builds images without a registry or a network."""
 import re
 
 from base import HERE, LAB

@@ -35,7 +35,7 @@ struct behaviour {
         bool has_warning;     /* one more standby lacks the unit, and never gets the lock */
 };
 
-/* What dlock has done so far. */
+/* dlock's actions so far. */
 struct deeds {
         unsigned moves, restarts;
         unsigned interruptions; /* of starts */

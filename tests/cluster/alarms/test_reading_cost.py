@@ -1,4 +1,4 @@
-"""What a reading of the problems costs a node with a busy log (SAFETY.md O30)."""
+"""A repeated reading of the problems costs no more with a busy log (SAFETY.md O30)."""
 
 from commands import tool
 from masses import acquire_many, add_services, searched_bytes

@@ -1,4 +1,4 @@
-"""What the author of a table must not do to root or to other tables (SAFETY.md L28)."""
+"""The author of a table cannot reach root or other tables (SAFETY.md L28)."""
 import fcntl
 import signal
 import string

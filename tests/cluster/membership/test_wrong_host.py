@@ -12,7 +12,7 @@ Join = tuple[str, ...]
 
 
 def describe(host: Machine) -> dict[str, object]:
-    """What a refused join must keep."""
+    """Returns the state that a refused join must keep."""
     def names(top: pathlib.Path) -> list[str]:
         return sorted(str(path) for path in top.rglob("*") if path.is_dir() or path.name == "dlock.db" or path.parent == top)
     files = [*host.config.glob("*.ini"), *host.state.rglob("node.key")]

@@ -253,7 +253,7 @@ def test_an_upgrade_from_1_7_repeats_no_message_and_ends_no_problem(labs: Labs) 
         host.install_debs(debs())
         alarm.expect_silence(30)
     assert len(alarm.lines) == 5, alarm.lines
-    # What the old version has told can still get worse, and end.
+    # A problem that the old version has told can still get worse, and end.
     spoil(hosts, "warned", "broken")
     assert "runs nowhere" in alarm.wait_for("warned", 2)
     c.run("dlockctl reset-period backup && dlockctl run --every 1d backup true")

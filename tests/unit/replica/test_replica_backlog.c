@@ -10,7 +10,7 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-/* What the README of store/ promises. The entry that reaches a limit may exceed it. */
+/* The README of store/ promises these limits. The entry that reaches a limit may exceed it. */
 #define SMALL_ROWS (1024 + LIMIT_ENTRY_RECORDS)
 #define MOST_ROWS (32768 + LIMIT_ENTRY_RECORDS)
 #define MOST_LOCKS (10240 + LIMIT_ENTRY_RECORDS)
@@ -26,7 +26,7 @@ static struct client {
         uint64_t seq, token;
 } clients[CLIENTS_MAX];
 
-/* Of the base snapshots since the test began, or since it has cleared this. */
+/* Counts the base snapshots since the test began, or since it has cleared this. */
 static struct tally {
         uint64_t snapshots, rows;
         uint64_t most_rows, most_entries; /* of one snapshot */

@@ -27,7 +27,7 @@ static const uint64_t stops_ms[] = { 0, 7000, 120000, 3600000 };
 
 static const uint64_t starts_ms[] = { 3000, 80000, 105000, 200000, 400000, 1000000, 1800000, 6000000 };
 
-/* What happens around the fault of the service. */
+/* The events around the fault of the service. */
 enum setting {
         PLAIN,
         WITH_CHECK,      /* which passes while the service works */

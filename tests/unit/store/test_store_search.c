@@ -90,7 +90,7 @@ TEST(all_searches_together_read_each_row_once)
 /* Bit 0 of the position says that the entry names the lock "a", and bit 1 that it names "b". */
 static const char *const lock_columns[] = { "ab", "a", "b", "b\nc\na", NULL, "c\na\nd", "bb\nb", "a\nb" };
 
-/* What the log should have. */
+/* The entries that the log should have. */
 struct model {
         unsigned seed;
         uint64_t term, first, last;

@@ -10,7 +10,7 @@
 #include "dlockctl/host/systemctl.h"
 #include "join_clients.h"
 
-/* What was done to one node. */
+/* The changes that join has made to one node. */
 struct undo {
         const char *stopped[3]; /* those of its two sockets and its service that were active */
         size_t stopped_count;
