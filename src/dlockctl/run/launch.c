@@ -26,8 +26,8 @@ int launch_prepare(struct child *child, const struct parent_link *parent)
 static void announce_start(const struct child *child, const struct parent_link *parent)
 {
         parent_link_send(parent, &(struct run_report){ .news = RUN_STARTS });
-        /* The watcher needs this call even if there is nothing to move. */
-        if (!needs_systemd_scope(child->plan))
+        /* The watcher needs this call even if there is nothing to move. Without a cgroup, there is no watcher. */
+        if (!needs_systemd_scope(child->plan) && run_cgroup(child->plan)[0] != '\0')
                 run_confine(child->plan, child->process.pid);
 }
 
