@@ -69,7 +69,7 @@ static bool is_hidden_in_proc(pid_t pid)
 static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
 {
         if (is_hidden_in_proc(sender))
-                (void)poll(NULL, 0, SETTLE_HIDDEN_MS);
+                (void)poll(NULL, 0, (int)MIN(time_between(clock_boottime_ms(), end_ms), (uint64_t)SETTLE_HIDDEN_MS));
         do
                 (void)poll(NULL, 0, SETTLE_MS);
         while ((tree_is_busy(sender) || tree_is_busy(plan->signal_probe)) && clock_boottime_ms() < end_ms);
@@ -132,6 +132,9 @@ static void add_to_batch(const struct run_plan *plan, struct batch *batch, const
 {
         atomic_store(&plan->shared->passing_on, true); /* for signals_wait_for_parent() */
         batch->counts[info->ssi_signo]++;
+        /* If the guardian hangs, no sender may delay the parent's kill (SAFETY.md T26). */
+        if (atomic_load(&plan->shared->phase) == RUN_HELD)
+                batch->end_ms = MIN(batch->end_ms, run_take_over_at_ms(plan));
         if (clock_boottime_ms() < batch->end_ms)
                 wait_for_sender(plan, (pid_t)info->ssi_pid, batch->end_ms);
 }

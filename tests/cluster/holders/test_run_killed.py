@@ -9,7 +9,7 @@ import sys
 import time
 
 from job_runs import journal_of
-from kinds import needs_root
+from kinds import needs_idle_machine, needs_root
 from nodes import DLOCKCTL, PATIENCE, Cluster, for_seconds, wait_until
 from runs import (
     CGROUPS,
@@ -17,6 +17,7 @@ from runs import (
     LOST,
     UNKNOWN,
     Run,
+    at_moment,
     cgroup_in,
     cgroups_are_given,
     children_of,
@@ -184,6 +185,21 @@ def test_sigkill_of_both_without_a_cgroup_kills_the_command_and_the_lock_is_free
             kill_both(job)
             job.wait_until_dead()
             wait_until(lambda: owner(cluster) is None, "the lock is free")
+
+
+@needs_idle_machine
+def test_a_busy_sender_of_a_signal_does_not_delay_the_kill_by_the_parent():
+    """The guardian hangs from the start, so the first deadline holds. The parent must kill 100 ms before it."""
+    script = 'echo $DLOCK_DEADLINE_BOOTTIME_NS >"$D/deadline"; echo $$ >"$PIDS"; exec sleep 1000'
+    with Cluster(followers=0) as cluster:
+        with Run(cluster, "--ttl", "4s", "job", "sh", "-c", script, program=hides_cgroups(cluster), environment=at_moment(cluster, "started")) as job:
+            (command,) = job.wait_for_pids(1)
+            deadline_ns = int(job.wait_for_file("deadline")[0])
+            time.sleep((deadline_ns - now_ns()) / 1e9 - 0.2)
+            job.process.send_signal(signal.SIGWINCH)
+            while is_alive(command):
+                assert now_ns() < deadline_ns, "the command has outlived its lock"
+            assert job.finish()[0] == LOST
 
 
 @needs_root
