@@ -68,7 +68,8 @@ def test_released_http_paths_and_fields_exist():
 
 def test_released_json_fields_and_metrics_exist():
     with Cluster(followers=0, settings=STEADY) as cluster, serving.Web(cluster) as web:
-        for command, status in ("run --every 1d j -- true", 0), ("run --at @yearly k -- false", 1), ("allow --yes r/ root", 0), ("lock a", 0):
+        for command, status in (("run --every 1d j -- true", 0), ("run --at @yearly k -- false", 1), ("allow --yes r/ root", 0), ("lock a", 0),
+                                ("run --also b c -- true", 0)):
             done = tool(cluster, *command.split())
             assert done[0] == status, (command, done)
         found = []
