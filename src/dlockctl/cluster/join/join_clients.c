@@ -86,6 +86,6 @@ void join_clients_restart(void)
         tool_warn("dlock's own units begin anew; other programs that have used locks here need a restart");
         tool_warn(
                 "fence files can hold higher tokens than this cluster gives, and then refuse it: "
-                "see IMAGES in dlock-cluster(7)");
+                "see CLONES in dlock-cluster(7)");
         (void)unlink(find_due_file());
 }
