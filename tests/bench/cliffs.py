@@ -27,6 +27,7 @@ class Row(typing.NamedTuple):
 
 
 FILL, RANDOM = Load(HELD_CLIENTS, "fill"), Load(HELD_CLIENTS, "random")
+LONG = Load(256, "long")
 
 
 def list_rows() -> list[Row]:
@@ -38,7 +39,7 @@ def list_rows() -> list[Row]:
              for clients, goal in ((1000, "at least 0.9"), (4000, "none")) if clients in counts]
     return [
         *rows,
-        Row("names of 240 bytes against short ones", "none", Load(256, "long"), usual),
+        Row("names of 240 bytes against short ones", "none", LONG, usual),
         Row(f"random names with {HELD:,} held against few names", "at least 0.8", RANDOM, usual),
         Row(f"filling to {HELD:,} held against few names, plain locks", "none", FILL, Load(256, "unleased")),
     ]
@@ -47,11 +48,13 @@ def list_rows() -> list[Row]:
 def measure_all(rows: list[Row], seconds: int, rounds: int) -> dict[Load, list[Result]]:
     results: dict[Load, list[Result]] = {load: [] for row in rows for load in (row.measured, row.against)}
     with_few_names = sorted(set(results) - {FILL, RANDOM})
-    with tempfile.TemporaryDirectory(prefix="dlock-bench-") as state, Dlock() as dlock:
+    # Long names have their own cluster, because a later load would pay for deleting their entries from the log.
+    with tempfile.TemporaryDirectory(prefix="dlock-bench-") as state, Dlock() as dlock, Dlock() as for_long:
         warm_up(dlock, seconds, state)
+        measure(for_long, *LONG, 2 * seconds, state, False)
         for number in range(rounds):
             for load in with_few_names[::-1] if number % 2 else with_few_names:
-                results[load].append(measure(dlock, *load, seconds, state, False))
+                results[load].append(measure(for_long if load == LONG else dlock, *load, seconds, state, False))
             # The locks stay, so each round fills a new cluster.
             with Dlock() as filled:
                 results[FILL].append(measure(filled, *FILL, HELD, state, False))
