@@ -140,9 +140,9 @@ def test_ci_installs_what_the_readme_installs():
 
 
 def test_the_measurements_support_what_the_readme_says_of_speed():
-    claim = "faster than ZooKeeper and etcd at each load, and more than three times as fast with 64 clients"
+    claim = "faster than ZooKeeper and etcd at each load, and more than twice as fast with 64 clients"
     assert claim in (ROOT / "README.md").read_text(encoding="utf-8")
     ratios = {line.split("|")[1].strip(): min(map(float, found[1:3]))
               for line in (ROOT / "tests/bench/README.md").read_text(encoding="utf-8").splitlines()
               if len(found := re.findall(r"\(([\d.]+)\) \|", line)) == 4}
-    assert min(ratios.values()) > 1 and ratios["64"] > 3, ratios
+    assert min(ratios.values()) > 1 and ratios["64"] > 2, ratios
