@@ -14,7 +14,7 @@
  *
  * Some busy clients leave a new record with each lock, as those of dlock-web do, so their snapshots are frequent. All
  * nodes apply the same entries. With the same limit they would all write at once, and no majority could take a request
- * meanwhile. So each node draws its own limit of records (S6). */
+ * meanwhile. So each node draws its own limit of records (SAFETY.md S6). */
 #pragma once
 
 #include <stdbool.h>
