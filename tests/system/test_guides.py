@@ -301,6 +301,10 @@ def test_the_guides_show_what_the_commands_print(labs):
     compare_output(web1, *section("dlock-jobs", "ALL JOBS IN ONE FILE"))
     compare_output(web1, *section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION"))
 
+    # If this test runs at 02:30, no other host may repair the failure by a good run.
+    for host in lab.hosts:
+        host.write("/etc/systemd/system/dlock-job-backup.timer.d/never.conf", "[Timer]\nOnCalendar=\nOnCalendar=2099-01-01\n")
+        host.run("systemctl daemon-reload")
     web2.write("/usr/local/sbin/backup.sh", "#!/bin/sh\nexit 3\n", 0o755)
     assert not web2.ok("dlockctl job run backup")
     compare_output(web1, problems, may_lag=True)
@@ -308,7 +312,7 @@ def test_the_guides_show_what_the_commands_print(labs):
 
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):
     """By the headings that the tests of booted hosts ask for."""
-    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").glob("*.py"))
+    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").rglob("*.py"))
     missing = [(name, example.heading) for name in [*names(), "dlock-hold"] for example in examples(name, HOSTS)
                if f'section("{name}", "{example.heading}")' not in source]
     assert not missing, missing
