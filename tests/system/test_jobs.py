@@ -171,6 +171,9 @@ def judge(days, successes, alarms):
     of_one_host = "New: backup failed in its last 3 runs on |Over: backup has no failing host "
     alarms = [(when, re.sub(of_one_host, "", text)) for when, text in alarms]
     alarms = [(when, text) for when, text in alarms if re.search("(New|Over): backup ", text)]
+    # A job that was only late is told again when its run turns out to be lost or failed. That is still one alarm.
+    alarms = [(when, text) for (_, before), (when, text) in zip([(0, ""), *alarms], alarms)
+              if not ("New: backup is late" in before and re.search("New: backup (was lost|failed) on ", text))]
     are_late = ["New: backup " in text for _, text in alarms]
     assert are_late == [number % 2 == 0 for number in range(len(alarms))], f"alarms and their ends do not alternate: {alarms}"
     for day in days:
