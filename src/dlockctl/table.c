@@ -175,6 +175,7 @@ static void print_row(const struct table_cell cells[], const struct table_layout
                 if (width == 0)
                         continue; /* the column is left out */
 
+                /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): table_layout_fit never adds a column */
                 if (cell->text[0] != '\0') {
                         (void)printf("%*s", cell_start - cursor, "");
                         cursor = cell_start + print_cell(cell, width);

@@ -39,6 +39,7 @@ const char *usage_insert_name(const struct command_line *line)
 
 int usage_refuse_missing_name(const struct command_line *line)
 {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a line with a command can lack a name */
         return tool_fail(EXIT_USAGE, "the name of the %s is missing: expected %s", line->tool.command->noun,
                          usage_insert_name(line));
 }
