@@ -9,7 +9,8 @@ import uuid
 
 from dev_nodes import Programmer, finish, stop
 from kinds import needs_idle_machine, needs_root
-from nodes import BUILD, ROOT, Cluster, open_files, wait_until
+from nodes import Cluster, open_files, wait_until
+from programs import FOR_PYTHON
 
 
 def tcp_sockets(pid):
@@ -99,7 +100,7 @@ def test_the_end_of_a_relay_frees_no_lock_of_a_client_with_the_same_pid() -> Non
     program = "import dlock, os, signal, sys; dlock.lock(sys.argv[1], ttl=600).acquire(); dlock.check('x'); print(os.getpid()); signal.pause()"
     hold = sys.executable, "-Buc", program
     with Programmer() as ann:
-        ann.variables |= {"PYTHONPATH": str(ROOT / "src/python"), "LD_LIBRARY_PATH": str(BUILD)}
+        ann.variables |= FOR_PYTHON
         ann.start_node()
         relay = ann.start("socat", "UNIX-LISTEN:relay.sock", f"UNIX-CONNECT:{ann.variables['DLOCK_SERVER']}")
         wait_until((ann.home / "relay.sock").is_socket, "the relay listens")
