@@ -21,6 +21,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "store/backup.h"
+#include "store/internal.h"
 
 char directory[64];
 char error[512];
@@ -308,6 +309,11 @@ struct store *open_and_load(struct loaded *loaded)
 
         ck_assert_msg(load(store, loaded) == 0, "%s", error);
         return store;
+}
+
+void wait_for_checkpointer(struct store *store)
+{
+        worker_drain(&store->checkpointer);
 }
 
 void flush_and_load(struct store *store, struct loaded *loaded)

@@ -53,6 +53,8 @@ bool load_entry(void *context, const struct raft_entry *entry);
 struct store *open_store(void);
 int load(struct store *store, struct loaded *loaded);
 struct store *open_and_load(struct loaded *loaded);
+/* A checkpoint runs in its own thread, which a busy machine may delay for any number of commits. */
+void wait_for_checkpointer(struct store *store);
 void flush_and_load(struct store *store, struct loaded *loaded);
 struct store *flush_and_reopen(struct store *store, struct loaded *loaded);
 uint64_t append(struct store *store, uint64_t term, uint64_t first, uint64_t last, const struct store_batch *more);

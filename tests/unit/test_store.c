@@ -189,8 +189,10 @@ TEST(wal_starts_over_under_load_and_stays_short)
                 append(store, 1, index, index + 9, NULL);
                 /* Without group commit: every batch writes its pages once more. */
                 ck_assert_int_eq(store_flush(store), 0);
+                if (index % 1000 == 1)
+                        wait_for_checkpointer(store);
         }
-        ck_assert_int_lt(size_of("dlock.db-wal"), 12 * 1024 * 1024);
+        ck_assert_int_lt(size_of("dlock.db-wal"), 6 * 1024 * 1024);
         ck_assert_int_gt(size_of("dlock.db-wal"), 0);
         store_close(store);
 }
@@ -257,10 +259,12 @@ TEST(wal_starts_over_although_the_caller_writes)
                 else
                         ck_assert_int_eq(store_flush(store), 0);
                 claimed += here;
+                if (index % 1000 == 1)
+                        wait_for_checkpointer(store);
         }
         ck_assert_uint_gt(claimed, 1000);
         ck_assert_uint_lt(claimed, 2000);
-        ck_assert_int_lt(size_of("dlock.db-wal"), 12 * 1024 * 1024);
+        ck_assert_int_lt(size_of("dlock.db-wal"), 6 * 1024 * 1024);
         store_close(store);
 }
 

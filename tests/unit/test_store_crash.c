@@ -118,6 +118,7 @@ TEST(wal_that_another_program_holds_is_told_with_its_length)
                         records[i] = record_of(RAFT_TABLE_LOCK, &"abcdefgh"[i], "c1", next, body);
                 append(store, 1, next, next, &(struct store_batch){ .base = &base, .records = records, .record_count = ARRAY_SIZE(records) });
                 ck_assert_int_eq(store_flush(store), 0);
+                wait_for_checkpointer(store);
                 store_process(store, keep, &seen);
         }
         ck_assert_msg(strstr(seen.text, "dlock.db-wal has grown to ") && strstr(seen.text, " MiB, "), "%s", seen.text);
@@ -431,6 +432,7 @@ TEST(power_cut_between_two_transactions_is_never_taken_for_damage)
                         (void)append(store, 1, last + 1, last + count, NULL);
                 last += count;
                 ck_assert_int_eq(store_flush(store), 0);
+                wait_for_checkpointer(store);
                 after = read_wal();
                 restarts += round > 0 && bytes_load_u64(after.data + 16) != salt;
                 salt = bytes_load_u64(after.data + 16);
