@@ -4,9 +4,9 @@ import os
 import re
 import subprocess
 
-from builds import LEVELS, last_dlockd, programs_of
+from builds import LEVELS, programs_of
 from commands import tool, variables_of
-from kinds import needs_history, takes_long
+from kinds import takes_long
 from nodes import PATIENCE, Cluster, wait_until
 from screen import on_terminal
 from waiters import started
@@ -49,10 +49,10 @@ def test_long_names_leave_room_for_the_user_of_a_wait() -> None:
         assert (event["kind"], event["requester"]["user"], event["requester"]["note"]) == ("wait", f"uid:{os.getuid()}", NOTE)
 
 
-@needs_history
+@takes_long
 def test_the_history_of_a_released_node_is_read() -> None:
     cluster = Cluster(followers=0)
-    cluster.leader.program = last_dlockd()
+    cluster.leader.program = programs_of("1.7.0") / "dlockd"
     with cluster:
         run_with_one_and_several(cluster)
         assert [event["detail"] for event in requests(cluster, "disk/a")] == ["with disk/b"]
