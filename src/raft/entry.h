@@ -12,7 +12,7 @@
 #ifdef RAFT_NEXT_LEVEL
 #define RAFT_FEATURE_LEVEL LEVEL_NEXT
 #else
-#define RAFT_FEATURE_LEVEL LEVEL_1_8
+#define RAFT_FEATURE_LEVEL LEVEL_1_9
 #endif
 
 /* Numbers are on disk and on the wire: never reused. A kind newer than the

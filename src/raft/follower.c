@@ -7,6 +7,18 @@
 /* A learner that rests gets one of so many heartbeats, and at least two in a timeout. */
 #define REST_HEARTBEATS 5
 
+void raft_step_aside(struct raft *raft)
+{
+        raft->steps_aside = true;
+}
+
+/* The flag is in each answer, so a leader cannot see that this node keeps up without seeing that it steps aside. That also
+ * holds for a new leader, and after a cut (SAFETY.md M10). An older leader would take the flag for a malformed message. */
+static bool tells_step_aside(const struct raft *raft, uint64_t leader)
+{
+        return raft->steps_aside && raft_level_of(raft, leader) >= LEVEL_SHUTDOWN;
+}
+
 static void reject(struct raft *raft, const struct raft_message *message, uint64_t hint)
 {
         raft->told.match = raft->told.pause_ms = 0;
@@ -17,6 +29,7 @@ static void reject(struct raft *raft, const struct raft_message *message, uint64
                 .index = message->index,
                 .hint = hint,
                 .round = raft->round_seen,
+                .steps_aside = tells_step_aside(raft, message->node),
         });
 }
 
@@ -51,6 +64,7 @@ static void acknowledge(struct raft *raft, uint64_t index)
                 .match = raft->told.match,
                 .hint = raft->told.pause_ms,
                 .round = raft->told.round,
+                .steps_aside = tells_step_aside(raft, raft->leader),
         });
 }
 

@@ -43,7 +43,8 @@ struct progress {
         uint64_t installed_index, installed_term; /* the end of a snapshot it has; 0 at first, the empty one */
         uint64_t round_target, round_start_ms; /* M3: a learner's catch-up round */
         bool caught_up;                      /* the last round took less than T */
-        uint64_t learns_until_ms;            /* it was demoted on purpose: not promoted before (M5) */
+        uint64_t learns_until_ms;            /* it was demoted on purpose: only an answer after this time lets it vote again (M10) */
+        bool steps_aside;                    /* its last answer says that it will soon be gone (M10) */
         uint64_t unsteady_ms;                /* when it was last not linked, or not pipelined to */
         uint64_t damaged_until_ms;           /* it has reported damage, so it gets no vote and no leadership before */
         uint64_t repair_index;               /* it needs a snapshot of at least this index, whatever its log has; 0: no */
@@ -80,6 +81,7 @@ struct raft {
         struct raft_hard_state hard;         /* in force here; durable_hard lags behind */
         struct raft_hard_state durable_hard;
         uint64_t leader;
+        bool steps_aside;                    /* see raft_step_aside */
         bool heard_leader;                   /* since the start */
         uint64_t leader_contact_ms;
         bool leader_link_lost;               /* E1: its link ended by EOF or reset */
@@ -254,7 +256,8 @@ void raft_snapshot_give_up(struct raft *raft);
 void raft_membership_tick(struct raft *raft);
 
 /* transfer.c */
-/* Accepts NULL. It takes what it is sent as it comes, and is not further from the end than one message. */
+/* Accepts NULL. True if the member can take a vote or the leadership: it is within one message of the log's end, is not damaged,
+ * and does not step aside. */
 bool raft_keeps_up(const struct raft *raft, const struct progress *progress);
 /* Any role: notices who leads, and for how long. */
 void raft_transfer_notice(struct raft *raft);

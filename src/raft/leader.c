@@ -539,6 +539,7 @@ void raft_append_reply(struct raft *raft, const struct raft_message *message)
         if (!progress)
                 return;
         raft_progress_heard(raft, progress, message->round);
+        progress->steps_aside = message->steps_aside;
         if (!message->granted) {
                 append_rejected(progress, message);
                 return;

@@ -265,7 +265,10 @@ static const struct raft_member *next_voter(struct raft *raft)
                 if (!has_room && !member->preferred)
                         continue;
                 progress = raft_progress_of(raft, member->id);
-                if (member->standing != RAFT_LEARNER || member->guest || !raft_keeps_up(raft, progress) || !progress->caught_up || raft->now < progress->learns_until_ms)
+                if (member->standing != RAFT_LEARNER || member->guest || !raft_keeps_up(raft, progress) || !progress->caught_up)
+                        continue;
+                /* A host that loses its power keeps its link for some seconds. So time alone must not return a vote (SAFETY.md M10). */
+                if (progress->contact_ms < progress->learns_until_ms)
                         continue;
                 if (!next || member->preferred)
                         next = member;

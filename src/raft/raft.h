@@ -69,6 +69,7 @@ struct raft_message {
         bool transfer;                       /* VOTE: the leader itself asked for this campaign; TIMEOUT_NOW: to stay, preferred or not */
         bool granted;                        /* VOTE_REPLY; APPEND_REPLY: accepted; SNAPSHOT_REPLY: installed */
         bool last;                           /* SNAPSHOT: the final chunk */
+        bool steps_aside;                    /* APPEND_REPLY, from LEVEL_SHUTDOWN on: see raft_step_aside */
         uint64_t offset;                     /* SNAPSHOT: of data; SNAPSHOT_REPLY: the next one wanted */
         uint64_t cluster_ms;                 /* SNAPSHOT: as of the base; APPEND: cluster time now */
         uint64_t configuration_index;        /* SNAPSHOT */
@@ -190,7 +191,10 @@ uint64_t raft_add_invite(struct raft *raft, const struct raft_invite *invite, co
 uint64_t raft_cancel_invites(struct raft *raft, const char *id, const char *cause);
 /* Of the voters without this one a majority is there, so that they can commit that it votes no more. */
 bool raft_can_do_without(const struct raft *raft, uint64_t id);
-/* At the leader. The node gets no vote for two timeouts, also if it is a learner already. */
+/* This node will soon be gone. Until its process ends, it lets others campaign first, and each of its answers tells the leader not to
+ * promote it or hand over to it (SAFETY.md M10). It does not give up a vote or the leadership by this. */
+void raft_step_aside(struct raft *raft);
+/* At the leader. The node gets a vote again only if it still answers two timeouts later. That also holds if it is a learner already. */
 uint64_t raft_demote(struct raft *raft, uint64_t id);
 /* Its key is revoked with it. */
 uint64_t raft_remove(struct raft *raft, uint64_t id, const char *cause);

@@ -13,7 +13,7 @@ static bool is_full_voter(const struct raft_member *member)
 bool raft_keeps_up(const struct raft *raft, const struct progress *progress)
 {
         return progress && progress->link_up && progress->state == PROGRESS_REPLICATE && raft->log.last - progress->match <= LIMIT_APPEND_ENTRIES &&
-               raft->now >= progress->damaged_until_ms;
+               raft->now >= progress->damaged_until_ms && !progress->steps_aside;
 }
 
 static bool begin(struct raft *raft, uint64_t target, bool holds, enum raft_motive motive)

@@ -134,6 +134,7 @@ struct replica {
         uint64_t next_term;                  /* the last term in which this leader made use of the next level */
 #endif
         bool leaving, returns;
+        bool steps_aside;                    /* see replica_step_aside */
         uint64_t announce_next, leave_next, leaderless_since, led_since;
         struct leaver {
                 uint64_t node, heard;

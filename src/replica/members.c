@@ -291,6 +291,32 @@ void replica_leave(struct replica *replica, bool returns)
         replica_members_tick(replica);
 }
 
+void replica_step_aside(struct replica *replica)
+{
+        replica->steps_aside = true;
+        raft_step_aside(replica->raft);
+}
+
+/* An older leader returns the vote every two seconds. Beside a single other voter, this node would then be needed for the
+ * majority again and again, and might be so at its end (SAFETY.md M11). */
+bool replica_may_serve_on(const struct replica *replica)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const struct raft_member *self = raft_configuration_find(configuration, raft_id(replica->raft));
+
+        if (configuration->level >= LEVEL_SHUTDOWN || !self || self->guest)
+                return true;
+        const size_t other_voters = raft_configuration_voters(configuration) - (self->standing == RAFT_VOTER);
+
+        return other_voters != 1;
+}
+
+/* A node that steps aside keeps asking, because it may yet become the leader, or one of two voters. */
+static bool asks_to_leave(const struct replica *replica)
+{
+        return replica->leaving || (replica->steps_aside && replica_may_serve_on(replica));
+}
+
 void replica_set_address(struct replica *replica, const char *address)
 {
         if (strcmp(replica->settings.address, address) == 0)
@@ -313,11 +339,13 @@ static void leave(struct replica *replica)
         replica->leave_next = replica->now + 100;
         if (replica->leader == 0) {
                 /* Nobody to ask; but the next leader may be about to take over. */
-                replica->effects.left = replica->now - replica->leaderless_since >= replica->settings.raft.election_timeout_ms;
+                replica->effects.left = replica->leaving && replica->now - replica->leaderless_since >= replica->settings.raft.election_timeout_ms;
         } else if (!leads) {
-                replica_send(replica, replica->leader, &(struct node_message){ .kind = NODE_LEAVE, .returns = replica->returns });
+                const bool returns = replica->returns || replica->steps_aside;
+
+                replica_send(replica, replica->leader, &(struct node_message){ .kind = NODE_LEAVE, .returns = returns });
         } else if (votes && raft_configuration_voters(raft_configuration(replica->raft)) == 1) {
-                replica->effects.left = true;
+                replica->effects.left = replica->leaving;
         } else if (raft_transfer_target(replica->raft) == 0) {
                 hand_over(replica);
         }
@@ -332,7 +360,7 @@ void replica_members_tick(struct replica *replica)
         note_own_start(replica);
         if (replica->leader != 0)
                 replica->leaderless_since = replica->now;
-        if (replica->leaving && replica->now >= replica->leave_next)
+        if (asks_to_leave(replica) && replica->now >= replica->leave_next)
                 leave(replica);
         if (raft_role(replica->raft) == RAFT_LEADER)
                 take_votes_of_trial(replica);

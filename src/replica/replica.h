@@ -165,6 +165,11 @@ void replica_joined(struct replica *replica, struct id128 cluster, uint64_t id);
 /* This node wants to stop cleanly: effects.left tells when it may (M5). returns: only because its host does, so that the others need not
  * leave it alone. */
 void replica_leave(struct replica *replica, bool returns);
+/* The host shuts down, but this node serves its clients until replica_leave. The host may lose its power or its network meanwhile.
+ * So the node hands over its leadership now, and its vote if it is one of two (SAFETY.md M9). */
+void replica_step_aside(struct replica *replica);
+/* False: replica_step_aside cannot protect the other members. At a shutdown, this node must then stop without waiting for its clients. */
+bool replica_may_serve_on(const struct replica *replica);
 /* The node's own address became known or changed. */
 void replica_set_address(struct replica *replica, const char *address);
 /* The same for the name of its host. */

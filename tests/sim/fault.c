@@ -1,5 +1,6 @@
 /* fault.c - what goes wrong, and the end of it. */
 #include "rare.h"
+#include "shutdown.h"
 
 static struct sim_node *any_node(struct sim *sim)
 {
@@ -105,12 +106,16 @@ static void stop_cleanly(struct sim *sim)
 {
         struct sim_node *node = any_node(sim);
 
-        if (!node->replica || node->leaving)
+        if (!node->replica || node->leaving || node->shuts_down)
                 return;
-        sim_trace(sim, "node %u is asked to stop", node->number + 1);
-        node->leaving = true;
-        replica_leave(node->replica, sim_chance(sim, 500));
-        node_want_turn(sim, node);
+        if (sim_chance(sim, 500)) {
+                shutdown_begin(sim, node);
+        } else {
+                sim_trace(sim, "node %u is asked to stop", node->number + 1);
+                node->leaving = true;
+                replica_leave(node->replica, false);
+                node_want_turn(sim, node);
+        }
         sim_at(sim, sim->now + 2000 * MS + some_time(sim), EVENT_START, node->number, 0, node->life, NULL);
 }
 
@@ -222,7 +227,7 @@ void fault_end(struct sim *sim)
                         sim->cut[i][other] = false;
                 node->paused_until = 0;
                 disk_hurry(sim, node);
-                if (node->leaving && node->replica)
+                if ((node->leaving || node->shuts_down) && node->replica)
                         node_crash(sim, node, CRASH_CLEAN);
                 if (!node->replica)
                         node_start(sim, node);

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "raft/log.h"
+#include "shutdown.h"
 #include "sim.h"
 
 enum message_kind { MESSAGE_RAFT, MESSAGE_NODE, MESSAGE_JOIN, MESSAGE_JOIN_REPLY };
@@ -292,9 +293,11 @@ static void take(struct sim *sim, struct sim_node *node, const struct sim_event 
         case MESSAGE_RAFT:
                 if (raft_contradicts(replica_raft(node->replica), &message->raft))
                         sim_fail(sim, "node %u has committed an entry that its leader lacks", node->number + 1);
-                if (id_of(node) == message->to_id && (message->epoch == link->epoch || message->held || sim_chance(sim, 50)))
+                if (id_of(node) == message->to_id && (message->epoch == link->epoch || message->held || sim_chance(sim, 50))) {
+                        shutdown_watch_message(sim, node, event->other, &message->raft);
                         if (!replica_raft_message(node->replica, &message->raft))
                                 sim_fail(sim, "node %u does not understand an entry", node->number + 1);
+                }
                 return;
         case MESSAGE_NODE:
                 if (id_of(node) != message->to_id || message->epoch != link->epoch)

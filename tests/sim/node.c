@@ -5,6 +5,7 @@
 #include "fixed.h"
 #include "raft/internal.h"
 #include "rare.h"
+#include "shutdown.h"
 
 uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
 {
@@ -23,7 +24,7 @@ void node_start(struct sim *sim, struct sim_node *node)
         node->clock_origin = sim->now;
         wall_jump(sim, node);
         node->paused_until = 0;
-        node->leaving = node->stopped = node->turn_wanted = false;
+        node->shuts_down = node->leaving = node->stopped = node->turn_wanted = false;
         node->reader_free = node->join_at = 0;
         node->replica = disk_load(sim, node);
         node->commit_seen = raft_commit(replica_raft(node->replica));
@@ -116,7 +117,9 @@ static void carry_out(struct sim *sim, struct sim_node *node)
         for (size_t i = 0; i < effects->send_count; i++)
                 net_send_node(sim, node, &effects->sends[i]);
         take_answers(sim, node, effects);
-        if (effects->left && node->leaving)
+        if (effects->left && !node->leaving)
+                sim_fail(sim, "M9: node %u is let go although nobody has stopped it", node->number + 1);
+        if (effects->left)
                 node->stopped = true;
         replica_effects_clear(node->replica);
 }
@@ -124,8 +127,12 @@ static void carry_out(struct sim *sim, struct sim_node *node)
 void node_turn(struct sim *sim, struct sim_node *node)
 {
         uint64_t now = node_clock(sim, node);
+        const struct duties duties = shutdown_get_duties(sim, node);
 
         node->turn_wanted = false;
+        /* The host then waits no longer for its programs (src/shutdown/main.c). */
+        if (node->shuts_down && !node->leaving && !replica_may_serve_on(node->replica))
+                shutdown_stop_node(sim, node);
         watch_commit(sim, node);
         if (sim->script)
                 script_mind_timer(node);
@@ -137,6 +144,7 @@ void node_turn(struct sim *sim, struct sim_node *node)
         }
         replica_turn(node->replica);
         reasons_watch(sim, node);
+        shutdown_watch_duties(sim, node, &duties);
         carry_out(sim, node);
         replica_apply(node->replica);
         watch_node(sim, node);

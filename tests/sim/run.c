@@ -8,6 +8,7 @@
 #include "fixed.h"
 #include "raft/internal.h"
 #include "rare.h"
+#include "shutdown.h"
 
 /* After the faults stop, everything is expected to be well within this time. */
 #define PEACE_MS 60000
@@ -91,6 +92,11 @@ static void dispatch(struct sim *sim, const struct sim_event *event)
                 fault_next(sim);
                 return;
         case EVENT_START:
+                if (node->shuts_down && !node->leaving && node->replica && node->life == event->life) {
+                        shutdown_stop_node(sim, node);
+                        sim_at(sim, sim->now + 2000 * MS, EVENT_START, node->number, 0, node->life, NULL);
+                        return;
+                }
                 if (node->leaving && node->replica && node->life == event->life)
                         node_crash(sim, node, CRASH_CLEAN);      /* it has waited for its leave long enough */
                 if (!node->replica)

@@ -98,6 +98,8 @@ struct sim_node {
         uint64_t wall_ahead_ms;              /* its wall clock is wrong by so much */
         uint64_t paused_until;
         bool turn_wanted, leaving, stopped;
+        bool shuts_down;                     /* its host does, and it serves on (shutdown.h) */
+        uint64_t told_aside[SIM_NODES];      /* the term in which that node's last answer said that it steps aside; 0: it did not */
         bool awake;                          /* in a scenario: its election timer runs */
         bool keeps_timer;                    /* it stays awake also when it leads */
         bool witness, guest;

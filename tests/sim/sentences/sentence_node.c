@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "raft/internal.h"
+#include "sim/shutdown.h"
 
 struct raft *raft_of(const struct sim_node *node)
 {
@@ -53,6 +54,14 @@ static bool be_asked_to_stop(struct sim *sim, const struct words *words)
         words->n->leaving = true;
         replica_leave(words->n->replica, false);
         node_want_turn(sim, words->n);
+        return true;
+}
+
+static bool shut_down(struct sim *sim, const struct words *words)
+{
+        if (!words->n->replica)
+                return false;
+        shutdown_begin(sim, words->n);
         return true;
 }
 
@@ -355,6 +364,12 @@ static bool be_upgraded(struct sim *sim, const struct words *words)
         return !words->n->replica;
 }
 
+static bool get_program(_unused_ struct sim *sim, const struct words *words)
+{
+        words->n->level = (unsigned)words->number;
+        return !words->n->replica;
+}
+
 /* All programs of the cluster, before they start. */
 static bool begin_at_level(struct sim *sim, const struct words *words)
 {
@@ -401,6 +416,7 @@ const struct sentence sentences_node[] = {
         { "node N is killed", DO, be_killed },
         { "node N is killed but its writes stay", DO, be_killed_late },
         { "node N is asked to stop", DO, be_asked_to_stop },
+        { "the host of node N shuts down", DO, shut_down },
         { "node N is paused for # ms", DO, be_paused },
         { "the clock of node N is # ms ahead", DO, set_clock },
         { "node N times out", DO, time_out },
@@ -444,6 +460,7 @@ const struct sentence sentences_node[] = {
         { "node N cannot hand over to node M", DO, cannot_hand_over },
         { "node N gives up handing over", UNTIL, gives_up_handing_over },
         { "node N is upgraded", DO, be_upgraded },
+        { "node N gets a program of level #", DO, get_program },
         { "all begin at level #", DO, begin_at_level },
         { "all know level #", UNTIL, know_level },
         { "count the entries from here", DO, count_entries },

@@ -187,6 +187,7 @@ static void expect_raft_messages(void)
         RAFT(RAFT_APPEND, "entries", .log_term = 11, .commit = 12, .cluster_ms = 13, .entries = entries,
              .entry_count = 2);
         RAFT(RAFT_APPEND_REPLY, "", .match = 11, .hint = 12, .granted = true);
+        RAFT(RAFT_APPEND_REPLY, "steps aside", .match = 11, .hint = 12, .granted = true, .steps_aside = true);
         RAFT(RAFT_SNAPSHOT, "", .log_term = 11, .offset = 12, .cluster_ms = 13, .configuration_index = 14,
              .configuration = (const uint8_t *)"members", .configuration_size = 7, .data = (const uint8_t *)"data",
              .data_size = 4, .last = true);
