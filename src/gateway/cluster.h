@@ -61,7 +61,5 @@ void *cluster_get_context(const struct cluster *cluster);
 struct dlock *cluster_get_reader(const struct cluster *cluster);
 /* Lets the handle of reads work, and calls observe, at the end of this round of the loop. */
 void cluster_wake(struct cluster *cluster);
-/* True while a call or an undo is open. */
-bool cluster_is_asked(const struct cluster *cluster);
 /* Prepares the exit: ends the event loop when no call or undo is open any more, or after five seconds. */
 void cluster_settle(struct cluster *cluster);

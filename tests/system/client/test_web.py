@@ -42,6 +42,6 @@ def test_the_examples_of_the_manual_let_another_host_read(labs):
         a.write("/etc/systemd/system/dlock-web.socket.d/override.conf", address.replace("10.0.0.1:7480", f"{a.address}:{port}"))
         a.run(f"systemctl daemon-reload && {restart}")
         assert '"healthy":true' in b.out(HEALTH.replace("127.0.0.1:7480", f"{a.address}:{port}")), state
-        # The sockets also start it again after its idle time.
+        # The sockets also start it again after a stop.
         a.run("systemctl stop dlock-web.service")
         assert '"healthy":true' in a.out(HEALTH), state
