@@ -44,6 +44,8 @@ void connection_flush(struct connection_table *table);
 void connection_tick(struct connection_table *table, uint64_t now);
 /* Pauses (hold is true) or resumes the reading of requests. During the pause, the node still sends answers. */
 void connection_hold(struct connection_table *table, bool hold);
+/* True: a client seems to be dying. A stopping node waits for that, so that it can release the client's locks. */
+bool connection_expects_death(const struct connection_table *table);
 /* Tells all clients that this node stops, and accepts no new ones. */
 void connection_stop(struct connection_table *table);
 size_t connection_count(const struct connection_table *table);

@@ -16,6 +16,8 @@
 
 /* A process that dies closes its files a moment before it has ended. One that lives for longer only closed a connection. */
 #define LOOK_MS 5000
+/* A node that is stopping waits only this long for such an end. */
+#define DYING_MS 500
 /* Looked at at once: each has the descriptor of a connection that was closed. Of those beyond, the time to live tells. */
 #define LOOKS_MAX 4096
 /* What one user may leave to be looked at and given up: some 700 bytes each. A look counts as so many that the user has
@@ -53,7 +55,7 @@ struct load {
 
 struct departed_table {
         struct daemon *daemon;
-        TAILQ_HEAD(, look) looks;            /* by until */
+        TAILQ_HEAD(looks, look) looks;       /* by until */
         size_t count;
         LIST_HEAD(, giving_up) asked;
         LIST_HEAD(, load) loads;
@@ -224,7 +226,7 @@ void departed_look(struct departed_table *table, const struct departed_left *lef
 {
         struct look *look;
 
-        if (table->count == LOOKS_MAX || table->daemon->stopping || load_of(table, left->principal)->count >= USER_LOAD)
+        if (table->count == LOOKS_MAX || load_of(table, left->principal)->count >= USER_LOAD)
                 return;
         load_of(table, left->principal)->count += LOOK_LOAD + left->id_count + left->pending_count;
         look = alloc_zeroed(1, sizeof(*look));
@@ -254,6 +256,13 @@ void departed_tick(struct departed_table *table)
 
         while ((look = TAILQ_FIRST(&table->looks)) && table->daemon->now >= look->until)
                 (void)forget(look);
+}
+
+bool departed_expects_end(const struct departed_table *table)
+{
+        const struct look *newest = TAILQ_LAST(&table->looks, looks);
+
+        return newest && table->daemon->now < newest->until - LOOK_MS + DYING_MS;
 }
 
 struct departed_table *departed_table_new(struct daemon *daemon)

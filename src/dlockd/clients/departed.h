@@ -42,3 +42,5 @@ void departed_look(struct departed_table *table, const struct departed_left *lef
 void departed_answer(struct departed_table *table, const struct replica_answer *answer);
 /* Forgets processes that live on. */
 void departed_tick(struct departed_table *table);
+/* True: a process has just closed its connection, and may be about to end. */
+bool departed_expects_end(const struct departed_table *table);

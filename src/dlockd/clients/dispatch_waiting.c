@@ -186,6 +186,9 @@ void dispatch_gone(const struct connection *connection)
         const struct principal principal = connection_principal(connection);
         size_t capacity = connection->waiter_count;
 
+        /* At its end, the node closes all connections itself, and can ask the leader for nothing more. */
+        if (connection->table->stopped)
+                return;
         /* Without a pid, the node cannot find out whether the client's process has died. */
         if (connection->pid == 0)
                 return;
