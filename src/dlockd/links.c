@@ -129,6 +129,13 @@ static const char *describe_writes(const struct daemon *daemon, uint64_t node)
         return is_self(daemon, node) || has_reported ? "ok" : "-";
 }
 
+static bool shuts_down(const struct daemon *daemon, uint64_t node)
+{
+        const struct peer_news *news = peer_hub_gossip(daemon->hub, node);
+
+        return is_self(daemon, node) ? daemon->host_stops : news && news->shuts_down;
+}
+
 /* The table of locks has limits, such as the number of locks or sessions. Each limit exists for the whole cluster and
  * for each user. For each limit, this function writes who is closest to it, as LIMIT,USER,USED,MAXIMUM. USER is "-" if
  * the cluster as a whole is closest. All values are joined by commas, as in " locks,-,12,1000,sessions,-,3,500".
@@ -181,7 +188,8 @@ static void write_member(const struct daemon *daemon, const struct raft_member *
         line_put(text, " ");
         troubles_write(daemon, node, text);
         line_printf(text, " %" PRIu64, reach_apart_ms(daemon->replica, node));
-        line_printf(text, " %u\n", (unsigned)raft_configuration(replica_raft(daemon->replica))->level);
+        line_printf(text, " %u", (unsigned)raft_configuration(replica_raft(daemon->replica))->level);
+        line_printf(text, " %s\n", shuts_down(daemon, node) ? "shutdown" : "-");
 }
 
 void links_write(const struct daemon *daemon, _unused_ const struct wire_request *request, struct bytes *text)

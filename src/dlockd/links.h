@@ -12,7 +12,8 @@
  *    7  the name of its host                 16  the troubles that its host reports
  *
  * Field 17 says for how many milliseconds it has been unable to reach a voter of field 6, or one that is not listed yet
- * because the gap is new. Field 18 is the feature level of the cluster.
+ * because the gap is new. Field 18 is the feature level of the cluster. Field 19 is "shutdown" while the member's host
+ * shuts down.
  *
  * A node knows its own state directly. Other members send theirs as "news", from certain feature levels on. */
 #pragma once

@@ -338,6 +338,7 @@ static struct members_seen see_members(const struct daemon *daemon)
                 .committed_members = raft_configuration_at(raft, raft_commit(raft))->index,
                 .is_disk_low = daemon->is_disk_low,
                 .is_disk_hung = progress_is_disk_hung(daemon, raft_id(raft)),
+                .host_stops = daemon->host_stops,
         };
 }
 

@@ -16,6 +16,9 @@ bool member_is_damaged(const struct member *member)
 
 bool member_is_working(const struct member *member)
 {
+        /* It still votes, but may end at any moment. So no other host may go on its account (SAFETY.md M13). */
+        if (member->link.shuts_down)
+                return false;
         return member->voter && member_answers(member) && !member_has_hung_disk(member) && !member_is_damaged(member);
 }
 

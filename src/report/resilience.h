@@ -16,8 +16,8 @@ struct members;
 
 bool member_has_hung_disk(const struct member *member);
 bool member_is_damaged(const struct member *member);
-/* Returns true for a voter that answers, and has neither of these faults. Only such a voter counts when people are told
- * how many may fail (SAFETY.md O10). */
+/* Returns true for a voter that answers, has neither of these faults, and is not shutting down. Only such a voter
+ * counts when people are told how many may fail (SAFETY.md O10). */
 bool member_is_working(const struct member *member);
 
 /* Describes the next gap, or returns NULL after the last one. The cursor *at begins with 0. names_hosts adds the names

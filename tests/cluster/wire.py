@@ -305,11 +305,15 @@ class Connection:
     def watch(self, name="", after=0, **more):
         return Changes(self.ask(WATCH, watch_body(name, after, **more), CHANGES))
 
-    def host_names(self):
-        """The name of each member's host, or "-" while this node does not know it."""
+    def links(self):
+        """The fields of each member: see DLOCK_OP_LINKS."""
         reader = self.ask(LINKS, struct.pack("<I", DEADLINE_MS), PIECE)
         reader.take(struct.calcsize("<B16sQQQ"))
-        return [row.split()[6] for row in reader.take(reader.number("I")).decode().splitlines()]
+        return [row.split() for row in reader.take(reader.number("I")).decode().splitlines()]
+
+    def host_names(self):
+        """The name of each member's host, or "-" while this node does not know it."""
+        return [fields[6] for fields in self.links()]
 
     def status(self):
         reader = self.ask(STATUS, struct.pack("<I", DEADLINE_MS), STATE)

@@ -156,6 +156,8 @@ static void expect_frames(void)
         expect_frame("PEER_NEWS", "low disk", &out);
         peer_write_news(&out, &(struct peer_news){ .is_disk_hung = true });
         expect_frame("PEER_NEWS", "hung disk", &out);
+        peer_write_news(&out, &(struct peer_news){ .shuts_down = true });
+        expect_frame("PEER_NEWS", "shutdown", &out);
         expect_ready("");
         expect_ready("1.2.0");
 }
