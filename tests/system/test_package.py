@@ -44,11 +44,12 @@ def test_installing_enables_and_starts_nothing(labs):
     assert set(units) == {
         "dlock-leader.service", "dlock-leader.socket", "dlock-leader-peer.socket",
         "dlock-follower@.service", "dlock-follower@.socket", "dlock-follower-peer@.socket",
-        "dlock-hold@.service", "dlock-hold-boot@.service", "dlock-watch@.service", "dlock-nodes.target",
+        "dlock-hold@.service", "dlock-hold-boot@.service", "dlock-watch@.service", "dlock-nodes.target", "dlock-shutdown.service",
         "dlock-address@.service", "dlock-check@.service", "dlock-disk@.service", "dlock-ended@.service", "dlock-alarm.service", "dlock-alarm.timer",
     }, units
     others = {"dlock-nodes.target": "static", "dlock-hold@.service": "indirect"}  # that one by its [Install], which names another
     others |= {"dlock-address@.service": "static", "dlock-disk@.service": "static", "dlock-ended@.service": "static", "dlock-alarm.service": "static"}
+    others["dlock-shutdown.service"] = "static"
     assert all(state == others.get(unit, "disabled") for unit, state in units.items()), units
     assert a.out("systemctl list-units --plain --no-legend 'dlock*'") == ""
     assert not a.ok("pidof dlockd")
@@ -77,7 +78,8 @@ def test_an_upgrade_keeps_edited_settings_and_asks_nothing(labs):
 def test_units_are_as_systemd_wants_them(labs):
     (a,) = labs.boot("a").hosts
     install(a)
-    verified = a.run(["systemd-analyze", "verify", "--man=no", *NODES, *ALL_SOCKETS, *HOLDS, "dlock-nodes.target", "dlock-alarm.timer"], check=False)
+    verified = a.run(["systemd-analyze", "verify", "--man=no", *NODES, *ALL_SOCKETS, *HOLDS, "dlock-nodes.target", "dlock-alarm.timer",
+                      "dlock-shutdown.service"], check=False)
     assert verified.returncode == 0 and not (verified.stdout + verified.stderr).strip(), verified.stdout + verified.stderr
 
 

@@ -1,0 +1,200 @@
+/* look.c - at a shutdown, systemd queues a stop job for each unit, and runs them in the order of their dependencies.
+ *
+ * A "waiter" is a unit whose stop runs this program. Some jobs are "behind" a waiter, directly or through others: those
+ * of dlock's daemons, of the network, and of the basic system. They cannot run before the wait ends, so waiting for
+ * them would be a deadlock. All other services and scopes are the "programs". A scope is a session or a container. */
+#include "shutdown/look.h"
+
+#include <fnmatch.h>
+#include <signal.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/text.h"
+#include "format/serves_on.h"
+
+static bool stops(const struct manager_job *job, const char *pattern)
+{
+        return job->is_stop && fnmatch(pattern, job->unit, 0) == 0;
+}
+
+static bool stops_node(const struct manager_job *job)
+{
+        return stops(job, "dlock-leader.service") || stops(job, "dlock-follower@*.service");
+}
+
+static bool stops_waiter(const struct manager_job *job)
+{
+        return stops(job, "dlock-shutdown*.service");
+}
+
+static bool stops_processes(const struct manager_job *job)
+{
+        return !stops_waiter(job) && (stops(job, "*.service") || stops(job, "*.scope"));
+}
+
+static bool is_shutting_down(const struct manager_jobs *jobs)
+{
+        for (size_t i = 0; i < jobs->count; i++)
+                if (!jobs->all[i].is_stop && strcmp(jobs->all[i].unit, "shutdown.target") == 0)
+                        return true;
+        return false;
+}
+
+/* --- programs --- */
+
+static bool has_job(const struct manager_jobs *jobs, uint32_t id)
+{
+        for (size_t i = 0; i < jobs->count; i++)
+                if (jobs->all[i].id == id)
+                        return true;
+        return false;
+}
+
+static void add_job(struct manager_jobs *jobs, const struct manager_job *job)
+{
+        if (has_job(jobs, job->id))
+                return;
+        jobs->all = alloc_resized(jobs->all, jobs->count + 1, sizeof(*job));
+        jobs->all[jobs->count++] = *job;
+}
+
+/* Adds the jobs of all waiters to "blocked", and all that are behind these. */
+static int add_blocked_jobs(struct manager *manager, const struct manager_jobs *jobs, struct manager_jobs *blocked)
+{
+        for (size_t i = 0; i < jobs->count; i++)
+                if (stops_waiter(&jobs->all[i]))
+                        add_job(blocked, &jobs->all[i]);
+
+        /* The list grows while this loop walks through it. */
+        for (size_t i = 0; i < blocked->count; i++) {
+                _cleanup_(manager_jobs_done) struct manager_jobs behind = { 0 };
+                const int r = manager_list_jobs_behind(manager, blocked->all[i].id, &behind);
+
+                if (r < 0)
+                        return r;
+                for (size_t j = 0; j < behind.count; j++)
+                        add_job(blocked, &behind.all[j]);
+        }
+        return 0;
+}
+
+static const char *find_stopping_program(const struct manager_jobs *jobs)
+{
+        for (size_t i = 0; i < jobs->count; i++)
+                if (stops_processes(&jobs->all[i]) && jobs->all[i].is_running)
+                        return jobs->all[i].unit;
+        return NULL;
+}
+
+/* *ret_unit points into "jobs". It is NULL if no program is left. */
+static int find_program(struct manager *manager, const struct manager_jobs *jobs, const char **ret_unit)
+{
+        _cleanup_(manager_jobs_done) struct manager_jobs blocked = { 0 };
+        const char *unit = find_stopping_program(jobs);
+
+        /* Even if none is stopping right now, one may be next, for example after a slow unmount. To find that out takes
+         * a call for each blocked job. */
+        if (!unit) {
+                const int r = add_blocked_jobs(manager, jobs, &blocked);
+
+                if (r < 0)
+                        return r;
+                for (size_t i = 0; i < jobs->count; i++)
+                        if (stops_processes(&jobs->all[i]) && !has_job(&blocked, jobs->all[i].id))
+                                unit = jobs->all[i].unit;
+        }
+        *ret_unit = unit;
+        return 0;
+}
+
+/* --- nodes --- */
+
+static bool may_serve_on(const char *unit)
+{
+        char path[sizeof(SERVES_ON_PATH) + LIMIT_UNIT_BYTES + 1] = "";
+
+        return access(text_add(path, sizeof(path), SERVES_ON_PATH, unit), F_OK) == 0;
+}
+
+static bool was_told(const struct shutdown_wait *wait, const struct manager_job *job)
+{
+        return has_job(&wait->told_nodes, job->id);
+}
+
+/* *ret_unable names a running node that cannot serve on, and points into "jobs". It is NULL if all can. */
+static int tell_nodes(struct shutdown_wait *wait, const struct manager_jobs *jobs, const char **ret_unable)
+{
+        const char *unable = NULL;
+
+        for (size_t i = 0; i < jobs->count; i++) {
+                const struct manager_job *job = &jobs->all[i];
+                bool is_up;
+
+                if (!stops_node(job))
+                        continue;
+
+                int r = manager_is_unit_up(&wait->manager, job->unit, &is_up);
+                if (r < 0)
+                        return r;
+                /* A node that is still starting would miss the signal, so a later look tells it. */
+                if (!is_up)
+                        continue;
+                if (!may_serve_on(job->unit))
+                        unable = job->unit;
+                if (was_told(wait, job))
+                        continue;
+
+                r = manager_signal(&wait->manager, job->unit, SIGUSR2);
+                if (r < 0)
+                        return r;
+                add_job(&wait->told_nodes, job);
+        }
+        *ret_unable = unable;
+        return 0;
+}
+
+/* --- the look --- */
+
+static struct shutdown_look make_look(enum shutdown_state state, const char *unit)
+{
+        struct shutdown_look look = { .state = state };
+
+        (void)text_add(look.unit, sizeof(look.unit), "%s", unit);
+        return look;
+}
+
+int shutdown_look(struct shutdown_wait *wait, struct shutdown_look *ret_look)
+{
+        _cleanup_(manager_jobs_done) struct manager_jobs jobs = { 0 };
+        const char *unable_node = NULL, *program = NULL;
+        int r = manager_list_jobs(&wait->manager, &jobs);
+
+        if (r < 0)
+                return r;
+        if (!is_shutting_down(&jobs)) {
+                *ret_look = make_look(SHUTDOWN_NONE, "");
+                return 0;
+        }
+
+        r = tell_nodes(wait, &jobs, &unable_node);
+        if (r >= 0)
+                r = find_program(&wait->manager, &jobs, &program);
+        if (r < 0)
+                return r;
+
+        if (!program)
+                *ret_look = make_look(SHUTDOWN_PROGRAMS_GONE, "");
+        else if (unable_node)
+                *ret_look = make_look(SHUTDOWN_NODE_MUST_STOP, unable_node);
+        else
+                *ret_look = make_look(SHUTDOWN_PROGRAM_LEFT, program);
+        return 0;
+}
+
+void shutdown_wait_done(struct shutdown_wait *wait)
+{
+        manager_done(&wait->manager);
+        manager_jobs_done(&wait->told_nodes);
+}

@@ -1,0 +1,71 @@
+/* main.c - dlock-shutdown: at a shutdown, it waits until the other programs of the host have stopped.
+ *
+ * It is the stop command of a unit that stops before dlock's daemons, so these keep running meanwhile. That unit also
+ * has the time limit. README.md gives the reasons. */
+#include <string.h>
+
+#include "base/diag.h"
+#include "shutdown/look.h"
+
+/* On an idle host, all programs are gone within the first looks. So those follow each other quickly. */
+#define QUICK_LOOKS 50
+#define QUICK_PAUSE_US 10000
+#define PAUSE_US 200000
+/* systemd closes the connection when it executes itself anew. So a few looks in a row may fail. */
+#define FAILURES_MAX 10
+
+static int look_patiently(struct shutdown_wait *wait, struct shutdown_look *ret_look)
+{
+        int r = shutdown_look(wait, ret_look);
+
+        for (int failures = 1; r < 0 && failures < FAILURES_MAX; failures++) {
+                (void)usleep(PAUSE_US);
+                r = shutdown_look(wait, ret_look);
+        }
+        return r;
+}
+
+static int wait_for_programs(void)
+{
+        _cleanup_(shutdown_wait_done) struct shutdown_wait wait = { 0 };
+        struct shutdown_look logged = { 0 };
+
+        for (unsigned looks = 0;; looks++) {
+                struct shutdown_look look;
+                const int r = look_patiently(&wait, &look);
+
+                if (r < 0) {
+                        diag_error("cannot ask systemd which programs still run, so dlock stops now: %s", strerror(-r));
+                        return EXIT_FAILURE;
+                }
+
+                switch (look.state) {
+                case SHUTDOWN_NONE:
+                case SHUTDOWN_PROGRAMS_GONE:
+                        return EXIT_SUCCESS;
+                case SHUTDOWN_NODE_MUST_STOP:
+                        diag_warning(
+                                "%s cannot wait for the programs of this host, so they may lose their locks: "
+                                "check that all members run dlock 1.9.0 or later",
+                                look.unit);
+                        return EXIT_SUCCESS;
+                case SHUTDOWN_PROGRAM_LEFT:
+                        break;
+                }
+
+                if (looks >= QUICK_LOOKS && strcmp(look.unit, logged.unit) != 0) {
+                        diag_info("dlock keeps running until %s has stopped", look.unit);
+                        logged = look;
+                }
+                (void)usleep(looks < QUICK_LOOKS ? QUICK_PAUSE_US : PAUSE_US);
+        }
+}
+
+int main(int argc, _unused_ char **argv)
+{
+        if (argc > 1) {
+                diag_error("dlock-shutdown takes no arguments. systemd runs it at a shutdown: see dlockd(8)");
+                return 2;
+        }
+        return wait_for_programs();
+}

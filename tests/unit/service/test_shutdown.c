@@ -1,0 +1,153 @@
+/* test_shutdown.c - for what dlock-shutdown waits. This file stands in for shutdown/manager.c. */
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/text.h"
+#include "shutdown/look.h"
+#include "unit/suite.h"
+
+#define JOBS_MAX 16
+#define RUNNING 0
+
+static struct fake_systemd {
+        struct manager_job jobs[JOBS_MAX];
+        uint32_t waits_for[JOBS_MAX];
+        uint32_t count;
+        bool is_node_up;
+        int signals, error;
+} fake;
+static struct shutdown_wait waiting;
+static uint32_t waiter;
+
+static uint32_t add_stop(const char *unit, uint32_t waits_for)
+{
+        struct manager_job *job = &fake.jobs[fake.count];
+
+        fake.waits_for[fake.count++] = waits_for;
+        *job = (struct manager_job){ .id = fake.count, .is_stop = true, .is_running = waits_for == RUNNING };
+        (void)text_add(job->unit, sizeof(job->unit), "%s", unit);
+        return job->id;
+}
+
+void manager_done(_unused_ struct manager *manager)
+{
+}
+
+void manager_jobs_done(struct manager_jobs *jobs)
+{
+        free(jobs->all);
+        *jobs = (struct manager_jobs){ 0 };
+}
+
+int manager_list_jobs(_unused_ struct manager *manager, struct manager_jobs *ret_jobs)
+{
+        *ret_jobs = (struct manager_jobs){ .all = alloc_zeroed(1, sizeof(fake.jobs)), .count = fake.count };
+        memcpy(ret_jobs->all, fake.jobs, sizeof(fake.jobs));
+        return 0;
+}
+
+int manager_list_jobs_behind(_unused_ struct manager *manager, uint32_t job, struct manager_jobs *ret_jobs)
+{
+        if (fake.error)
+                return fake.error;
+        *ret_jobs = (struct manager_jobs){ .all = alloc_zeroed(1, sizeof(fake.jobs)) };
+        for (size_t i = 0; i < fake.count; i++)
+                if (fake.waits_for[i] == job)
+                        ret_jobs->all[ret_jobs->count++] = fake.jobs[i];
+        return 0;
+}
+
+int manager_is_unit_up(_unused_ struct manager *manager, _unused_ const char *unit, bool *ret_is_up)
+{
+        *ret_is_up = fake.is_node_up;
+        return 0;
+}
+
+int manager_signal(_unused_ struct manager *manager, const char *unit, int signal_number)
+{
+        ck_assert_str_eq(unit, "dlock-follower@999.service");
+        ck_assert_int_eq(signal_number, SIGUSR2);
+        fake.signals++;
+        return 0;
+}
+
+/* No real node has this number, so the node lacks the file of format/serves_on.h. */
+static void set_up(void)
+{
+        fake = (struct fake_systemd){ 0 };
+        (void)add_stop("shutdown.target", JOBS_MAX);
+        fake.jobs[0].is_stop = false;
+        waiter = add_stop("dlock-shutdown.service", RUNNING);
+        (void)add_stop("networking.service",
+                       add_stop("network.target", add_stop("dlock-follower@999.service", waiter)));
+}
+
+static void tear_down(void)
+{
+        shutdown_wait_done(&waiting);
+}
+
+FIXTURE(set_up, tear_down)
+
+static void expect(enum shutdown_state state, const char *unit)
+{
+        struct shutdown_look look;
+
+        ck_assert_int_eq(shutdown_look(&waiting, &look), 0);
+        ck_assert_int_eq(look.state, state);
+        ck_assert_str_eq(look.unit, unit);
+}
+
+TEST(without_a_shutdown_it_neither_waits_nor_tells_a_node)
+{
+        fake.jobs[0].unit[0] = '\0';
+        fake.is_node_up = true;
+        (void)add_stop("shop.service", RUNNING);
+        expect(SHUTDOWN_NONE, "");
+        ck_assert_int_eq(fake.signals, 0);
+}
+
+TEST_LOOP(it_waits_for_a_service_a_session_and_a_container, 0, 3)
+{
+        const char *unit = (const char *[]){ "shop.service", "session-4.scope", "libpod-1f.scope" }[_i];
+
+        (void)add_stop(unit, RUNNING);
+        expect(SHUTDOWN_PROGRAM_LEFT, unit);
+}
+
+TEST(it_waits_for_a_mount_only_if_a_program_is_behind_that)
+{
+        const uint32_t mount = add_stop("srv.mount", RUNNING);
+
+        expect(SHUTDOWN_PROGRAMS_GONE, "");
+        (void)add_stop("shop.service", mount);
+        expect(SHUTDOWN_PROGRAM_LEFT, "shop.service");
+}
+
+TEST(it_does_not_wait_for_another_waiter_or_for_what_is_behind_that)
+{
+        (void)add_stop("dlock-web.service", add_stop("dlock-shutdown-web.service", RUNNING));
+        expect(SHUTDOWN_PROGRAMS_GONE, "");
+}
+
+TEST(a_node_is_told_once_when_it_is_up_and_ends_the_wait_if_it_cannot_serve_on)
+{
+        (void)add_stop("shop.service", RUNNING);
+        expect(SHUTDOWN_PROGRAM_LEFT, "shop.service");
+        ck_assert_int_eq(fake.signals, 0);
+        fake.is_node_up = true;
+        expect(SHUTDOWN_NODE_MUST_STOP, "dlock-follower@999.service");
+        expect(SHUTDOWN_NODE_MUST_STOP, "dlock-follower@999.service");
+        ck_assert_int_eq(fake.signals, 1);
+}
+
+TEST(no_answer_does_not_mean_that_the_programs_are_gone)
+{
+        struct shutdown_look look;
+
+        fake.error = -ECONNRESET;
+        ck_assert_int_eq(shutdown_look(&waiting, &look), -ECONNRESET);
+}
