@@ -276,8 +276,12 @@ static const struct raft_member *next_voter(struct raft *raft)
         return next;
 }
 
+/* A node that steps aside counts as gone already (SAFETY.md M13). */
 static bool is_there(const struct raft *raft, uint64_t node)
 {
+        for (size_t i = 0; i < raft->progress_count; i++)
+                if (raft->progress[i]->node == node && raft->progress[i]->steps_aside)
+                        return false;
         return node == raft->id || raft_is_linked(raft, node);
 }
 

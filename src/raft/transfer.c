@@ -5,6 +5,9 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
+/* For so many election timeouts, a voter that has failed to take over is not asked again. */
+#define PASS_OVER_TIMEOUTS 10
+
 static bool is_full_voter(const struct raft_member *member)
 {
         return member && member->standing == RAFT_VOTER && !member->witness;
@@ -47,6 +50,13 @@ static bool is_among(uint64_t node, const uint64_t *nodes, size_t count)
         return false;
 }
 
+/* A voter that is paused, or whose disk hangs, may seem to keep up. Each transfer to it blocks all requests for a timeout. So a witness
+ * and a node that steps aside, which would try again at once and without end, pass that voter over for a while (SAFETY.md M9). */
+static bool is_passed_over(const struct raft *raft, const struct progress *progress)
+{
+        return raft->now < progress->passed_over_until_ms;
+}
+
 bool raft_transfer_to_best(struct raft *raft, enum raft_motive motive, const uint64_t *except, size_t except_count)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
@@ -58,6 +68,8 @@ bool raft_transfer_to_best(struct raft *raft, enum raft_motive motive, const uin
                 const struct progress *progress = raft->role == RAFT_LEADER ? raft_progress_of(raft, member->id) : NULL;
 
                 if (member->standing != RAFT_VOTER || !raft_keeps_up(raft, progress) || is_among(member->id, except, except_count))
+                        continue;
+                if (raft->steps_aside && is_passed_over(raft, progress))
                         continue;
                 if (!best || best->witness > member->witness || (best->witness == member->witness && best_match < progress->match)) {
                         best = member;
@@ -87,6 +99,10 @@ static void put_off_return(struct raft *raft)
 
 static void give_up(struct raft *raft)
 {
+        struct progress *progress = raft_progress_of(raft, raft->transfer.target);
+
+        if (progress && progress->link_up)
+                progress->passed_over_until_ms = raft->now + PASS_OVER_TIMEOUTS * raft->settings.election_timeout_ms;
         if (raft->transfer.motive == RAFT_MOTIVE_PREFERRED || raft->transfer.motive == RAFT_MOTIVE_WITNESS)
                 put_off_return(raft);
         raft_transfer_drop(raft);
@@ -161,6 +177,8 @@ static const struct raft_member *rightful(struct raft *raft)
                 const struct raft_member *member = &configuration->members[i];
 
                 if (!is_full_voter(member) || member->id == raft->id || !raft_keeps_up(raft, raft_progress_of(raft, member->id)))
+                        continue;
+                if (self->witness && is_passed_over(raft, raft_progress_of(raft, member->id)))
                         continue;
                 if (member->preferred)
                         return member;

@@ -128,9 +128,21 @@ static void note_leaver(struct replica *replica, uint64_t node)
         *leaver = (struct leaver){ .node = node, .heard = replica->now };
 }
 
+static bool would_hand_on(const struct replica *replica, const struct raft_member *member)
+{
+        /* An older witness does not know that this node steps aside. The two would swap roles until this one stops (SAFETY.md M11). */
+        if (member->witness && !replica->leaving && raft_configuration(replica->raft)->level < LEVEL_SHUTDOWN)
+                return true;
+        for (size_t i = 0; i < replica->leaver_count; i++)
+                if (replica->leavers[i].node == member->id)
+                        return replica->now - replica->leavers[i].heard < LEAVER_MS;
+        return false;
+}
+
 /* To nobody who would hand it on at once. */
 static void hand_over(struct replica *replica)
 {
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
         uint64_t leaving[LIMIT_MEMBERS];
         size_t count = 0;
 
@@ -138,9 +150,9 @@ static void hand_over(struct replica *replica)
                 replica->leave_next = replica->led_since + HEAR_LEAVERS_MS;
                 return;
         }
-        for (size_t i = 0; i < replica->leaver_count; i++)
-                if (replica->now - replica->leavers[i].heard < LEAVER_MS)
-                        leaving[count++] = replica->leavers[i].node;
+        for (size_t i = 0; i < configuration->count; i++)
+                if (would_hand_on(replica, &configuration->members[i]))
+                        leaving[count++] = configuration->members[i].id;
         (void)raft_transfer_to_best(replica->raft, RAFT_MOTIVE_STOP, leaving, count);
 }
 
