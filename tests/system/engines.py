@@ -22,6 +22,10 @@ pids_limit = 0
 runtime = "runc"
 """
 BUILD_SECONDS = 2400
+# For the layer "containers", whose hosts have no overlayfs above their own, and no rights for a bridge.
+DOCKER = '{"storage-driver": "vfs", "bridge": "none", "iptables": false, "ip6tables": false, "ip-forward": false}'
+STORAGE = '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n'
+LIMITS = '[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\npids_limit = 0\n'
 
 
 def examples_for(engine: str, heading: str) -> list[str]:
@@ -41,6 +45,16 @@ def start(host: Host, engine: str) -> None:
         host.write("/etc/containers/containers.conf", PODMAN_SETTINGS)
     host.run(f"{engine} import -c 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' {TARBALL} {BASE}", bound=300)
     wait_until(lambda: host.ok(f"curl -fI http://{ADDRESS}:{PORT}/Packages"), "the archive")
+
+
+def start_small(host: Host, engine: str) -> None:
+    """On a host of the layer "containers". The engine then has the image localhost/empty, into which a test can mount the host's /usr."""
+    host.write("/etc/docker/daemon.json", DOCKER)
+    host.write("/etc/containers/storage.conf", STORAGE)
+    host.write("/etc/containers/containers.conf", LIMITS)
+    if engine == "docker":
+        host.run("systemctl start docker", bound=180)
+    host.run(f"cd / && tar -c bin lib* | {engine} import -c 'ENV PATH=/usr/bin' - localhost/empty", bound=180)
 
 
 def build(host: Host, engine: str, image: str, directory: str) -> None:

@@ -163,8 +163,11 @@ class Host:
                 self.nspawn.kill()
             self.nspawn.wait()
 
-    def poweroff(self):
+    def begin_poweroff(self):
         os.kill(self.leader, signal.SIGRTMIN + 4)
+
+    def poweroff(self):
+        self.begin_poweroff()
         self._wait_off()
 
     def reboot(self):

@@ -2,6 +2,7 @@
 import layer
 from base import SUITE
 from dlock import wait_for_voters
+from engines import DOCKER, LIMITS, STORAGE
 from lab import wait_until
 from services import UNITS, holds_for, listed, service_hosts, wait_for_problem, write_units
 from test_guides import section, type_in
@@ -12,9 +13,6 @@ SHOP, WEB = Service("shop"), Service("web")
 # The hosts have no registry, no overlayfs above their own, and no rights for a bridge. The server ignores SIGTERM.
 IMAGE = f"""mkdir -p /var/tmp/image && cd /var/tmp/image && cp /bin/busybox . && echo hello >index.html
 tar -c . | {{}} import -c 'CMD ["/busybox", "httpd", "-f", "-p", "{PORT}"]' - localhost/web"""
-DOCKER = '{"storage-driver": "vfs", "bridge": "none", "iptables": false, "ip6tables": false, "ip-forward": false}'
-STORAGE = '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n'
-LIMITS = '[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\npids_limit = 0\n'
 COMPOSE = "services:\n  web:\n    image: localhost/web\n    network_mode: host\n    restart: unless-stopped\n"
 ONESHOT = "Type=oneshot\nRemainAfterExit=yes\nExecStop=docker rm -f wrong\n"
 WRONG = (

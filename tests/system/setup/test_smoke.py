@@ -1,6 +1,7 @@
 """The packages in short, for every suite: they install, work, and leave nothing behind."""
 import json
 
+import applications
 import layer
 from dlock import BUILD, NODES, PACKAGES, debs, install
 from lab import wait_until
@@ -83,3 +84,9 @@ def test_nginx_runs_on_one_of_two_hosts(labs):
         assert serves(b, web) and not uses(a, web)
         wait_until(lambda: [ask_here(host, web) for host in hosts] == [503, 200], "/here to follow")
     assert watcher.answers > 0
+
+    # From system/client/test_shutdown.py.
+    applications.install(a)
+    running = applications.start([applications.make(a, way, stop_s=2, ttl_s=BOUND_S) for way in ("plain", "http")])
+    a.poweroff()
+    applications.assert_nothing_held(running, b)
