@@ -60,7 +60,7 @@ def scopes(host):
 
 def two_of(host):
     """Front and guardian."""
-    found = host.out("pgrep -x dlockctl").split()
+    found = host.out("pgrep -x 'dlockctl|dlock-guardian'").split()
     assert len(found) == 2, found
     return found
 
@@ -83,7 +83,7 @@ def test_what_has_got_away_is_gone_before_another_host_has_the_lock(labs):
 def test_sigkill_of_both_kills_the_tree_in_its_scope_and_frees_the_lock_at_once(labs):
     a = one_host(labs)
     prepare(a)
-    for kill in ("kill -9 {}", "pkill -9 -x dlockctl", "systemctl kill -s KILL login-1.scope"):
+    for kill in ("kill -9 {}", "pkill -9 -x 'dlockctl|dlock-guardian'", "systemctl kill -s KILL login-1.scope"):
         job = a.start(in_session("dlockctl run --ttl 1h job getaway"))
         tree = wait_for_tree(a)
         assert all("/run-dlock-" in cgroup_of(a, pid) for pid in tree)

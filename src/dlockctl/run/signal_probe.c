@@ -4,26 +4,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PROBE_NAME "dlock-canary"
+#include "dlockctl/lease/title.h"
+
 /* An older signal at the probe is unrelated to the present one. */
 #define SAME_SIGNAL_MS 2000
-
-/* Hides the probe from "pkill dlockctl", also with -f, because that signal does not reach the command. */
-static void change_name(const struct run_plan *plan)
-{
-        char *begin = program_invocation_name, *end = begin;
-
-        (void)prctl(PR_SET_NAME, PROBE_NAME, 0, 0, 0);
-        for (char **word = plan->command; *word; word++)
-                end = *word + strlen(*word);
-        if (end <= begin)
-                return;
-        const size_t size = (size_t)(end - begin);
-
-        /* The words of the command are the end of argv, so this overwrites the whole command line. */
-        (void)memset(begin, 0, size);
-        (void)memcpy(begin, PROBE_NAME, MIN(size, sizeof(PROBE_NAME)) - 1);
-}
 
 _Noreturn static void run_signal_probe(const struct run_plan *plan)
 {
@@ -34,7 +18,8 @@ _Noreturn static void run_signal_probe(const struct run_plan *plan)
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
         if (getppid() != plan->parent)
                 _exit(0);
-        change_name(plan);
+        /* The signal of "pkill dlockctl" does not reach the command, so it must not reach the probe. */
+        title_set("dlock-canary");
         (void)close_range(0, ~0U, 0);
         (void)!chdir("/");
         for (;;) {

@@ -213,7 +213,7 @@ def test_sigkill_of_both_with_a_cgroup_kills_the_tree_and_frees_the_lock_at_once
                 assert is_left(cgroup)
                 if by_name:
                     # What a person does who wants to be rid of it.
-                    subprocess.run(["pkill", "-9", "-s", str(job.process.pid), "-x", "dlockctl"], check=True)
+                    subprocess.run(["pkill", "-9", "-s", str(job.process.pid), "-x", "dlockctl|dlock-guardian"], check=True)
                 else:
                     kill_both(job)
                 # Each alone would wait for longer.

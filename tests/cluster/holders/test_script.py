@@ -36,8 +36,8 @@ class Script:
         """The process that renews its lease, behind its parent. None before the command of the script has ended."""
         found, own = [], below(self.process.pid)
         for pid in filter(str.isdigit, os.listdir("/proc")):
-            with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as file:      # or it has ended meanwhile
-                if f"--hold-for\0{self.process.pid}\0".encode() in file.read():
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/fdinfo/3") as file:      # both have a pidfd of the script there
+                if f"\nPid:\t{self.process.pid}\n" in file.read():
                     found.append(int(pid))
         return sorted(set(found) - set(own), key=lambda pid: len(below(pid)), reverse=True)
 
