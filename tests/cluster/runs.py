@@ -2,10 +2,12 @@
 import contextlib
 import json
 import os
+import pathlib
 import pty
 import select
 import signal
 import subprocess
+import tempfile
 import time
 
 from commands import tool, variables_of
@@ -169,6 +171,22 @@ def cgroups_are_given(cluster):
     # On a host of systemd it depends on what the tests were started from.
     assert given or os.path.exists("/run/systemd/system") or not any(os.access(f"{top}/{path}/cgroup.procs", os.W_OK) for top in CGROUPS for path in own)
     return given
+
+
+@contextlib.contextmanager
+def own_cgroup():
+    """The directory of a new cgroup of version 2, for root. At the end, all in it is killed and removed."""
+    top = next(top for top in CGROUPS if os.path.exists(f"{top}/cgroup.controllers"))
+    cgroup = pathlib.Path(tempfile.mkdtemp(prefix="dlock-test-", dir=top))
+    try:
+        # Under systemd, a run needs this mark to create a cgroup below.
+        os.setxattr(cgroup, "user.delegate", b"1")
+        yield cgroup
+    finally:
+        (cgroup / "cgroup.kill").write_text("1")
+        wait_until(lambda: "populated 0" in (cgroup / "cgroup.events").read_text(), "the cgroup is empty")
+        for directory, _, _ in os.walk(cgroup, topdown=False):
+            os.rmdir(directory)
 
 
 def kill_both(job):

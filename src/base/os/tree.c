@@ -539,7 +539,7 @@ bool tree_reap(struct tree *tree, pid_t pid, int *ret_status)
                 if (ended <= 0)
                         return found;
                 forget(&tree->spared, ended);
-                if (ended == pid) {
+                if (ended == pid && !found) {
                         *ret_status = status;
                         found = true;
                 }

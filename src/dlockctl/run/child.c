@@ -72,6 +72,9 @@ bool child_reap(struct child *child)
 
         if (!tree_reap(&child->tree, child->process.pid, &wait_status))
                 return false;
+        /* Once the command is reaped, a process that it has left behind can get its number. */
+        if (child->state == CHILD_ENDED)
+                return false;
 
         child->state = CHILD_ENDED;
         child->exec_error = spawn_get_problem(&child->process);

@@ -7,7 +7,7 @@
  *     situation                                         the release is
  *     the cluster needs the ending of a job             repeated until a node answers
  *     a signal has asked the run to end                 sent once, with a short timeout
- *     the lock is lost, and its lease is over           not sent
+ *     the lock is lost, and its lease is over           not sent, unless its answer decides the exit status
  *     any other                                         sent once
  *
  * This code runs in a child of the process that the user has started, the parent. If the child dies, the parent sends
@@ -17,7 +17,7 @@
 #include "job/job.h"
 #include "supervise.h"
 
-/* The caller lends the first four fields, and grant_accept() sets the others. */
+/* The caller lends the first four fields, and grant.c sets the others. */
 struct grant {
         const struct run_plan *plan; /* the options, and what follows from them */
         struct lease *lease;         /* sends the requests; each release carries lease->ending */
@@ -27,7 +27,8 @@ struct grant {
         uint64_t token;   /* names the grant */
         uint64_t session; /* closing it releases several locks together; a single lock has LEASE_NO_SESSION */
         uint64_t granted_at_ms;
-        struct dlock_hold *hold; /* renews the lock, and knows when it would expire */
+        struct dlock_hold *hold;   /* renews the lock, and knows when it would expire */
+        bool has_repeated_release; /* an earlier release got no answer, and may have succeeded */
 };
 
 /* Takes the cluster's yes, begins the renewals, and returns STEP_GO. One of the two functions below must follow. After
@@ -35,5 +36,6 @@ struct grant {
 struct step grant_accept(struct grant *grant, const struct dlock_answer *answer);
 /* Releases the lock of a job that has not run, before a new attempt. */
 void grant_release_before_retry(struct grant *grant);
-/* Releases the lock for good. Returns the result, with any new failure in its message. */
+/* Releases the lock for good. Returns the result, with any new failure in its message. If the release shows that the
+ * command may have run without its lock, the exit status becomes LEASE_EXIT_LOST. */
 struct run_result grant_finish(struct grant *grant, struct run_result result);

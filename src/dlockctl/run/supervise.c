@@ -22,7 +22,7 @@
  *     RUNNING    STOPPING   the lock is lost, the parent is gone, or the time for leftovers is over
  *     RUNNING    KILLING    the lock is lost, with --on-lost kill
  *     STOPPING   KILLING    the grace is over, or another client can soon have the lock
- *     any        KEEPING    no process is left, unless the command could not run or has lost its lock */
+ *     any        KEEPING    no process is left, and must_keep_lock() says so */
 enum stage {
         STAGE_RUNNING,  /* the processes are left alone */
         STAGE_STOPPING, /* they were told to end, by SIGTERM or by the command of --on-lost */
@@ -30,7 +30,7 @@ enum stage {
         STAGE_KEEPING,  /* no process is left, but the lock is kept for --hold-at-least */
 };
 
-enum lock_state { LOCK_HELD, LOCK_LOST_DURING_COMMAND, LOCK_LOST_AFTER_COMMAND };
+enum lock_state { LOCK_HELD, LOCK_LOST_DURING_COMMAND, LOCK_LOST_DURING_LEFTOVERS, LOCK_LOST_WHILE_KEPT };
 
 struct supervision {
         struct supervision_setup; /* its fields are used directly, as in run->plan */
@@ -47,6 +47,7 @@ struct supervision {
         char loss_reason[ERROR_BYTES / 2];
         struct loss loss; /* asks the cluster when another client can get the lock */
 
+        enum own_end own_end;
         struct ending ending; /* records the result for the cluster */
 };
 
@@ -223,7 +224,7 @@ static bool is_grace_over(const struct supervision *run)
 /* Moves on to the next stage when its time has come, and sends its signals. One call can pass several stages. */
 static void decide_stage(struct supervision *run)
 {
-        check_lock(run, run->child->state == CHILD_ENDED ? LOCK_LOST_AFTER_COMMAND : LOCK_LOST_DURING_COMMAND);
+        check_lock(run, run->child->state == CHILD_ENDED ? LOCK_LOST_DURING_LEFTOVERS : LOCK_LOST_DURING_COMMAND);
         if (run->stage == STAGE_RUNNING)
                 stop_if_unwanted(run);
         if (run->stage == STAGE_STOPPING && run->lock != LOCK_HELD)
@@ -236,6 +237,18 @@ static void decide_stage(struct supervision *run)
 
 /* --- the end of the command --- */
 
+/* If the guardian dies or hangs from now on, the parent still exits with the status of a command that ended in time. */
+static void note_own_end(struct supervision *run)
+{
+        if (clock_boottime_ms() >= dlock_hold_get_deadline(run->hold)) {
+                run->own_end = OWN_END_LATE;
+                return;
+        }
+        run->own_end = OWN_END_IN_TIME;
+        atomic_store(&run->plan->shared->code, run->child->exit_status);
+        atomic_store(&run->plan->shared->has_code, true);
+}
+
 static void handle_command_end(struct supervision *run)
 {
         /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. */
@@ -244,6 +257,8 @@ static void handle_command_end(struct supervision *run)
         run->stop_leftovers_at_ms = clock_boottime_ms() + ending_get_linger_ms(run->plan);
         if (run->child->exec_error < 0)
                 ending_record_failed_exec(&run->ending);
+        else if (run->stage == STAGE_RUNNING)
+                note_own_end(run);
         if (run->stage == STAGE_RUNNING)
                 ending_record_own_end(&run->ending, run->parent, get_latest_stop_ms(run));
 }
@@ -271,11 +286,10 @@ static bool must_keep_lock(const struct supervision *run)
 static void hold_for_minimum_time(struct supervision *run)
 {
         run->stage = STAGE_KEEPING;
-        atomic_store(&run->plan->shared->code, run->child->exit_status);
         atomic_store(&run->plan->shared->phase, RUN_KEPT);
         while (must_keep_lock(run)) {
                 wait_for_event(run);
-                check_lock(run, LOCK_LOST_AFTER_COMMAND);
+                check_lock(run, LOCK_LOST_WHILE_KEPT);
         }
 }
 
@@ -296,7 +310,11 @@ static struct conclusion conclude(const struct supervision *run, int start_error
                 return conclusion_make(LEASE_EXIT_LOST, "%s: the lock was lost; %s%s%s", plan->label,
                                        run_describe_stop(plan, &run->child->tree),
                                        run->loss_reason[0] != '\0' ? ": " : "", run->loss_reason);
-        if (run->lock == LOCK_LOST_AFTER_COMMAND)
+        if (run->lock == LOCK_LOST_DURING_LEFTOVERS)
+                return conclusion_make(run->child->exit_status,
+                                       "%s: the lock was lost after %s had ended, while what it left behind ran: %s",
+                                       plan->label, plan->command[0], run->loss_reason);
+        if (run->lock == LOCK_LOST_WHILE_KEPT)
                 return conclusion_make(run->child->exit_status,
                                        "%s: the lock was lost before --hold-at-least was over: %s", plan->label,
                                        run->loss_reason);
@@ -318,13 +336,14 @@ struct run_result supervise_run(const struct supervision_setup *setup)
                 wait_for_all_processes(&run);
                 start_error = run.child->exec_error;
         }
-        if (start_error == 0 && run.lock != LOCK_LOST_DURING_COMMAND)
+        if (start_error == 0 && must_keep_lock(&run))
                 hold_for_minimum_time(&run);
 
         return (struct run_result){
                 .conclusion = conclude(&run, start_error),
                 .is_unused = start_error < 0,
                 .is_lock_lost = run.lock != LOCK_HELD,
+                .own_end = run.own_end,
                 .end_note = run.ending.note,
                 .leftovers = ending_describe_leftovers(&run.ending),
         };

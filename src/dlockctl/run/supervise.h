@@ -29,10 +29,18 @@ struct supervision_setup {
         int sigchld_fd, timer_fd;    /* a signalfd(2) and a timerfd, neither of which blocks */
 };
 
+/* The guardian cannot know when the command has ended, but only when it has seen that. It may have been paused. */
+enum own_end {
+        OWN_END_NONE,    /* the command was not run, or was stopped */
+        OWN_END_IN_TIME, /* it was seen before the deadline */
+        OWN_END_LATE,
+};
+
 struct run_result {
         struct conclusion conclusion; /* the exit status of dlockctl, and a message or "" */
         bool is_unused;               /* the command was not run */
         bool is_lock_lost;
+        enum own_end own_end;
         const char *end_note;  /* a remark for the record of a job, or NULL; it needs no free() */
         const char *leftovers; /* a message about processes that outlived the command, or NULL; it needs no free() */
 };

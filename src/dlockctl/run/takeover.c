@@ -104,6 +104,9 @@ int takeover_from_hung_guardian(const struct takeover *takeover)
         /* If the kernel has refused a kill, the guardian may have failed for that reason, and need not have hung. */
         if (takeover->tree->was_refused)
                 cause = "";
+        if (atomic_load(&plan->shared->has_code))
+                return tool_fail(atomic_load(&plan->shared->code), "%s: %s had ended, and then the lock was lost%s",
+                                 plan->label, plan->command[0], cause);
         return tool_fail_explained(LEASE_EXIT_LOST, MESSAGE_LOCK_LOST, "%s: the lock was lost%s; %s", plan->label,
                                    cause, run_describe_stop(plan, takeover->tree));
 }
@@ -119,9 +122,12 @@ static struct damage assess_damage(const struct takeover *takeover, enum run_pha
         const struct run_plan *plan = takeover->plan;
 
         /* The command had ended already, so its own exit status counts. */
-        if (phase_at_death == RUN_KEPT)
-                return (struct damage){ .exit_status = atomic_load(&plan->shared->code),
-                                        .text = "--hold-at-least was not over" };
+        if (atomic_load(&plan->shared->has_code)) {
+                const char *text = phase_at_death == RUN_KEPT ? "--hold-at-least was not over"
+                                                              : phrase("%s had ended", plan->command[0]);
+
+                return (struct damage){ .exit_status = atomic_load(&plan->shared->code), .text = text };
+        }
         /* The guardian sets RUN_HELD just before the start, and may have died before it could report that. */
         if (takeover->has_command_started || phase_at_death == RUN_HELD)
                 return (struct damage){ .exit_status = LEASE_EXIT_LOST,
