@@ -8,7 +8,7 @@ this host makes the backup
 If another client holds the lock, this raises `dlock.Held`. With `wait=True` it waits instead.
 
 The servers are the same as for dlockctl(1): the nodes of this host, unless `DLOCK_SERVER` or /etc/dlock/client.ini names others. The first use
-starts a thread, which renews the locks of this process.
+starts a thread, which renews the locks of this process. It goes on while the program stands at a breakpoint of debugpy.
 
 After fork(2), locks belong to the parent. In the child, `held.lost` is true, and the end of the block releases nothing.
 The child can acquire its own locks. Python 3.12 and later warn about a fork while there are threads; `multiprocessing`
