@@ -4,6 +4,7 @@
  *   leave   the guardian leaves the process group of the parent, while SIGTSTP is on its way to it
  *   join    the command's process is about to join that group, which gets SIGTERM
  *   begin   the command's process is about to execute the command, and is stopped
+ *   starts  the guardian is about to tell the parent that the command starts, and is stopped
  *   started the guardian has just let that process execute the command, and is stopped
  *   look    the command has ended, and the guardian is about to look whether the parent is busy; the parent gets
  *           SIGTERM, and waits for its sender
@@ -53,6 +54,9 @@ ssize_t send(int fd, const void *data, size_t size, int flags)
                 (void)kill(getppid(), SIGUSR1);
                 (void)poll(&order, 1, -1);
         }
+        if (is_moment("starts") && size == sizeof(struct run_report) &&
+            ((const struct run_report *)data)->news == RUN_STARTS)
+                (void)raise(SIGSTOP);
         sent = next(fd, data, size, flags);
         /* Only spawn_begin() sends a single byte. */
         if (is_moment("started") && size == 1)

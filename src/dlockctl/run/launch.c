@@ -32,7 +32,7 @@ static void announce_start(const struct child *child, const struct parent_link *
 }
 
 bool launch_begin(struct child *child, const struct parent_link *parent, const struct ending *ending,
-                  uint64_t deadline_ms)
+                  const struct dlock_hold *hold)
 {
         struct run_shared *shared = child->plan->shared;
         enum run_phase expected = RUN_ASKING;
@@ -40,10 +40,13 @@ bool launch_begin(struct child *child, const struct parent_link *parent, const s
         /* After a signal, the parent cancels the run by setting RUN_WITHDRAWN. The first to change the phase wins. */
         if (!atomic_compare_exchange_strong(&shared->phase, &expected, RUN_HELD))
                 return false;
-        environment_complete(shared, child->process.pid, deadline_ms);
-        ending_record_start(ending);
+        environment_complete(shared, child->process.pid, dlock_hold_get_deadline(hold));
         /* The guardian may hang at any moment, so the others must know before the command runs (SAFETY.md T26). */
         announce_start(child, parent);
+        /* If it has hung just before that, nobody was watching, and another client may have the lock by now. */
+        if (dlock_hold_get_state(hold) == DLOCK_LOST)
+                return false;
+        ending_record_start(ending);
         child_begin(child);
         return true;
 }

@@ -9,6 +9,6 @@
 /* Forks the process, and asks the parent. Returns 0 or -errno. The caller then waits for PARENT_READY. */
 int launch_prepare(struct child *child, const struct parent_link *parent);
 /* Tells the parent and the watcher of the start, and lets the process execute the command. Returns false if the parent
- * has cancelled the run after all. */
+ * has cancelled the run after all, or the lock is lost by then. */
 bool launch_begin(struct child *child, const struct parent_link *parent, const struct ending *ending,
-                  uint64_t deadline_ms);
+                  const struct dlock_hold *hold);

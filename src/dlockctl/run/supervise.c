@@ -147,7 +147,7 @@ static int start_command(struct supervision *run)
                 share_deadline(run);
         }
         if (has_parent_and_lock(run))
-                has_begun = launch_begin(run->child, run->parent, &run->ending, dlock_hold_get_deadline(run->hold));
+                has_begun = launch_begin(run->child, run->parent, &run->ending, run->hold);
         if (!has_begun) {
                 child_abandon(run->child);
                 return -ECANCELED;

@@ -8,7 +8,7 @@ import time
 from commands import tool
 from kinds import needs_root, takes_long
 from nodes import DLOCKCTL, Cluster, go_on, pause, wait_until
-from runs import LOST, Run, at_moment, now_ns, one_line, own_cgroup, owner, state_of, take_away
+from runs import LOST, UNKNOWN, Run, at_moment, now_ns, one_line, own_cgroup, owner, state_of, take_away
 
 ENDS_WITH_INPUT = 'echo $$ >"$PIDS"; read line; exit 7'
 WITHOUT_CGROUP = ("unshare", "--mount", "sh", "-ec", 'mount -t tmpfs none /sys/fs/cgroup; exec "$@"', "sh", DLOCKCTL)
@@ -113,6 +113,17 @@ def test_a_run_that_was_frozen_beyond_its_lease_has_lost_the_lock():
                 os.write(job.process.stdin.fileno(), b"\n")
                 (cgroup / "cgroup.freeze").write_text("0")
                 expect_loss(job)
+
+
+def test_a_command_does_not_begin_after_a_pause_that_nobody_has_watched():
+    with Cluster(followers=0) as cluster, start(cluster, "--ttl", "2s", "--lock-delay", "0", environment=at_moment(cluster, "starts")) as job:
+        guardian = job.guardian()
+        wait_until(lambda: state_of(guardian) == "T", "the guardian has stopped")
+        job.process.send_signal(signal.SIGSTOP)
+        let_another_client_hold(cluster)
+        wake_up(job, guardian)
+        status, _, error = job.finish()
+        assert status == UNKNOWN and "nothing was run" in error and not (cluster.directory / "pids").exists(), (status, error)
 
 
 # --- after the end of the command ---
