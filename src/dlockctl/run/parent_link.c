@@ -43,5 +43,5 @@ void parent_link_read(struct parent_link *parent)
 
 void parent_link_send(const struct parent_link *parent, const struct run_report *report)
 {
-        (void)send(parent->fd, report, sizeof(*report), MSG_NOSIGNAL);
+        pair_send(parent->fd, report, sizeof(*report), 0);
 }

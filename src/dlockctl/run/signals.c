@@ -86,7 +86,7 @@ static void forward_signal(const struct signals *signals, int number, uint32_t c
         if (number < SIGRTMIN)
                 count = 1;
         for (uint32_t i = 0; i < count; i++)
-                (void)send(signals->guardian_fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+                pair_send(signals->guardian_fd, &order, sizeof(order), MSG_DONTWAIT);
 }
 
 static bool ends_by_default(int number)
