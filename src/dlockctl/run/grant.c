@@ -152,7 +152,8 @@ static bool has_missed_loss(const struct grant *grant, const struct run_result *
         if (result->own_end == OWN_END_LATE)
                 return true;
         /* In these cases, the lock may be gone for a reason that came after the end of the command. */
-        if (result->is_lock_lost || grant->has_repeated_release || clock_boottime_ms() >= deadline_ms)
+        if (result->is_lock_lost || result->was_kept || grant->has_repeated_release ||
+            clock_boottime_ms() >= deadline_ms)
                 return false;
         /* An operator has taken the lock away, or the clock of this virtual machine has stood still. */
         return release == RELEASE_NOT_HELD;

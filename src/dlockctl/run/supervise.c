@@ -312,7 +312,7 @@ static struct conclusion conclude(const struct supervision *run, int start_error
                                        run->loss_reason[0] != '\0' ? ": " : "", run->loss_reason);
         if (run->lock == LOCK_LOST_DURING_LEFTOVERS)
                 return conclusion_make(run->child->exit_status,
-                                       "%s: the lock was lost after %s had ended, while what it left behind ran: %s",
+                                       "%s: the lock was lost, which was noticed only after %s had ended: %s",
                                        plan->label, plan->command[0], run->loss_reason);
         if (run->lock == LOCK_LOST_WHILE_KEPT)
                 return conclusion_make(run->child->exit_status,
@@ -343,6 +343,7 @@ struct run_result supervise_run(const struct supervision_setup *setup)
                 .conclusion = conclude(&run, start_error),
                 .is_unused = start_error < 0,
                 .is_lock_lost = run.lock != LOCK_HELD,
+                .was_kept = run.stage == STAGE_KEEPING,
                 .own_end = run.own_end,
                 .end_note = run.ending.note,
                 .leftovers = ending_describe_leftovers(&run.ending),

@@ -40,6 +40,7 @@ struct run_result {
         struct conclusion conclusion; /* the exit status of dlockctl, and a message or "" */
         bool is_unused;               /* the command was not run */
         bool is_lock_lost;
+        bool was_kept; /* for --hold-at-least, after the end of all processes */
         enum own_end own_end;
         const char *end_note;  /* a remark for the record of a job, or NULL; it needs no free() */
         const char *leftovers; /* a message about processes that outlived the command, or NULL; it needs no free() */

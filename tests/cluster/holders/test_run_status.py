@@ -140,7 +140,16 @@ def test_a_lock_that_is_lost_while_only_leftovers_run_keeps_the_status():
         wait_until_end_is_seen(job)
         take_away(cluster)
         status, _, error = job.finish()
-        assert status == 7 and one_line(error) and "the lock was lost after sh had ended, while" in error, (status, error)
+        assert status == 7 and one_line(error) and "noticed only after sh had ended" in error, (status, error)
+
+
+def test_a_lock_that_is_lost_while_it_is_only_kept_keeps_the_status():
+    """The guardian hears of no loss in its first second, so the release finds it."""
+    with Cluster(followers=0) as cluster, start(cluster, "--hold-at-least", "900ms", script='echo $$ >"$PIDS"; exit 7') as job:
+        job.wait_for_pids(1)
+        wait_until(lambda: state_of(job.pids[0]) == "X", "the guardian has reaped the command")
+        tool(cluster, "break", "--now", "--reason", "test", "job")
+        assert job.finish()[0] == 7
 
 
 @takes_long
