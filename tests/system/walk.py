@@ -2,7 +2,7 @@
 
 walk_model.py knows which steps are possible, and walk_plan.py draws the walks from a seed. walk_steps.py types their
 commands. After each step, walk_site.py waits until the hosts are as the model says. walk_problems.py and walk_alarm.py
-compare what dlock says about them.
+compare what dlock says about them. walk_applications.py looks after the programs that hold locks meanwhile.
 
 The seed comes from the source, unless SEED=n names one. ONLY=2,7 runs only the walks with these numbers.
 SHARDS=n runs n walks side by side, each in a process with hosts and a network of its own.
@@ -16,6 +16,7 @@ import subprocess
 import sys
 import time
 
+import applications
 import enclosure
 import layer
 import lived_in
@@ -64,10 +65,11 @@ def watch_advice(turn, name):
 
 
 def take(site, model, step):
-    """Takes one step, and makes the five checks. Returns the model after it."""
+    """Takes one step, and makes the six checks. Returns the model after it."""
     site.renumber(model)
     site.typed.clear()
     turn = walk_steps.Turn(site, step.number, model, step.after(model), step.outcome(model) is REFUSED)
+    site.applications.prepare(turn, step.name)
     begin, processes, holders = time.monotonic(), site.processes(), [site.hosts.index(host) for host in site.where(walk_steps.APP)]
     settings = turn.is_refused and [host.out(SETTINGS) for host in site.up()]
     with watch_advice(turn, step.name):
@@ -82,6 +84,7 @@ def take(site, model, step):
     alarm_s = time.monotonic() - begin - typed_s - settled_s
     for holder in holders:
         assert may_restart_service(turn, step.name, holder) or site.processes() == processes, "the service was restarted or moved"
+    site.applications.check(turn, step.name)
     site.lab.each(sync)
     print(f"      {time.strftime('%T')} {os.environ.get('WALK_TITLE', '')}: {step} on {turn.host.name}{', refused' * turn.is_refused}: "
           f"{typed_s:.0f} s, work after {working_s:.0f} s, settled after {settled_s:.0f} s, {len(site.alarm.sent)} sent in {alarm_s:.0f} s", flush=True)
@@ -104,6 +107,7 @@ def walk(labs, steps):
             getattr(walk_steps, step.name)(turn)
         site.job_since = time.time()
         site.settle(model)
+        site.applications.start_on(turn.hosts(model.working))
         lab.each(sync)
         for count, step in enumerate(steps, 1):
             try:
@@ -114,6 +118,7 @@ def walk(labs, steps):
                 error.add_note(f"after {text_of(steps[:count])}\nthe hosts by their numbers: {[host.name for host in site.hosts]}\n{step.after(model)}\n"
                                f"the last step typed:\n{''.join(site.typed)}to repeat its last steps: make walk WALK='{text_of(again)}'")
                 raise
+        applications.stop(site.applications.running)
         for host in site.up():
             host.poweroff()
         subprocess.run(["e2fsck", "-p", "-E", "journal_only", lab.hosts[0].shared_device], check=True, stdout=subprocess.DEVNULL)

@@ -9,8 +9,10 @@ import json
 import pathlib
 import time
 
+import applications
 import lived_in
 import walk_alarm
+import walk_applications
 import walk_problems
 from dlock import BUILD, ROOT, debs
 from outages import App, Observer, addresses_of
@@ -21,7 +23,7 @@ from truth import FILES, STATED_S, WANTED, age_s
 from walk_model import MEMBER, OLD
 from watcher import SLACK_S, pids_in
 
-PACKAGES = ("dlock-server", "dlockctl", "dlock-web", "dlock-redis")
+PACKAGES = applications.PACKAGES
 ADDRESSES = {1: "10.77.0.100", 2: "10.77.0.101"}
 MOUNT, RUNS = "/srv/data", "/var/tmp/runs"
 # dlock-services(7): a take-over needs up to 15 s, and twice as long if the leader changes meanwhile.
@@ -88,6 +90,7 @@ def install(host):
     host.push(ROOT / "tests/system/programs/canary.py", "/usr/local/bin/canary.py")
     host.write("/usr/local/bin/hasty", (BUILD / "tests/hasty").read_bytes(), 0o755)
     walk_alarm.install(host)
+    applications.install(host)
     host.run(MOVE_IN)
 
 
@@ -106,6 +109,7 @@ class WalkSite:
         self.failed_jobs = []         # (name, host) of each job that was made to fail
         self.nodes = {}               # the name of each host's node, when that last worked
         self.alarm = walk_alarm.Alarm(self)
+        self.applications = walk_applications.Applications()
 
     def where(self, part):
         return [host for host in self.lab.hosts if part.pids(host)]

@@ -41,7 +41,9 @@ def cluster(labs, *names, build=BUILD):
 
 
 def start_all_ways(host):
-    return start([make(host, way, stop_s) for way in (*WAYS, "endless") for stop_s in (2, SLOW_S)])
+    slow = [make(host, way, SLOW_S) for way in WAYS] + [make(host, "script", SLOW_S, is_busy=False)]
+    # These come first, because their longer leases also give the gateways time to start.
+    return start([make(host, way, 2, ttl_s=60, is_busy=False) for way in (*WAYS, "endless")]) + start(slow)
 
 
 def reboot_under(running, host, asker):
@@ -52,7 +54,7 @@ def reboot_under(running, host, asker):
     finally:
         host.boot()
         assert_released(running)
-    assert not host.ok("journalctl | grep -i 'ordering cycle'")
+    assert not host.ok("journalctl | grep -i -e 'ordering cycle' -e 'the lock was lost'")
 
 
 def reboot_in_turn(hosts):

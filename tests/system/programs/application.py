@@ -82,13 +82,19 @@ def lock_plainly(name):
     return lambda: None, lambda: change("unlock")
 
 
+def lock_for_process(name):
+    """dlockctl releases the lock after the end of this process."""
+    subprocess.run(["dlockctl", "lock", "--ttl", f"{TTL_S}s", "--hold-for", str(os.getpid()), name], check=True)
+    return lambda: None, lambda: None
+
+
 def lock_by_parent(_):
     """dlockctl holds the lock, and stops this process if that is lost."""
     return lambda: None, lambda: None
 
 
 WAYS = {"python": lock_by_python, "redis": lock_by_redis, "endless": lambda name: lock_by_redis(name, timeout=None),
-        "http": lock_by_http, "plain": lock_plainly, "run": lock_by_parent}
+        "http": lock_by_http, "plain": lock_plainly, "script": lock_for_process, "run": lock_by_parent}
 
 
 def note(name, line):
