@@ -139,6 +139,36 @@ int file_replace(const char *directory, const char *name, const void *data, size
 
 /* --- reading --- */
 
+bool file_may_exist(const char *path)
+{
+        if (access(path, F_OK) == 0)
+                return true;
+        return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG && errno != EACCES;
+}
+
+int file_read_text(const char *path, char **ret_text)
+{
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
+        _cleanup_free_ char *text = NULL;
+        size_t capacity = 0;
+
+        if (!file)
+                return -errno;
+
+        const ssize_t size = getdelim(&text, &capacity, '\0', file);
+        if (size > 0 && text[size - 1] == '\0')
+                return -EBADMSG;
+        /* A read that fails halfway still returns the text so far. */
+        if (ferror(file) || !feof(file))
+                return errno > 0 ? -errno : -EIO;
+
+        char *whole = size > 0 ? TAKE_POINTER(text) : strdup("");
+        if (!whole)
+                return -ENOMEM;
+        *ret_text = whole;
+        return 0;
+}
+
 bool file_read(const char *path, void *ret_data, size_t size)
 {
         _cleanup_fclose_ FILE *file = fopen(path, "re");
@@ -155,7 +185,7 @@ bool file_has_text(const char *path, const char *text)
         for (; *text != '\0'; text++)
                 if (getc(file) != (unsigned char)*text)
                         return false;
-        return getc(file) == EOF;
+        return getc(file) == EOF && !ferror(file);
 }
 
 /* --- paths that another user controls --- */

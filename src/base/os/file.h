@@ -11,6 +11,10 @@
  * on disk. An existing file keeps its owner and mode, and a new one gets "mode". */
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode);
 
+/* Returns false if the file is missing, or hidden from this user. After a fault such as EIO, it may well exist. */
+bool file_may_exist(const char *path);
+/* Reads a whole file, which has no null byte. The caller frees *ret_text. Only -ENOENT says that there is no file. */
+int file_read_text(const char *path, char **ret_text);
 /* Reads the first size bytes. Returns false if the file is shorter, or cannot be read. */
 bool file_read(const char *path, void *ret_data, size_t size);
 /* Returns true if the file can be read, and has exactly this text. */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/os/file.h"
 #include "base/phrase.h"
 #include "report/services.h"
 
@@ -25,5 +26,5 @@ bool job_has_units(const char *name)
 {
         PHRASE_SCOPE;
 
-        return job_unit(name, "service") && access(job_unit_path(name, "service"), F_OK) == 0;
+        return job_unit(name, "service") && file_may_exist(job_unit_path(name, "service"));
 }

@@ -11,5 +11,5 @@
 const char *job_unit(const char *name, const char *kind);
 /* Only for a name that job_unit accepts. */
 const char *job_unit_path(const char *name, const char *kind);
-/* "job add" has written the units of this job on this host. */
+/* "job add" has written the units of this job on this host. After a fault of the disk, it may have. */
 bool job_has_units(const char *name);

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/exec_words.h"
@@ -58,7 +59,7 @@ static void refuse_job_from_file(const char *name)
         if (has_applied_service && installed.table)
                 tool_die(EXIT_USAGE, JOB_IS_IN_TABLE, name, installed.table);
         /* Only "job apply" writes a file of variables. */
-        if (has_applied_service || access(env_file_path(name), F_OK) == 0)
+        if (has_applied_service || file_may_exist(env_file_path(name)))
                 tool_die(EXIT_USAGE,
                          "%s comes from a file: change it there, and repeat dlockctl job apply FILE. "
                          "If the file is lost: dlockctl job export",

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "dlockctl/jobs/env_file.h"
 #include "convert.h"
 #include "dlockctl/jobs/cron.h"
 #include "dlockctl/jobs/exec_words.h"
@@ -59,6 +60,9 @@ static bool read_job(const struct tool *tool, const char *path, struct job_setup
 {
         if (!units_read(path, ret_job))
                 return false;
+        if (ret_job->lacks_variables)
+                tool_die(EXIT_USAGE, "%s has lost its variables, which were in %s; apply its file again", ret_job->name,
+                         env_file_path_of(ret_job));
 
         ret_job->line = choose_spelling(ret_job);
         /* Another host reaches the same cluster in its own way. */
@@ -144,18 +148,22 @@ static void warn_of_other_files(void)
                 tool_warn("%s stays behind, so copy it yourself", found.gl_pathv[i]);
 }
 
-/* Returns EXIT_NO if it has left a job out. */
+/* Returns EXIT_NO if it has left a job out. If a file cannot be read, it prints no job at all, because
+ * "job apply --remove" at the end of a pipe would delete the missing ones. */
 static int export_host(struct tool *tool)
 {
-        _cleanup_(globfree) glob_t services = { 0 };
-        size_t count = 0;
+        _cleanup_free_ const char **services = units_list_services();
+        size_t service_count = 0, count = 0;
 
-        (void)glob(UNITS_ALL_SERVICES, 0, NULL, &services);
+        if (!services)
+                return EXIT_USAGE;
+        while (services[service_count])
+                service_count++;
         /* One spare item avoids an allocation of zero bytes. */
-        _cleanup_free_ struct job_setup *jobs = alloc_zeroed(services.gl_pathc + 1, sizeof(*jobs));
+        _cleanup_free_ struct job_setup *jobs = alloc_zeroed(service_count + 1, sizeof(*jobs));
 
-        for (size_t i = 0; i < services.gl_pathc; i++) {
-                const char *path = services.gl_pathv[i];
+        for (size_t i = 0; i < service_count; i++) {
+                const char *path = services[i];
 
                 if (!read_job(tool, path, &jobs[count]))
                         tool_warn("%s is left out: it was edited, or its command has several lines", path);
@@ -167,7 +175,7 @@ static int export_host(struct tool *tool)
         print_jobs(jobs, count);
         warn_of_other_files();
 
-        return count == services.gl_pathc ? EXIT_YES : EXIT_NO;
+        return count == service_count ? EXIT_YES : EXIT_NO;
 }
 
 void job_export(struct tool *tool, _unused_ char **operands)

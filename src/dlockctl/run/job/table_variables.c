@@ -14,7 +14,7 @@ void table_variables_load(void)
 
         if (!directory)
                 return; /* the job has no variables */
-        env_file_read(phrase("%s/" JOB_UNIT_TABLE_VARIABLES, directory), &variables);
+        (void)env_file_read(phrase("%s/" JOB_UNIT_TABLE_VARIABLES, directory), &variables);
 
         /* A plain job, too, starts in / if its home is missing. */
         const char *home = crontab_get(&variables, "HOME");
