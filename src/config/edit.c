@@ -116,7 +116,7 @@ bool edit_has_file(const struct edit *edit)
         char path[CONFIG_PATH_BYTES];
 
         format_path(edit, path);
-        return access(path, F_OK) == 0;
+        return file_may_exist(path);
 }
 
 /* A missing or empty file begins with the mark MADE_BY_JOIN. */
@@ -130,7 +130,14 @@ static int read_text(struct file *file, char error[ERROR_BYTES])
                 return r;
 
         /* The text has no NUL, so this reads all of it. */
-        if (stream && getdelim(&file->text, &size, '\0', stream) > 0) {
+        const bool has_text = stream && getdelim(&file->text, &size, '\0', stream) > 0;
+
+        /* The edited text replaces the file, which would lose all that was not read. */
+        if (stream && ferror(stream)) {
+                (void)snprintf(error, ERROR_BYTES, "cannot read %.300s: %s", file->path, strerror(errno));
+                return -EIO;
+        }
+        if (has_text) {
                 const bool has_mark = strncmp(file->text, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) == 0;
 
                 file->is_hand_written = file->role == CONFIG_FOLLOWER && !has_mark;

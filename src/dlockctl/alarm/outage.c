@@ -9,10 +9,13 @@
  *     12:20   0               0           the node works again */
 #include "outage.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "alarm.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "base/parse.h"
 #include "dlockctl/host/systemctl.h"
 
@@ -24,13 +27,16 @@
 #define FILE_OF_MAJORITY "outage-%s"
 #define FILE_OF_NODE "node-%s"
 
+/* A host with a failing disk needs its alarm most. So after a warning, the alarm goes on, and may repeat a message. */
 static uint64_t read_time(const char *name)
 {
-        _cleanup_fclose_ FILE *file = fopen(alarm_state_path(name), "re");
-        char text[24] = "";
+        _cleanup_free_ char *text = NULL;
+        const int r = file_read_text(alarm_state_path(name), &text);
         uint64_t wall_ms;
 
-        return file && fgets(text, sizeof(text), file) && parse_u64(text, &wall_ms) ? wall_ms : 0;
+        if (r < 0 && r != -ENOENT)
+                tool_warn("cannot read %s: %s", alarm_state_path(name), strerror(-r));
+        return r == 0 && parse_u64(text, &wall_ms) ? wall_ms : 0;
 }
 
 static int write_time(const char *name, uint64_t wall_ms)

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include "base/os/file.h"
 #include "alarm.h"
 #include "announce.h"
 #include "base/sanitize.h"
@@ -66,7 +67,7 @@ void test_message_clear_owed(const char *program)
 
 bool test_message_is_owed(const char *program)
 {
-        return access(alarm_state_path(phrase(OWED_FILE, program)), F_OK) == 0;
+        return file_may_exist(alarm_state_path(phrase(OWED_FILE, program)));
 }
 
 /* --- in the unit --- */

@@ -28,10 +28,13 @@ const char *node_read_file(const char *name)
         _cleanup_fclose_ FILE *file = text_after(name, "cluster/") ? file_open_untrusted(path) : fopen(path, "re");
         char text[8192];
 
-        if (!file)
+        /* ELOOP comes from a symbolic link in cluster/, which dlock has not written. */
+        if (!file && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP))
                 return "";
 
-        const size_t size = fread(text, 1, sizeof(text) - 1, file);
+        const size_t size = file ? fread(text, 1, sizeof(text) - 1, file) : 0;
+        if (!file || ferror(file))
+                tool_die(EXIT_USAGE, "cannot read %s: %s", path, strerror(errno));
         return phrase("%.*s", (int)size, text);
 }
 
@@ -104,9 +107,9 @@ void node_require_success(int r)
 
 static const char *find_database(const char *directory, const char *usual)
 {
-        if (access(phrase("%s/dlock.db", directory), F_OK) == 0)
+        if (file_may_exist(phrase("%s/dlock.db", directory)))
                 return directory;
-        return access(phrase("%s/dlock.db", usual), F_OK) == 0 ? usual : NULL;
+        return file_may_exist(phrase("%s/dlock.db", usual)) ? usual : NULL;
 }
 
 /* "clients" is a list with commas, such as "/run/dlock/leader.sock,10.0.0.1". Returns its first entry if that is a

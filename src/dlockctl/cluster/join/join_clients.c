@@ -72,7 +72,7 @@ static void drop_positions_of_watches(void)
 
 void join_clients_restart(void)
 {
-        if (access(find_due_file(), F_OK) < 0)
+        if (!file_may_exist(find_due_file()))
                 return;
 
         restart_gateway("dlock-redis.service");

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "format/status_line.h"
 #include "join.h"
 
@@ -46,8 +47,7 @@ static bool is_still_starting(const struct dlock_status *status, uint64_t waited
 /* Returns true if this host has a leader unit whose settings make it listen on loopback. */
 static bool may_have_trial(void)
 {
-        const bool has_unit =
-                units_is_enabled(JOIN_LEADER_UNIT) || access(units_directory(JOIN_LEADER_UNIT), F_OK) == 0;
+        const bool has_unit = units_is_enabled(JOIN_LEADER_UNIT) || file_may_exist(units_directory(JOIN_LEADER_UNIT));
         struct node_settings settings;
         struct address address;
 
