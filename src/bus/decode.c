@@ -21,6 +21,17 @@ static int print_address(sd_bus_message *reply, FILE *file)
         return r;
 }
 
+/* An item of Service.EnvironmentFiles has a path and a flag. This prints the path. */
+static int print_path(sd_bus_message *reply, FILE *file)
+{
+        const char *path;
+        const int r = libsystemd.sd_bus_message_read(reply, "sb", &path, NULL);
+
+        if (r >= 0)
+                (void)fprintf(file, "%s\n", path);
+        return r;
+}
+
 /* An item of Conditions has a name, two flags, a value such as a path, and a result. This prints the value. */
 static int print_condition(sd_bus_message *reply, FILE *file)
 {
@@ -55,6 +66,7 @@ static const struct struct_list {
         int (*print_item)(sd_bus_message *reply, FILE *file); /* must read or skip all fields */
 } struct_lists[] = {
         { .type = "a(ss)", .fields = "ss", .print_item = print_address },
+        { .type = "a(sb)", .fields = "sb", .print_item = print_path },
         { .type = "a(sbbsi)", .fields = "sbbsi", .print_item = print_condition },
         { .type = "a(sasbttttuii)", .fields = "sasbttttuii", .print_item = print_command },
 };

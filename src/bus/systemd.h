@@ -37,7 +37,8 @@ void systemd_done(struct systemd *systemd);
  *
  * If the property is a list of structs, each line has one field of a struct. For Conditions, the line is the value of a
  * condition, such as the path of ConditionPathExists=. For Socket.Listen, it is the address. For a list of commands
- * such as Service.ExecStop, it is the status with which the command has failed, or 0. */
+ * such as Service.ExecStop, it is the status with which the command has failed, or 0. For Service.EnvironmentFiles,
+ * it is the path. */
 char *systemd_get(struct systemd *systemd, const char *unit, const char *property);
 /* The caller sets the name of each unit, and this fills in the other fields. It makes one call, so all states are from
  * the same moment. */

@@ -11,6 +11,8 @@
 /* Call it at the start of dlockctl. It finds out whether this is the main process of a job's unit. */
 void unit_status_begin(void);
 bool unit_status_is_job(void);
+/* Takes a cause such as JOB_UNIT_EXIT_NO_VARIABLES, and returns the status with which "dlockctl run" must fail. */
+int unit_status_of_cause(int cause);
 /* Records that "dlockctl run" has run the job's command. */
 void unit_status_note_run(void);
 /* Call it at the end of dlockctl, with the usual exit status. Returns the status to exit with. */

@@ -7,6 +7,7 @@
 
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "format/job_table.h"
 #include "format/job_unit.h"
 #include "trouble/report.h"
 
@@ -19,6 +20,8 @@
 /* A service is in a restart loop if this many looks in a row have each found a new restart. A look that finds the
  * service waiting for its restart does not break the series. */
 #define LOOP_LOOKS 4
+
+#define NOT_STARTED "could not start its job: "
 
 /* --- the text and the command --- */
 
@@ -100,19 +103,12 @@ static enum demand read_demand(struct systemd *systemd, const char *unit)
         return DEMAND_NONE;
 }
 
-/* Reports a job of dlock (format/job_unit.h) that could not be started on this host. systemd never marks the unit of a
- * job as failed, because the unit file tells systemd to ignore the exit status. But systemd keeps that status until the
- * next start, so this function reads it.
- *
- * The advised command shows the cause, and then starts the unit again, which replaces the exit status. The extra start
+/* The advised command shows the cause, and then starts the unit again, which replaces the exit status. The extra start
  * is harmless, because the job runs only if it is due. */
-static void judge_job(struct systemd *systemd, const char *unit, struct bytes *list)
+static void put_failed_start(struct systemd *systemd, const char *unit, const char *words, struct bytes *list)
 {
-        uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
-        char words[96] = "", verb[TROUBLE_COMMAND_BYTES] = "";
+        char verb[TROUBLE_COMMAND_BYTES] = "";
 
-        if (!job_unit_has_not_begun(status))
-                return;
         /* The full command names the unit twice, and its other words need less than 64 bytes. If that does not fit, the
          * advice is only "systemctl start". */
         if (2 * strlen(unit) + 64 < sizeof(verb)) {
@@ -120,8 +116,45 @@ static void judge_job(struct systemd *systemd, const char *unit, struct bytes *l
                 (void)text_add(verb, sizeof(verb), "; ");
         }
         (void)text_add(verb, sizeof(verb), "systemctl start");
-        (void)text_add(words, sizeof(words), "could not start its job: status %" PRIu64, status);
         put_with_verb(systemd, unit, words, verb, list);
+}
+
+/* Only a deploy can bring such a job into the cluster. The name of a table needs no escapes in that of a unit. */
+static void put_unknown_job(struct systemd *systemd, const char *unit, struct bytes *list)
+{
+        const char *job = unit + strlen(JOB_UNIT_PREFIX);
+        const bool is_of_root = unit_has(systemd, unit, "Service.User", "root");
+        struct trouble trouble = make_trouble(
+                systemd, unit, NOT_STARTED "the cluster does not know it, as after a restore. Apply each table again");
+
+        (void)text_add(trouble.command, sizeof(trouble.command), "dlockctl job apply --table %.*s%s --remove FILE",
+                       (int)job_table_measure(job), job, is_of_root ? "" : " --user USER");
+        trouble_put(list, &trouble);
+}
+
+/* Reports a job of dlock (format/job_unit.h) that could not be started on this host. Its unit is not marked as failed,
+ * because the unit file tells systemd to ignore the exit status. But systemd keeps that status until the next start, so
+ * this function reads it. */
+static void judge_job(struct systemd *systemd, const char *unit, struct bytes *list)
+{
+        const uint64_t status = unit_get_number(systemd, unit, "Service.ExecMainStatus");
+        char words[128] = "";
+
+        (void)text_add(words, sizeof(words), NOT_STARTED "status %" PRIu64, status);
+        if (status == JOB_UNIT_EXIT_NO_VARIABLES)
+                (void)text_add(words, sizeof(words), ", because its variables or credentials did not arrive");
+
+        if (status == JOB_UNIT_EXIT_UNKNOWN_JOB)
+                put_unknown_job(systemd, unit, list);
+        else if (job_unit_has_not_begun(status))
+                put_failed_start(systemd, unit, words, list);
+}
+
+/* systemd has started no process, so there is no exit status. */
+static bool is_job_without_resources(struct systemd *systemd, const char *unit)
+{
+        return text_after(unit, JOB_UNIT_PREFIX) && unit_is_kind(unit, ".service") &&
+               unit_has(systemd, unit, "Service.Result", "resources");
 }
 
 /* Judges a unit that is failed or inactive. An inactive service is not reported just for being stopped. But if the
@@ -131,7 +164,11 @@ static void judge_off(struct systemd *systemd, const struct unit *unit, struct b
         const char *name = unit->name;
 
         if (unit->phase == UNIT_FAILED) {
-                if (read_demand(systemd, name) != DEMAND_NONE && is_off_for(systemd, name, FAILED_MS))
+                if (is_job_without_resources(systemd, name))
+                        put_failed_start(systemd, name,
+                                         NOT_STARTED "systemd cannot read its variables, or lacks another resource",
+                                         list);
+                else if (read_demand(systemd, name) != DEMAND_NONE && is_off_for(systemd, name, FAILED_MS))
                         put_with_verb(systemd, name, "has failed", "systemctl status", list);
         } else if (!unit_is_kind(name, ".service")) {
                 if (read_demand(systemd, name) == DEMAND_ENABLED && is_off_for(systemd, name, DEAD_MS))

@@ -49,6 +49,9 @@ static bool needs_update(const struct tool *tool, const struct declaration *decl
                 return true;
         if (declare_is_needed(tool->dlock, declaration))
                 return true;
+        /* An interrupted deploy may have left the file of a former user, and the job would not run beside it. */
+        if (setup->table && setup->variables.count == 0)
+                return env_file_exists_in_table(setup->name);
 
         return !units_have_text(env_file_path_of(setup), env_file_compose(&setup->variables));
 }

@@ -5,6 +5,7 @@
 #include "name_conflict.h"
 #include "period.h"
 #include "until_success.h"
+#include "variables_check.h"
 
 #define NO_TAKEOVER "--until-success has no effect while a node runs an older version"
 
@@ -127,6 +128,10 @@ static struct step acquire_for_due_time(struct job_start *job, struct dlock_answ
 {
         /* A later call continues the attempts of the first one. */
         if (job->mode != JOB_MODE_AT) {
+                const struct step step = variables_check(job->start.plan);
+
+                if (step.kind != STEP_GO)
+                        return step;
                 set_mode(job, JOB_MODE_AT);
                 job->attempts = at_make_attempts(&job->start);
         }

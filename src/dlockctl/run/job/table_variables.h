@@ -4,5 +4,10 @@
  * that a drop-in runs as root. So systemd only hands the file over, and this process reads it as the job's user. */
 #pragma once
 
-/* Sets the variables in this process. If they include HOME, it also changes to that directory. */
+#include <stdbool.h>
+
+/* True if systemd has passed a credential that only the unit of a job with variables has. */
+bool table_variables_are_passed(void);
+/* Sets the variables in this process. If they include HOME, it also changes to that directory. It ends dlockctl if they
+ * cannot all be read. */
 void table_variables_load(void);

@@ -1,0 +1,81 @@
+#include "variables_check.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/os/file.h"
+#include "bus/systemd.h"
+#include "dlockctl/host/job_units.h"
+#include "dlockctl/jobs/env_file.h"
+#include "dlockctl/jobs/variables.h"
+#include "dlockctl/unit_status.h"
+#include "table_variables.h"
+
+/* A busy systemd must not delay the job for long. */
+#define SYSTEMD_ANSWER_MS 2000
+
+/* A host without dbus gives no answer, and must run its jobs all the same. */
+static bool is_left_out_by_systemd(const char *job_name)
+{
+        _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = SYSTEMD_ANSWER_MS };
+        _cleanup_free_ char *files = systemd_get(&systemd, job_unit(job_name, "service"), "Service.EnvironmentFiles");
+
+        if (systemd.error != 0)
+                return false;
+        return !strstr(files, job_unit(job_name, "env")) && !strstr(files, env_file_path(job_name));
+}
+
+/* The functions below return why the variables have not arrived, or NULL. */
+
+/* systemd ignores a failure with an optional file. It shows here too, unless the file is hidden from the job's user. */
+static const char *judge_file(const char *path)
+{
+        _cleanup_free_ char *text = NULL;
+        const int r = file_read_text(path, &text);
+
+        if (r == 0 || r == -ENOENT || r == -EACCES)
+                return NULL;
+        return phrase("cannot read %s: %s", path, strerror(-r));
+}
+
+static const char *judge_plain_job(const char *name)
+{
+        const char *path = env_file_path(name);
+        const char *fault = judge_file(path);
+        struct stat status;
+
+        if (fault || !file_may_exist(path))
+                return fault;
+        if (stat(path, &status) == 0 && status.st_size == 0)
+                return phrase("%s is empty; apply the job's file again", path);
+        if (is_left_out_by_systemd(name))
+                return phrase("systemd has not read %s; expected no drop-in that empties EnvironmentFile=", path);
+        return NULL;
+}
+
+static const char *judge_job_of_table(const char *name)
+{
+        if (!table_variables_are_passed() && env_file_exists_in_table(name))
+                return "systemd has not passed them; expected a complete deploy, "
+                       "and no drop-in that empties LoadCredential=";
+        return NULL;
+}
+
+struct step variables_check(const struct run_plan *plan)
+{
+        PHRASE_SCOPE;
+
+        if (!unit_status_is_job() || !job_has_units(plan->lock))
+                return step_go();
+
+        const bool is_in_table = plan->options->table_hash != 0;
+        const char *reason = is_in_table ? judge_job_of_table(plan->lock) : judge_plain_job(plan->lock);
+
+        if (!reason)
+                reason = judge_file(variables_admin_path(plan->lock));
+        if (!reason)
+                return step_go();
+        return step_end(conclusion_make(JOB_UNIT_EXIT_NO_VARIABLES, "%s does not run without its variables: %s",
+                                        plan->label, reason));
+}
