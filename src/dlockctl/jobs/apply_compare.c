@@ -7,6 +7,7 @@
 #include "dlockctl/host/systemctl.h"
 #include "env_file.h"
 #include "hosts.h"
+#include "table/way_back.h"
 #include "units.h"
 
 struct declaration apply_read_job(const struct tool *tool, const struct apply_step *step)
@@ -132,5 +133,6 @@ bool apply_compare(struct tool *tool, struct apply_plan *plan)
         tool_require(tool_open(tool));
         mark_changed_jobs(tool, &plan->wanted, stopped_timers);
 
-        return check_removals(tool, plan);
+        const bool may_add = way_back_check_steps(tool, &plan->wanted);
+        return check_removals(tool, plan) && may_add;
 }

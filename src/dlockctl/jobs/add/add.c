@@ -14,6 +14,7 @@
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/jobs/declare.h"
 #include "dlockctl/jobs/hosts.h"
+#include "dlockctl/jobs/table/way_back.h"
 #include "dlockctl/jobs/units.h"
 #include "add_print.h"
 #include "new_job.h"
@@ -87,6 +88,8 @@ static struct add_result install(struct tool *tool, const struct new_job *job)
 
         /* The cluster comes first, because a new timer fires at once, and must then find that nothing is due. */
         const bool has_changed = !old.are_up_to_date || declare_is_needed(tool->dlock, &declaration);
+        if (has_changed && !way_back_check_job(tool, &job->setup))
+                tool_die(EXIT_USAGE, "nothing was changed");
         if (has_changed)
                 declare_job(tool, &declaration);
 

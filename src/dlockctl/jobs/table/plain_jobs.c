@@ -3,10 +3,9 @@
 #include <string.h>
 
 #include "dlockctl/jobs/apply_check.h"
-#include "dlockctl/jobs/units.h"
-#include "format/principal.h"
 #include "report/jobs/job_hosts.h"
 #include "report/jobs/job_tables.h"
+#include "same_work.h"
 
 struct check {
         struct deploy *deploy;
@@ -15,40 +14,41 @@ struct check {
         bool has_problems;
 };
 
-static bool has_host_with_hash(const struct job *job, uint32_t hash)
+static bool is_twin(const struct job *plain, const struct job_setup *wanted)
 {
-        for (size_t i = 0; i < job->host_count; i++)
-                if (job->hosts[i].command_hash == hash)
-                        return true;
-
-        return false;
+        return same_work_are_namesakes(plain->name, wanted->name) && same_work_has_user_and_schedule(plain, wanted);
 }
 
-/* True for "bill" and "shop::bill", if both have the same user. */
-static bool is_namesake(const struct job *plain, const struct job_setup *wanted)
+/* "job add" and cron tell the cluster no hash. Here and below, "installed" is NULL if this host lacks the plain job. */
+static bool is_command_known(const struct job *plain, const struct job_setup *installed)
 {
-        const char *short_name = wanted->name + strlen(wanted->table) + strlen(JOB_TABLE_MARK);
-
-        if (strcmp(plain->name, short_name) != 0)
-                return false;
-
-        const struct passwd *user = getpwnam(wanted->user);
-        return user && strcmp(plain->user, principal_of_uid(user->pw_uid).text) == 0;
+        return installed || (plain->host_count > 0 && !same_work_has_hash(plain, 0));
 }
 
-/* "installed" is NULL if this host lacks the plain job. */
-static bool may_be_same_work(const struct job *plain, const struct job_setup *installed, const struct apply_step *step)
+static bool may_be_same_work(const struct deploy *deploy, const struct job *plain, const struct job_setup *installed,
+                             const struct apply_step *step)
 {
         PHRASE_SCOPE;
 
-        if (has_host_with_hash(plain, step->hash))
+        if (same_work_has_hash(plain, step->hash) || (installed && apply_is_same_work(installed, &step->setup)))
                 return true;
-        if (installed)
-                return apply_is_same_work(installed, &step->setup);
+        if (!is_twin(plain, &step->setup))
+                return false;
 
-        /* "job add" and cron tell the cluster no hash, so only the name is left to go by. */
-        const bool is_command_unknown = plain->host_count == 0 || has_host_with_hash(plain, 0);
-        return is_command_unknown && is_namesake(plain, &step->setup);
+        /* Two jobs that have run side by side do not become the same work when one of them is edited. */
+        const struct table_record *record = table_records_find(&deploy->records, step->setup.name);
+        const bool enters_table = !record || record->is_deleted;
+        return enters_table || !is_command_known(plain, installed);
+}
+
+static const char *describe_difference(const struct job *plain, const struct job_setup *installed,
+                                       const struct job_setup *wanted)
+{
+        if (!is_command_known(plain, installed))
+                return "seems to have another user or schedule";
+        if (installed && strcmp(installed->line, wanted->line) == 0)
+                return "has another user";
+        return "has another command";
 }
 
 static const char *list_hosts(const struct job *job)
@@ -76,13 +76,15 @@ static void judge_same_work(struct check *check, const struct job *plain, const 
         }
 }
 
-/* Only its own hosts know the command of a "job add". So the table may have got the same work from another host. */
+/* Only its own hosts surely know the user and the command of a plain job. So the table may have got the same work from
+ * another host. */
 static void check_installed_job(struct check *check, const struct job *plain, const struct job_setup *installed)
 {
         for (size_t i = 0; i < check->new_here.count; i++) {
                 PHRASE_SCOPE;
+                const struct job_setup *wanted = &check->new_here.all[i].setup;
 
-                if (apply_is_same_work(installed, &check->new_here.all[i].setup))
+                if (apply_is_same_work(installed, wanted) || is_twin(plain, wanted))
                         refuse_unpaused(check, plain, &check->new_here.all[i]);
         }
 }
@@ -95,8 +97,8 @@ static void check_job(const struct job *job, void *data)
         if (job_is_in_table(job))
                 return;
 
-        const bool is_installed = job_has_units(job->name) && units_read(job_unit_path(job->name, "service"), &setup);
-        if (job->removed && job->host_count == 0 && (!is_installed || setup.table))
+        const struct job_setup *installed = same_work_read_installed(job, &setup) ? &setup : NULL;
+        if (job->removed && job->host_count == 0 && (!installed || installed->table))
                 return;
 
         if (apply_steps_find(&check->new_work, job->name)) {
@@ -109,20 +111,19 @@ static void check_job(const struct job *job, void *data)
         if (job->schedule[0] == '\0')
                 return;
 
-        if (is_installed && !job->due.is_paused)
-                check_installed_job(check, job, &setup);
+        if (installed && !job->due.is_paused)
+                check_installed_job(check, job, installed);
         for (size_t i = 0; i < check->new_work.count; i++) {
                 const struct apply_step *step = &check->new_work.all[i];
 
-                if (may_be_same_work(job, is_installed ? &setup : NULL, step)) {
+                if (may_be_same_work(check->deploy, job, installed, step)) {
                         judge_same_work(check, job, step);
                         return;
                 }
-                if (!job->due.is_paused && is_namesake(job, &step->setup))
-                        tool_warn(
-                                "warning: %s has another command than %s, so both run. "
-                                "To stop it: dlockctl job pause %s",
-                                job->name, step->setup.name, jobs_quote(job->name));
+                if (!job->due.is_paused && same_work_are_namesakes(job->name, step->setup.name))
+                        tool_warn("warning: %s %s than %s, so both run. To stop it: dlockctl job pause %s", job->name,
+                                  describe_difference(job, installed, &step->setup), step->setup.name,
+                                  jobs_quote(job->name));
         }
 }
 
