@@ -10,6 +10,7 @@
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
 #include "report/jobs/job_hosts.h"
+#include "report/jobs/job_tables.h"
 #include "units.h"
 
 static bool has_schedule(const struct job *job)
@@ -176,6 +177,9 @@ static void print_advice(const struct job *job)
                 tool_say("Resume: dlockctl job resume %s", jobs_quote(job->name));
         else if (job->late_reason == JOB_HANGS)
                 tool_say("Stop it: %s", jobs_break_command(job->name));
+        else if (job_table_is_skipped_by_all(job))
+                tool_say("It runs nowhere, because no host has what the cluster expects. Apply its table again: %s",
+                         job_table_advise_apply(job->name, job_is_of_root(job)));
         else if (job_hosts_are_gone(job))
                 tool_say("No host has it. Repeat its job add or job apply on a host, or end it: dlockctl job remove %s",
                          jobs_quote(job->name));

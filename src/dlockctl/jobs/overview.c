@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "dlockctl/table.h"
 #include "report/jobs/job_hosts.h"
+#include "report/jobs/job_tables.h"
 #include "list_one.h"
 
 /* A longer list is shown as a number. */
@@ -69,6 +70,8 @@ static const char *describe_result(const struct job *job)
                 return phrase("missed %s", jobs_missed(job));
         if (job->late && !last_result_says_why)
                 return phrase("%s; late", last_result);
+        if (job_table_is_skipped_by_all(job))
+                return phrase("%s; runs nowhere", last_result);
         return last_result;
 }
 

@@ -24,3 +24,7 @@ const char *job_table_name(const char *job_name);
 bool job_table_wants(const struct job *job, uint32_t command_hash, const char *schedule);
 /* Returns "web1, web2", or "". A plain job has no outdated hosts. */
 const char *job_table_list_outdated(const struct job *job);
+/* True if the table wants the job, and all its hosts are outdated. So it runs nowhere, as after a restore. */
+bool job_table_is_skipped_by_all(const struct job *job);
+/* Returns the command that deploys the table of this job, with words in capitals for what only a person knows. */
+const char *job_table_advise_apply(const char *job_name, bool is_of_root);

@@ -135,7 +135,9 @@ static void add_missed(struct problems *problems, const struct job *job)
 
         problem.since_wall_ms = job->due.next_wall_ms;
         problem.harms = harms_of_no_run;
-        if (!job_hosts_are_gone(job))
+        if (job_table_is_skipped_by_all(job))
+                problem.command = job_table_advise_apply(job->name, job_is_of_root(job));
+        else if (!job_hosts_are_gone(job))
                 problem.command = phrase("dlockctl job run %s", jobs_quote(job->name));
         problems_add(problems, problem, "%s %s", job->name, jobs_trouble(job, JOB_MISSED));
 }
@@ -229,11 +231,16 @@ static bool find_outdated_hosts(struct problems *problems, const struct job *job
         problem.may_heal = job->age_ms < job->deployed_age_ms + DEPLOY_MS;
         problem.harms = harms_of_degree(HARM_FAILING);
         problem.since_wall_ms = wall_ms_at(job, job->deployed_age_ms);
-        /* Without --user, the file of a deploy user could choose any user for its jobs. */
-        problem.command = phrase("dlockctl job apply --table %s%s --remove FILE", job_table_name(job->name),
-                                 job_is_of_root(job) ? "" : " --user USER");
-        problems_add(problems, problem, "%s was %s, and is skipped on %s: apply the newest file of its table there",
-                     job->name, job->removed ? "deleted" : "changed", hosts);
+        problem.command = job_table_advise_apply(job->name, job_is_of_root(job));
+        if (job_table_is_skipped_by_all(job))
+                problems_add(problems, problem,
+                             "%s was changed, and is skipped on %s: it runs nowhere, as after a restore, "
+                             "until you apply its table again",
+                             job->name, hosts);
+        else
+                problems_add(problems, problem,
+                             "%s was %s, and is skipped on %s: apply the newest file of its table there", job->name,
+                             job->removed ? "deleted" : "changed", hosts);
         return true;
 }
 

@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "dlockctl/cluster/cluster.h"
+#include "dlockctl/jobs/table/new_cluster.h"
 #include "join_clients.h"
 #include "join_clone.h"
 #include "join_consent.h"
@@ -325,6 +326,8 @@ static void finish_join(const struct join_request *request, const struct join_me
         if (dlock && member->origin == JOIN_NEW_NODE)
                 join_offer_removal(tool, member, dlock, socket);
         join_name_lacks(tool, member, dlock);
+        if (dlock)
+                new_cluster_check_tables(dlock);
 }
 
 static void join_cluster(const struct join_request *request, const struct join_here *here, bool ends_trial)

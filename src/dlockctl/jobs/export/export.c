@@ -90,6 +90,9 @@ static bool check_with_table(struct tool *tool, const struct job_setup *setup)
 
         if (job_is_deleted(&job))
                 tool_warn("%s is left out: its table has deleted it", setup->name);
+        else if (job_table_is_skipped_by_all(&job))
+                tool_warn("warning: the cluster expects another %s than its hosts have, as after a restore",
+                          setup->name);
         else if (job_is_in_table(&job) && !job_table_wants(&job, job_hash_command(setup), setup->calendar.text))
                 tool_warn("warning: this host has an older %s, so applying this export rolls it back", setup->name);
         return !job_is_deleted(&job);

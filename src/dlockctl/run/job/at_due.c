@@ -1,6 +1,7 @@
 #include "at_due.h"
 
 #include "dlockctl/jobs/hosts.h"
+#include "dlockctl/jobs/units.h"
 #include "dlockctl/unit_status.h"
 #include "format/job_unit.h"
 #include "report/jobs/job_tables.h"
@@ -13,7 +14,28 @@ const char *at_format_time(const struct run_plan *plan, uint64_t wall_ms)
         return phrase("%s", calendar_format(&plan->schedule.calendar, (int64_t)(wall_ms / 1000), text));
 }
 
+/* In a named table, only the command and the schedule of the newest file may run (SAFETY.md L24). */
+static bool is_outdated(const struct run_plan *plan, const struct job *job)
+{
+        const uint32_t hash = plan->options->table_hash;
+
+        if (hash == 0 && !job_is_in_table(job))
+                return false;
+        return !job_table_wants(job, hash, plan->schedule.calendar.text);
+}
+
 /* --- what a check tells the cluster --- */
+
+/* A deploy may have overtaken this start, which must not record the old command for its host again. */
+static bool has_newer_units(const struct run_plan *plan)
+{
+        struct job_setup installed;
+
+        if (!job_has_units(plan->lock) ||
+            units_try_read(job_unit_path(plan->lock, "service"), &installed) != UNITS_READ)
+                return false;
+        return installed.table_hash != plan->options->table_hash;
+}
 
 /* Tells the cluster that this host starts the job, and by which schedule. A start does this only once. Otherwise one
  * that waits could bring back a schedule that "dlockctl job add" has replaced meanwhile. */
@@ -24,6 +46,8 @@ static void register_host_once(struct due_checker *checker, const struct job *jo
         checker->has_registered_host = true;
 
         const struct run_plan *plan = checker->start->plan;
+        if (plan->options->table_hash != 0 && is_outdated(plan, job) && has_newer_units(plan))
+                return;
         hosts_record(checker->start->lease->dlock, job, &plan->schedule.calendar, plan->options->table_hash);
 }
 
@@ -86,16 +110,6 @@ static struct step skip_job(const struct start *start, const struct due_check *c
         if (check->job.removed)
                 revive_job(start, check);
         return step_end(at_explain_skip(start->plan, check));
-}
-
-/* In a named table, only the command and the schedule of the newest file may run (SAFETY.md L24). */
-static bool is_outdated(const struct run_plan *plan, const struct job *job)
-{
-        const uint32_t hash = plan->options->table_hash;
-
-        if (hash == 0 && !job_is_in_table(job))
-                return false;
-        return !job_table_wants(job, hash, plan->schedule.calendar.text);
 }
 
 static struct step skip_outdated_job(const struct start *start, const struct job *job)
