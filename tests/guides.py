@@ -72,8 +72,8 @@ def section(name, heading):
 
 
 def other_ways():
-    """The commands in the table OTHER WAYS TO RUN ONCE of dlock-jobs(7). The first needs root and systemd."""
-    table = text_of("dlock-jobs").partition("\n## OTHER WAYS TO RUN ONCE\n")[2]
+    """The commands in the table OTHER WAYS TO RUN ONCE of dlock-jobs-reference(7). The first needs root and systemd."""
+    table = text_of("dlock-jobs-reference").partition("\n## OTHER WAYS TO RUN ONCE\n")[2]
     return re.findall(r"^\| [^|]* \| `(dlockctl [^`]*)` \|", table, re.M)
 
 

@@ -45,7 +45,7 @@ static const char first_screen[] =
         "\n"
         "Jobs and services, on one host of several:\n"
         "  job add|run|remove JOB  Add a job with a schedule, run it now, or remove it\n"
-        "  job apply FILE          Set up all jobs from one file, like a crontab\n"
+        "  job apply --table NAME  Deploy a file with all jobs of one application\n"
         "  jobs [JOB]              Show when and where jobs ran, and how they ended\n"
         "  service add UNIT        Run a systemd service, and move it if its host fails\n"
         "\n"

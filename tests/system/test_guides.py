@@ -298,7 +298,7 @@ def test_the_guides_show_what_the_commands_print(labs):
     program, test_alarm = section("dlock-alarms", "YOUR OWN PROGRAM")
     web1.write("/etc/dlock/alarm.d/syslog", program)
     compare_output(web1, test_alarm)
-    compare_output(web1, *section("dlock-jobs", "ALL JOBS IN ONE FILE"))
+    compare_output(web1, *section("dlock-jobs-reference", "PLAIN FILES"))
     compare_output(web1, *section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION"))
 
     # If this test runs at 02:30, no other host may repair the failure by a good run.

@@ -29,7 +29,8 @@ struct node_settings {
         const char *socket;    /* for clients; "": it has none */
 };
 
-/* The text of a file in the directory of the settings, as a phrase. "": it cannot be read. */
+/* The text of a file in the directory of the settings, as a phrase. "": there is none. A file that cannot be read ends
+ * the command. */
 const char *node_read_file(const char *name);
 
 /* Reads the host of a node as people type it, with NODE_PORT unless it has a port. */

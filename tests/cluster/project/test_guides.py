@@ -81,8 +81,8 @@ def follow(name):
             reader.type_in(example)
 
 
-def test_the_examples_of_dlock_jobs():
-    follow("dlock-jobs")
+def test_the_examples_of_dlock_jobs_reference():
+    follow("dlock-jobs-reference")
 
 
 def test_the_other_ways_of_dlock_jobs_run_their_command_once():

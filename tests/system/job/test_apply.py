@@ -151,7 +151,7 @@ test_the_shell_gets_from_a_file_what_it_gets_from_cron.takes_long = True
 def test_the_file_of_the_guide_and_what_happens_to_its_jobs(labs):
     host = one_host(labs)
     host.write("/usr/local/sbin/backup.sh", "#!/bin/sh\nwhile [ -e /run/slow ]; do sleep 0.1; done\necho \"$1\" >/run/ran\n", 0o755)
-    assert host.out(["sh", "-ec", "cd\n" + section("dlock-jobs", "ALL JOBS IN ONE FILE")[0]]) == "dump: added\nindex: added"
+    assert host.out(["sh", "-ec", "cd\n" + section("dlock-jobs-reference", "PLAIN FILES")[0]]) == "dump: added\nindex: added"
     assert host.out("cd; systemctl stop dlock-job-index.timer; dlockctl job apply site.jobs") == "index: changed"
     assert host.is_active("dlock-job-index.timer") and host.unit("dlock-job-index.timer", "UnitFileState") == "enabled"
 
@@ -175,7 +175,7 @@ def test_the_file_of_the_guide_and_what_happens_to_its_jobs(labs):
     host.write("/etc/systemd/system/certbot.service", "[Service]\nType=oneshot\nExecStart=certbot -q renew\n")
     host.write("/etc/systemd/system/certbot.timer", "[Timer]\nOnCalendar=00,12:00\n")
     assert "dlockctl run --at 'SCHEDULE' certbot --" in host.run("systemctl daemon-reload; ! dlockctl service add certbot.timer").stderr
-    host.write("/etc/systemd/system/certbot.service.d/override.conf", *section("dlock-jobs", "Keep your timer"))
+    host.write("/etc/systemd/system/certbot.service.d/override.conf", *section("dlock-jobs-reference", "Keep your timer"))
     assert host.out("systemctl daemon-reload; systemctl start certbot; systemctl start certbot; cat /run/renewed") == "-q renew"
 
 

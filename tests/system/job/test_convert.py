@@ -3,11 +3,27 @@ import sys
 
 import layer
 from base import LAB, SUITE
-from dlock import ROOT, one_host
+from dlock import ROOT, one_host, three_hosts
 from lab import wait_until
 
 sys.path.append(str(ROOT / "tests"))
 from guides import section
+
+
+@layer.needs("mail")
+def test_the_guide_turns_a_crontab_into_a_table_on_three_hosts(labs):
+    _, hosts = three_hosts(labs)
+    first, _, last = hosts
+    convert, apply = section("dlock-jobs", "CONVERT A CRONTAB")
+    first.run("crontab -u www-data -", stdin="SECRET=web\n@yearly printenv USER SECRET >/var/tmp/seen\n")
+    first.run(f"set -e; cd; {convert}")
+    assert first.out("stat -c %a ~/blog.jobs") == "600"
+    first.run("crontab -r -u www-data")
+    for host in hosts:
+        host.write("/root/blog.jobs", first.read("/root/blog.jobs"), 0o600)
+        assert host.out(f"cd; {apply}") == "blog::printenv: added"
+    assert "Hosts: a, b, c" in last.out("dlockctl job run blog::printenv && dlockctl jobs blog::printenv")
+    assert "".join(host.out("cat /var/tmp/seen", check=False) for host in hosts) == "www-data\nweb"
 
 
 @layer.needs("mail")
@@ -16,8 +32,9 @@ def test_two_crontabs_are_combined_and_keep_their_users_and_variables(labs):
     host.write("/usr/local/bin/note", '#!/bin/sh\necho "$(id -un) ${SECRET-none}" >/var/tmp/$1\n', 0o755)
     host.run("crontab -u www-data -", stdin="SECRET=web\n@yearly note web\n")
     host.write("/etc/cron.d/site", "@yearly root note site\n#Ansible: tägliche Post\n@yearly root echo good news | mail -E ann\n")
-    done = host.run(["sh", "-ec", "cd\n" + section("dlock-jobs", "Convert a whole crontab")[0]])
-    assert "pipe it to mail" in done.stderr and host.out("stat -c %a ~/cron.jobs") == "600"
+    done = host.run("set -e; cd; crontab -l -u www-data | dlockctl job export --from - --user www-data --user-column >cron.jobs\n"
+                    "dlockctl job export --from /etc/cron.d/site >>cron.jobs")
+    assert "pipe it to mail" in done.stderr
 
     host.run("crontab -r -u www-data; rm /etc/cron.d/site; id ann || useradd -m ann; systemctl start exim4; dlockctl job apply ~/cron.jobs")
     for name in "www-data.note", "note", "tägliche-Post":

@@ -94,7 +94,7 @@ def under_cron(host):
 
 def under_dlock(host):
     schedule = soon(45)
-    host.run(["sh", "-ec", *section("dlock-jobs", "FROM A CRONTAB")])
+    host.run(["sh", "-ec", *section("dlock-jobs", "DIFFERENCES FROM CRON")])
     for name, (user, line) in LINES.items():
         said = host.run(["dlockctl", "job", "add", name, schedule, "--user", user, "--", line]).stderr
         warnings = re.findall("warning: (?!dlock-)(.{12})", said)

@@ -321,13 +321,13 @@ def test_the_examples_of_dlock_jobs(labs):
     host = one_host(labs)
     host.write("/usr/local/sbin/backup.sh", '#!/bin/sh\necho "$DLOCK_NAME $*" >>/var/log/runs\n', 0o755)
     for text in (*section("dlock-jobs", "ADD A JOB"), *section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB"),
-                 *section("dlock-jobs", "PREFER ONE HOST"), other_ways()[0],
-                 *section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK")):
+                 *section("dlock-jobs-reference", "PREFER ONE HOST"), other_ways()[0],
+                 *section("dlock-jobs-reference", "TWO SCHEDULES FOR ONE TASK")):
         host.run(["sh", "-ec", text])
     host.run("dlockctl job remove hourly && dlockctl job run import && dlockctl job run weekly")
     host.run("dlockctl job run cleanup")
     assert {"backup ", "cleanup --prune", "import ", "archive --full"} <= set(host.read("/var/log/runs").splitlines())
-    (line,) = section("dlock-jobs", "KEEP YOUR CRONTAB")
+    (line,) = section("dlock-jobs-reference", "KEEP YOUR CRONTAB")
     host.write("/etc/cron.d/backup", line.replace("30 2 ", "* * "))
     host.run("systemctl start cron")
     wait_until(lambda: "in the mail from cron" in host.run("dlockctl jobs backup", check=False).stdout,

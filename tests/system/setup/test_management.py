@@ -193,7 +193,7 @@ def begin_the_spring_night(host):
 
 def cut_a_nested_run(lab, host):
     host.write("/usr/local/sbin/backup.sh", "#!/bin/sh\ntouch /run/began\nuntil [ -e /run/end ]; do sleep 0.2; done\n", 0o755)
-    (lines,) = section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK")
+    (lines,) = section("dlock-jobs-reference", "TWO SCHEDULES FOR ONE TASK")
     host.run(["sh", "-ec", f"{lines}\ndlockctl job remove hourly"])
     host.run("dlockctl reset-period weekly && systemctl start dlock-job-weekly")
     wait_until(inside(host, "/run/began").exists, "the backup to begin")

@@ -149,7 +149,7 @@ def follow_jobs(story):
     assert "backup" in type_in(first, show)
     type_in(first, section("dlock-jobs", "The dashboard")[0])
     story.on_each_host(section("dlock-jobs", "ALARMS")[0])
-    story.on_each_host(section("dlock-jobs", "FROM A CRONTAB")[0])
+    story.on_each_host(section("dlock-jobs", "DIFFERENCES FROM CRON")[0])
     run, pause_and_resume, remove = section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB")
     type_in(first, run)
     assert "secret" in [host.out("cat /root/backed-up", check=False) for host in story.hosts]
@@ -157,26 +157,27 @@ def follow_jobs(story):
     type_in(last, remove)
     story.expect_job("backup", story.hosts[:2])
     # The test cannot wait for 02:30, so it starts the crontab's command itself.
-    type_in(first, section("dlock-jobs", "KEEP YOUR CRONTAB")[0].partition(" root ")[2])
-    type_plain_examples(first, "dlock-jobs")
-    for text in section("dlock-jobs", "PREFER ONE HOST") + section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK"):
+    type_in(first, section("dlock-jobs-reference", "KEEP YOUR CRONTAB")[0].partition(" root ")[2])
+    type_plain_examples(first, "dlock-jobs-reference")
+    for text in section("dlock-jobs-reference", "PREFER ONE HOST") + section("dlock-jobs-reference", "TWO SCHEDULES FOR ONE TASK"):
         story.on_each_host(text)
         for name in re.findall(r"job add (\w+)", text):
             type_in(first, f"dlockctl job run {name}")
             story.expect_job(name, story.hosts)
-    story.on_each_host(section("dlock-jobs", "ALL JOBS IN ONE FILE")[0])
+    story.on_each_host(section("dlock-jobs-reference", "PLAIN FILES")[0])
     story.on_each_host(section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION")[0])
     first.run("visudo -cf -", stdin=section("dlock-jobs", "Deploy without root")[0])
+    type_in(last, *section("dlock-jobs", "Retire an application"))
+    type_in(last, section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION")[0] + "dlockctl job resume shop::cleanup")
     for name in "dump", "index", "shop::cleanup":
         type_in(first, f"dlockctl job run {name}")
         story.expect_job(name, story.hosts)
     # The hosts have no cron. job/test_convert.py uses the real one.
     first.write("/usr/local/bin/crontab", "#!/bin/sh\necho @daily ls\n", 0o755)
-    type_in(first, "mkdir -p /etc/cron.d; echo @daily root ls >/etc/cron.d/site")
-    type_in(first, *section("dlock-jobs", "Convert a whole crontab"))
-    assert "www-data.ls: @daily www-data ls" in type_in(first, "rm /etc/cron.d/site /usr/local/bin/crontab; cat cron.jobs")
+    assert "blog::ls: added" in type_in(first, "".join(section("dlock-jobs", "CONVERT A CRONTAB")))
+    type_in(first, "rm /usr/local/bin/crontab; dlockctl job run blog::ls")
     first.write("/usr/local/bin/certbot", "#!/bin/sh\n", 0o755)
-    first.write("/etc/systemd/system/certbot.service", section("dlock-jobs", "Keep your timer")[0] + "Type=oneshot\n")
+    first.write("/etc/systemd/system/certbot.service", section("dlock-jobs-reference", "Keep your timer")[0] + "Type=oneshot\n")
     type_in(first, "systemctl start certbot && dlockctl jobs certbot && dlockctl job remove certbot")
     # The hosts have no PHP, and the job only starts it.
     (scheduler,) = section("dlock-jobs", "BACKGROUND TASKS")
