@@ -2,13 +2,16 @@
 import contextlib
 import json
 import os
+import pathlib
 import select
 import socket
 import subprocess
 from collections.abc import Iterator
 
+from commands import tool
 from job_hosts import Host, Site
-from nodes import PATIENCE, wait_until
+from nodes import PATIENCE, empty, wait_until
+from rescues import begin_anew
 
 Result = tuple[int, str, str]
 
@@ -91,6 +94,19 @@ def jobs_of(host: Host) -> dict[str, bool]:
 
 def problems_of(host: Host) -> list[str]:
     return [each["text"] for each in json.loads(host.ctl("--json", "status", "--problems")[1])["problems"]]
+
+
+def restore_site(site: Site, file: pathlib.Path) -> None:
+    """All nodes are lost, and the hosts keep their units."""
+    site.kill()
+    begin_anew(site.leader, file, "--grants-after=0s")
+    for node in site.followers:
+        empty(node)
+        node.bring_up()
+    site.wait_for_voters(len(site.nodes))
+    for host in site.hosts:
+        host.ctl("forget-cluster")
+    tool(site, "forget-cluster", server=site.leader.address)
 
 
 def slow_job(site: Site, name: str) -> str:

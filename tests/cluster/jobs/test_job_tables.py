@@ -20,7 +20,7 @@ def test_tables_do_not_touch_each_other_and_an_export_has_them_all() -> None:
     with Site(2) as site:
         web1, web2 = site.hosts
         assert deploy(web1, file_of(cleanup="shop"), "--print")[1] == "shop::cleanup: would be added\n" and not jobs_of(web1)
-        for table in "shop", None, "blog", "shop-eu":
+        for table in "shop", "blog", "shop-eu", None:
             deployed(web1, f"KEY=of {table}\n" * (table != "shop") + file_of(cleanup=str(table)), table=table)
         assert deploy(web1, file_of(cleanup="shop")) == (0, "", "")
         assert web1.ctl("--complete", "job", "apply", "--table", "sh")[1] == "shop-eu\ttable\nshop\ttable\n"
@@ -31,7 +31,7 @@ def test_tables_do_not_touch_each_other_and_an_export_has_them_all() -> None:
         site.go_to("01-01 13:00")
         assert work_of(web2) == ["None", "blog", "shop", "shop-eu"]
 
-        assert deployed(web1, "", table="blog") == "blog::cleanup: removed, but is still on web2\n"
+        assert deploy(web1, "", table="blog")[1] == "blog::cleanup: removed, but is still on web2\n"
         assert deployed(web2, "", table="blog") == "blog::cleanup: removed\n"
         assert list(jobs_of(web1)) == ["cleanup", "shop-eu::cleanup", "shop::cleanup"]
         assert not any("blog" in name for name in web1.files())
@@ -214,8 +214,8 @@ def test_a_table_refuses_what_could_reach_beyond_it() -> None:
         for more, cause in (f"{private}/here", "daemon has called sudo, and cannot read"), ("- --server local", "takes no --server"):
             assert cause in host.type(f"SUDO_USER=daemon dlockctl job apply --table shop --user daemon {more}")[1]
 
-        deployed(host, f"HOME=/var/tmp\nKEY=secret\n{job}", "--user", "daemon")
-        assert "/var/tmp" not in host.read("dlock-job-shop::a.service") and "dlock-job-shop::a.env" not in host.files()
+        deployed(host, f"HOME=/var/spool\nKEY=secret\n{job}", "--user", "daemon")
+        assert "/var/spool" not in host.read("dlock-job-shop::a.service") and "dlock-job-shop::a.env" not in host.files()
         deployed(host, job, "--user", "daemon")
         assert len(host.files()) == 2
 

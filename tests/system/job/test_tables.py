@@ -81,6 +81,20 @@ def test_two_applications_deploy_and_roll_back_through_sudo(labs) -> None:
 
 test_two_applications_deploy_and_roll_back_through_sudo.takes_long = True
 
+
+def test_a_moved_job_is_recognized_although_its_user_has_other_uids(labs) -> None:
+    _, hosts = three_hosts(labs)
+    for uid, host in enumerate(hosts, 4711):
+        host.run(f"useradd -u {uid} shop")
+    for host in hosts[:2]:
+        host.run("dlockctl job apply --user shop -", stdin="bill: @yearly cd releases/1\n")
+    apply = "dlockctl job apply --table shop --user shop --print -"
+    for host in hosts:
+        done = host.run(apply, stdin="bill: @yearly cd releases/2\n", check=False)
+        assert done.returncode == 2 and "First: dlockctl job pause bill" in done.stderr, (host.name, done)
+        assert "so both run" in host.run(apply, stdin="bill: @daily cd releases/2\n").stderr
+
+
 HOOKS = """[Service]
 ExecStartPre=+/bin/sh -c 'env >>/var/tmp/out/root'
 ExecStopPost=+/bin/sh -c 'env >>/var/tmp/out/root'

@@ -1,0 +1,113 @@
+"""A job runs with its variables or not at all, and a node with its key: in LXC, beside other drop-ins, and after EIO."""
+import json
+import sys
+
+import layer
+from dlock import AT, BUILD, FOLLOWER_1, NODES, ROOT, debs, install, one_host, wait_for_voters
+from lab import Host, wait_until
+
+sys.path.append(str(ROOT / "tests"))
+from guides import HOSTS, examples
+
+DROP_INS = "/run/systemd/system/service.d"
+# The images of Incus and LXC give these settings to all services.
+LXC = ("ProcSubset=all ProtectProc=default ProtectControlGroups=no ProtectKernelTunables=no NoNewPrivileges=no "
+       "LoadCredential= PrivateNetwork=no ImportCredential=")
+
+
+def set_for_all_services(host: Host, settings: str, name: str = "zzz-lxc-service") -> None:
+    host.write(f"{DROP_INS}/{name}.conf", "\n".join(["[Service]", *settings.split(), ""]))
+    host.run("systemctl daemon-reload")
+
+
+def deploy(host: Host) -> str:
+    """Returns what has changed. The names need escapes in those of their units."""
+    return "".join(host.out(f"dlockctl job apply {option} --user www-data -", stdin=f"CACHE=/srv\n{name}: @yearly echo $CACHE/ >/var/tmp/seen # {name}\n")
+                   for name, option in (("tidy-up/a", "--table shop"), ("tidy-up/b", "")))
+
+
+def seen_by(host: Host, job: str) -> str:
+    """Returns "" if it has not run."""
+    return host.out(f"rm -f /var/tmp/seen; dlockctl job run {job} >&2; cat /var/tmp/seen", check=False)
+
+
+def problems(host: Host) -> list[dict[str, str]]:
+    listed = json.loads(host.out("dlockctl --json status --problems", check=False))["problems"]
+    return [each for each in listed if "job" in each["kind"] + each["text"]]
+
+
+@layer.needs("mail")
+def test_the_guide_works_with_the_drop_in_of_lxc(labs) -> None:
+    (host,) = labs.boot("a").hosts
+    set_for_all_services(host, LXC)
+    install(host)
+    host.run(["systemctl", "start", *NODES])
+    wait_for_voters(host, None, 3)
+    host.install_debs(debs(names=["dlock-web"]))
+    host.write("/usr/local/sbin/backup.sh", "#!/bin/sh\n", 0o755)
+    host.run("crontab -u www-data -", stdin="CACHE=/srv\n@yearly printenv CACHE >/var/tmp/seen\n")
+    for example in examples("dlock-jobs", HOSTS):
+        if example.language == "sh" and not example.text.startswith("ssh "):
+            host.run(f"set -e; cd; {example.text}")
+        if "--table shop --user www-data" in example.text:
+            host.run("dlockctl job run shop::cleanup")
+        if "crontab -l" in example.text:
+            host.run("crontab -r -u www-data")
+    assert seen_by(host, "blog::printenv") == "/srv" and "shop::" not in host.out("dlockctl jobs")
+
+
+def test_an_upgrade_brings_the_variables_to_the_jobs_of_1_8_0(labs) -> None:
+    (host,) = labs.boot("a").hosts
+    set_for_all_services(host, LXC)
+    host.install_debs(debs(BUILD / "released-1.8.0/build"))
+    host.run(["systemctl", "start", *NODES])
+    wait_for_voters(host, None, 3)
+    deploy(host)
+    assert seen_by(host, "shop::tidy-up/a") == "/"
+    host.push(*debs(names=["dlockctl"]), "/var/tmp/new.deb")
+    host.run("dpkg --force-depends -i /var/tmp/new.deb")
+    assert seen_by(host, "shop::tidy-up/a") == seen_by(host, "tidy-up/b") == "/srv/"
+    assert deploy(host) == ""
+    host.run("rm /etc/systemd/system/*.env")
+    assert seen_by(host, "tidy-up/b") == "" and deploy(host) == "tidy-up/b: changed"
+    wait_until(lambda: not problems(host), "the deploy to end the problem")
+
+
+def test_a_job_whose_variables_cannot_arrive_is_a_problem_and_does_not_run(labs) -> None:
+    host = one_host(labs)
+    deploy(host)
+    host.write("/etc/default/dlock-job-added", "CACHE=/srv\n", 0o600)
+    host.run("dlockctl job add added @yearly -- 'echo $CACHE/ >/var/tmp/seen'")
+    wait_until(lambda: not host.ok("pgrep -x dlockctl"), "the first starts to end")
+
+    def expect_no_run_until(job: str, repair: str) -> None:
+        assert seen_by(host, job) == ""
+        (problem,) = wait_until(lambda: problems(host), "the problem")
+        assert "could not start its job" in problem["text"] and "its variables" in problem["text"], problem
+        host.run(repair)
+        host.run(problem["command"])
+        wait_until(lambda: host.out("cat /var/tmp/seen", check=False) == "/srv/" and not problems(host), "the run")
+
+    for job, settings in (("shop::tidy-up/a", "LoadCredential="), ("shop::tidy-up/a", "LoadCredential= SetCredential="),
+                          ("tidy-up/b", "EnvironmentFile=")):
+        set_for_all_services(host, settings, "other")
+        expect_no_run_until(job, f"rm {DROP_INS}/other.conf; systemctl daemon-reload")
+    for job, pattern in ("shop::tidy-up/a", "systemd/system/*.env-*"), ("tidy-up/b", "systemd/system/*.env"), ("added", "default/*-added"):
+        file = host.out(f"ls /etc/{pattern}")
+        host.run(f"mv {file} /root/kept; ln -s /proc/self/mem {file}")  # its first read gives EIO
+        expect_no_run_until(job, f"mv /root/kept {file}")
+
+
+def test_a_node_in_lxc_waits_for_its_encrypted_key(labs) -> None:
+    host = one_host(labs)
+    data, drop_ins = "/var/lib/dlock/follower-1", f"/etc/systemd/system/{FOLLOWER_1}.d"
+    identity = host.read(f"{data}/node.id")
+    host.run(f"systemd-creds encrypt --with-key=host --name=dlock.key {data}/node.key /etc/dlock.cred && rm {data}/node.key")
+    host.write(f"{drop_ins}/override.conf", "[Service]\nLoadCredentialEncrypted=dlock.key:/etc/dlock.cred\n")
+    set_for_all_services(host, LXC)
+    assert not host.ok(f"systemctl restart {FOLLOWER_1}")
+    wait_until(lambda: "named zzzz-key.conf" in host.out(f"journalctl -u {FOLLOWER_1}"), "the advice")
+
+    host.run(f"mv {drop_ins}/override.conf {drop_ins}/zzzz-key.conf; systemctl daemon-reload; systemctl restart {FOLLOWER_1}")
+    wait_for_voters(host, AT[FOLLOWER_1], 3)
+    assert host.read(f"{data}/node.id") == identity and not host.ok(f"test -e {data}/node.key")
