@@ -43,7 +43,7 @@ void setup_read_state(const struct setup *setup, struct service_state *ret_state
 
 const char *drop_in_path(const char *unit);
 bool drop_in_exists(const char *unit);
-/* Returns "" if there is no such file. */
+/* Returns "" if there is no such file. A fault such as EIO ends the command. */
 char *drop_in_read(const char *unit);
 /* These two return 0, or the exit status after a message. Writing "" also deletes the drop-in. */
 int drop_in_delete(const char *unit);

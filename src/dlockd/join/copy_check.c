@@ -8,6 +8,7 @@
  * the file "all-copies", and lists a problem while that file exists (SAFETY.md P14). */
 #include "dlockd/join/copy_check.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -43,15 +44,17 @@ static bool read_creation_time(const char *directory, char text[TEXT_BYTES])
 }
 
 /* Compares the creation time of dlock.db with the time in the file "origin". Returns ORIGIN_OWN if they are equal,
- * ORIGIN_COPY if they differ, and ORIGIN_UNKNOWN if one of them cannot be read. */
+ * ORIGIN_COPY if they differ, and ORIGIN_UNKNOWN if one of them is missing. A file that cannot be read
+ * may be that of a copy. */
 static enum origin find_origin(const char *directory)
 {
-        char birth[TEXT_BYTES], known[TEXT_BYTES];
-        _cleanup_fclose_ FILE *file = fopen(PATH_IN(directory, FILE_NAME), "re");
+        char birth[TEXT_BYTES];
+        _cleanup_free_ char *known = NULL;
+        const int r = file_read_text(PATH_IN(directory, FILE_NAME), &known);
 
-        if (!file || !fgets(known, sizeof(known), file) || !read_creation_time(directory, birth))
+        if (r == -ENOENT || (r == 0 && known[0] == '\0') || !read_creation_time(directory, birth))
                 return ORIGIN_UNKNOWN;
-        return strcmp(birth, known) == 0 ? ORIGIN_OWN : ORIGIN_COPY;
+        return r == 0 && strcmp(birth, known) == 0 ? ORIGIN_OWN : ORIGIN_COPY;
 }
 
 /* Records the database as this node's own, by writing its creation time into the file "origin". A failure is ignored.

@@ -264,7 +264,7 @@ static int try_keys(struct work *work, const struct tls_key *former, struct with
 static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *answer)
 {
         const char *key_path = PATH_IN(work->directory, "node.key");
-        const bool is_key_new = access(key_path, F_OK) < 0;
+        const bool is_key_new = !file_may_exist(key_path);
         const int r = try_keys(work, former, answer);
         const bool is_admitted = r == EXIT_SUCCESS && !work->ends_at_offer;
 

@@ -106,6 +106,11 @@ def test_the_advice_of_status_lets_a_copy_vote():
         wait_for_reason(cluster, second, 'remove the file "origin" from that directory, and restart that node')
         second.kill()
         (second.data / "origin").unlink()
+        (second.data / "origin").symlink_to("/proc/self/mem")  # a file that gives EIO is not a removed one
+        second.start()
+        wait_for_reason(cluster, second, 'remove the file "origin"')
+        second.kill()
+        (second.data / "origin").unlink()
         second.bring_up()
 
 

@@ -111,3 +111,12 @@ def test_a_node_in_lxc_waits_for_its_encrypted_key(labs) -> None:
     host.run(f"mv {drop_ins}/override.conf {drop_ins}/zzzz-key.conf; systemctl daemon-reload; systemctl restart {FOLLOWER_1}")
     wait_for_voters(host, AT[FOLLOWER_1], 3)
     assert host.read(f"{data}/node.id") == identity and not host.ok(f"test -e {data}/node.key")
+
+
+def test_a_service_is_not_set_up_again_without_a_drop_in_that_cannot_be_read(labs) -> None:
+    host = one_host(labs)
+    host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
+    file = "/etc/systemd/system/dlock-check@app.service.d/dlock.conf"
+    host.run(f"dlockctl service add app --check true && ln -sf /proc/self/mem {file}")
+    done = host.run("dlockctl service add --again app", check=False)
+    assert done.returncode == 2 and f"cannot read {file}" in done.stderr, done
