@@ -43,7 +43,7 @@ int unit_status_translate(int code)
         /* The command has not run, so the failure is that of dlockctl itself. */
         if (is_job_unit && !has_run && is_failure)
                 return JOB_UNIT_EXIT_NOT_BEGUN;
-        if (!has_run && (code == JOB_UNIT_EXIT_UNKNOWN_JOB || code == JOB_UNIT_EXIT_NO_VARIABLES))
+        if (!has_run && code == JOB_UNIT_EXIT_NO_VARIABLES)
                 return code;
         /* The command may happen to exit with one of the reserved statuses. The host would then report that the job
          * could not begin, so exit with 1 instead. The cluster's record of the run still has the true status. */

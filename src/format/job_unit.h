@@ -17,9 +17,7 @@
 /* "dlockctl run" could not begin. The status is in the range of systemd's own, which has no use for this one. So a node
  * of version 1.4.0 understands it too. */
 #define JOB_UNIT_EXIT_NOT_BEGUN 223
-/* Two causes have their own statuses, so that the host can name them. systemd has no use for the first either. It gives
- * the second itself if it cannot pass a credential. */
-#define JOB_UNIT_EXIT_UNKNOWN_JOB 234
+/* The variables of the job have not arrived. systemd gives the same status if it cannot pass a credential. */
 #define JOB_UNIT_EXIT_NO_VARIABLES 243
 
 /* systemd could not start dlockctl, or dlockctl could not begin. The status of a job's command never looks so. */

@@ -18,6 +18,8 @@
  * is worse (SAFETY.md N7). */
 #define TROUBLE_KIND_NEARLY_FULL "node-nearly-full"
 #define TROUBLE_KIND_FULL "node-full"
+/* A job of root in a named table could not start. The command that applies such a table has no --user. */
+#define TROUBLE_KIND_ROOT_TABLE "root-table"
 
 struct trouble {
         char kind[32]; /* a word of problem_kind_name. "", or a word that the reader does not know: "host-trouble" */

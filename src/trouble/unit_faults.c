@@ -116,19 +116,11 @@ static void put_failed_start(struct systemd *systemd, const char *unit, const ch
                 (void)text_add(verb, sizeof(verb), "; ");
         }
         (void)text_add(verb, sizeof(verb), "systemctl start");
-        put_with_verb(systemd, unit, words, verb, list);
-}
 
-/* Only a deploy can bring such a job into the cluster. The name of a table needs no escapes in that of a unit. */
-static void put_unknown_job(struct systemd *systemd, const char *unit, struct bytes *list)
-{
-        const char *job = unit + strlen(JOB_UNIT_PREFIX);
-        const bool is_of_root = unit_has(systemd, unit, "Service.User", "root");
-        struct trouble trouble = make_trouble(
-                systemd, unit, NOT_STARTED "the cluster does not know it, as after a restore. Apply each table again");
-
-        (void)text_add(trouble.command, sizeof(trouble.command), "dlockctl job apply --table %.*s%s --remove FILE",
-                       (int)job_table_measure(job), job, is_of_root ? "" : " --user USER");
+        struct trouble trouble = make_trouble(systemd, unit, words);
+        if (job_table_measure(unit + strlen(JOB_UNIT_PREFIX)) > 0 && unit_has(systemd, unit, "Service.User", "root"))
+                (void)strcpy(trouble.kind, TROUBLE_KIND_ROOT_TABLE);
+        (void)trouble_command(verb, unit, trouble.command);
         trouble_put(list, &trouble);
 }
 
@@ -144,9 +136,7 @@ static void judge_job(struct systemd *systemd, const char *unit, struct bytes *l
         if (status == JOB_UNIT_EXIT_NO_VARIABLES)
                 (void)text_add(words, sizeof(words), ", because its variables or credentials did not arrive");
 
-        if (status == JOB_UNIT_EXIT_UNKNOWN_JOB)
-                put_unknown_job(systemd, unit, list);
-        else if (job_unit_has_not_begun(status))
+        if (job_unit_has_not_begun(status))
                 put_failed_start(systemd, unit, words, list);
 }
 

@@ -16,8 +16,10 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "format/job_table.h"
 #include "format/job_unit.h"
 #include "format/trouble.h"
+#include "report/jobs/job_tables.h"
 #include "report/problems/problems_internal.h"
 
 /* A host may have several nodes, and "dlockctl status" also looks at its own host. So a trouble can come twice. */
@@ -59,6 +61,42 @@ static struct harms harms_of_kind(const char *kind)
         return (struct harms){ .said = 0 };
 }
 
+/* Returns "shop::a/b" for "dlock-job-shop::a\x2fb.service", and "" for any other kind of key. */
+static const char *find_job_of_unit(const char *key)
+{
+        const char *next = text_after(key, JOB_UNIT_PREFIX), *suffix = strrchr(key, '.');
+        char *name = "";
+
+        if (!next || !suffix || strcmp(suffix, ".service") != 0)
+                return "";
+        while (next < suffix) {
+                if (text_after(next, "\\x")) {
+                        phrase_add(&name, "%c", (int)strtol(phrase("%.2s", next + 2), NULL, 16));
+                        next += strlen("\\x2f");
+                } else {
+                        phrase_add(&name, "%c", *next++);
+                }
+        }
+        return name;
+}
+
+/* A host sees only that a job could not start, and advises another start. That cannot help if the job belongs to a
+ * table and the cluster lacks it, because only a deploy brings it back (SAFETY.md L32). */
+static void add_trouble(struct problems *problems, struct problem problem, const char *host,
+                        const struct trouble *trouble)
+{
+        const char *job = find_job_of_unit(trouble->key);
+
+        if (job_table_measure(job) == 0 || problems_judge(problems, TOPIC_JOB, job) != VERDICT_GONE) {
+                problems_add(problems, problem, "On %s, %s", host, trouble->text);
+                return;
+        }
+        problem.command = job_table_advise_apply(job, strcmp(trouble->kind, TROUBLE_KIND_ROOT_TABLE) == 0);
+        problems_add(problems, problem,
+                     "On %s, %s. The cluster does not know %s, as after a restore. Apply each table again", host,
+                     trouble->text, job);
+}
+
 static void add_troubles(struct problems *problems, const char *host, const char *list)
 {
         struct trouble trouble;
@@ -80,7 +118,7 @@ static void add_troubles(struct problems *problems, const char *host, const char
                 if (is_listed(problems, problem.subject) || is_listed_for_service(problems, &trouble))
                         problems_add_verdict(problems, TOPIC_HOST, problem.subject, VERDICT_UNKNOWN);
                 else
-                        problems_add(problems, problem, "On %s, %s", host, trouble.text);
+                        add_trouble(problems, problem, host, &trouble);
         }
 }
 

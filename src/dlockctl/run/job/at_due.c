@@ -2,8 +2,6 @@
 
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/units.h"
-#include "dlockctl/unit_status.h"
-#include "format/job_unit.h"
 #include "report/jobs/job_tables.h"
 #include "at_skip.h"
 
@@ -119,7 +117,7 @@ static struct step skip_outdated_job(const struct start *start, const struct job
         /* The cluster cannot report a job that it does not know, so the start fails, and this host reports that. */
         if (!job_is_in_table(job))
                 return step_end(conclusion_make(
-                        unit_status_of_cause(JOB_UNIT_EXIT_UNKNOWN_JOB),
+                        LEASE_EXIT_FAILED,
                         "%s: the cluster has no such job in its table; apply the newest file on this host", label));
         return step_end(conclusion_make(EXIT_SUCCESS,
                                         "%s: skipped: its table has %s it; apply the newest file on this host", label,
