@@ -72,6 +72,43 @@ def test_no_command_runs_the_work_of_a_table_a_second_time() -> None:
 
 
 @needs_root
+def test_namesakes_that_run_side_by_side_reach_another_host() -> None:
+    with Site(2) as site:
+        web1, web2 = site.hosts
+        deployed(web1, NEW)
+        deployed(web2, OLD, table=None)
+        assert "so both run" in deployed(web2, NEW)
+
+
+@needs_root
+def test_a_rollback_to_a_job_that_is_still_paused_says_how_to_swap() -> None:
+    with Days() as days:
+        host = Host(days)
+        deployed(host, OLD, table=None)
+        host.job("pause", "bill")
+        deployed(host, NEW)
+        for hour, text, table in (13, OLD, None), (14, NEW, "shop"):
+            assert host.type(deployed(host, text, table=table).partition("To swap them: ")[2])[0] == 0
+            days.go_to(f"01-01 {hour}:00")
+            assert work_of(host) == text.split()[-1:]
+
+
+@needs_root
+def test_a_deploy_warns_of_a_pair_whose_pause_a_restore_has_lost() -> None:
+    with Site(1) as site:
+        (host,) = site.hosts
+        deployed(host, OLD)
+        file = backup(site, "backup")
+        host.job("pause", "shop::bill")
+        deployed(host, OLD, table=None)
+        restore_site(site, file)
+        work_of(host)
+        assert host.follow(deployed(host, OLD), "To stop it")[0] == 0
+        site.go_to("01-01 13:00")
+        assert work_of(host) == ["release-1"]
+
+
+@needs_root
 def test_the_last_job_of_a_table_is_said_to_go_on_elsewhere() -> None:
     with Site(2) as site:
         web1, web2 = site.hosts

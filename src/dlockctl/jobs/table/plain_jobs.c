@@ -51,6 +51,12 @@ static const char *describe_difference(const struct job *plain, const struct job
         return "has another command";
 }
 
+static void warn_of_namesake(const struct job *plain, const struct job_setup *installed, const struct job_setup *wanted)
+{
+        tool_warn("warning: %s %s than %s, so both run. To stop it: dlockctl job pause %s", plain->name,
+                  describe_difference(plain, installed, wanted), wanted->name, jobs_quote(plain->name));
+}
+
 static const char *list_hosts(const struct job *job)
 {
         return job->host_count > 0 ? job_hosts_list(job, /* only_timers= */ false) : "its hosts";
@@ -84,8 +90,10 @@ static void check_installed_job(struct check *check, const struct job *plain, co
                 PHRASE_SCOPE;
                 const struct job_setup *wanted = &check->new_here.all[i].setup;
 
-                if (apply_is_same_work(installed, wanted) || is_twin(plain, wanted))
+                if (apply_is_same_work(installed, wanted))
                         refuse_unpaused(check, plain, &check->new_here.all[i]);
+                else if (is_twin(plain, wanted))
+                        warn_of_namesake(plain, installed, wanted); /* they run side by side already */
         }
 }
 
@@ -121,9 +129,7 @@ static void check_job(const struct job *job, void *data)
                         return;
                 }
                 if (!job->due.is_paused && same_work_are_namesakes(job->name, step->setup.name))
-                        tool_warn("warning: %s %s than %s, so both run. To stop it: dlockctl job pause %s", job->name,
-                                  describe_difference(job, installed, &step->setup), step->setup.name,
-                                  jobs_quote(job->name));
+                        warn_of_namesake(job, installed, &step->setup);
         }
 }
 

@@ -30,8 +30,8 @@ static bool check_at_rest(const struct job *old, const char *name)
 {
         if (may_begin_runs(old) && job_is_in_table(old))
                 tool_warn(
-                        "the table %s seems to do the work of %s, so both would run. Apply the file with --table %s, "
-                        "or move the job out of the table. First: dlockctl job pause %s",
+                        "the table %s seems to do the work of %s, so both would run. If it is other work, give it a table of "
+                        "its own. Otherwise keep it in --table %s, or move it out of that table. First: dlockctl job pause %s",
                         job_table_name(old->name), name, job_table_name(old->name), jobs_quote(old->name));
         else if (may_begin_runs(old))
                 tool_warn("%s seems to do the work of %s, so both would run. First: dlockctl job pause %s", old->name,
@@ -88,6 +88,9 @@ static void add_candidate(const struct tool *tool, struct check *check, const st
         tool_require(jobs_read_one(tool, setup->name, /* consistent= */ false, &job));
         /* It stays paused, and "job resume" has its own check. */
         if (job.due.is_paused && !job.removed)
+                return;
+        /* It runs this command already, so a refusal would prevent nothing. way_back_warn_of_pairs() tells of it. */
+        if (!job.removed && same_work_has_hash(&job, job_hash_command(setup)))
                 return;
 
         ARRAY_RESERVE(check->all, check->capacity, check->count + 1);
@@ -211,4 +214,53 @@ bool way_back_check_resume(const struct tool *tool, const struct job *paused)
                         jobs_read(tool, /* name= */ NULL, /* consistent= */ true, compare_with_paused, &resumption));
 
         return !resumption.has_problems;
+}
+
+/* --- after job apply --- */
+
+struct applied_jobs {
+        const struct job *all;
+        size_t count;
+};
+
+static void warn_of_pair(const struct job *applied, const struct job *other)
+{
+        PHRASE_SCOPE;
+        const struct job *plain = job_is_in_table(other) ? applied : other;
+        const struct job *of_table = job_is_in_table(other) ? other : applied;
+        const bool are_namesakes = same_work_are_namesakes(plain->name, of_table->name);
+        /* After a restore, only its unit has the command of a plain job. To read that for every pair would be slow. */
+        const bool is_same = same_work_has_hash(plain, of_table->deployed_hash) ||
+                             (are_namesakes && have_same_command(plain, of_table));
+
+        if (job_is_of_root(plain) != job_is_of_root(of_table))
+                return;
+        if (applied->due.is_paused && (is_same || are_namesakes))
+                tool_warn(
+                        "warning: %s is paused, and %s runs in its place. To swap them: "
+                        "dlockctl job pause %s && dlockctl job resume %s",
+                        applied->name, other->name, jobs_quote(other->name), jobs_quote(applied->name));
+        else if (is_same)
+                tool_warn_once(
+                        phrase("warning: %s has the command of %s, and both run. To stop it: dlockctl job pause %s",
+                               plain->name, of_table->name, jobs_quote(plain->name)));
+}
+
+static void compare_with_applied(const struct job *other, void *data)
+{
+        const struct applied_jobs *applied = data;
+
+        if (!may_begin_runs(other))
+                return;
+        for (size_t i = 0; i < applied->count; i++)
+                if (job_is_in_table(other) != job_is_in_table(&applied->all[i]))
+                        warn_of_pair(&applied->all[i], other);
+}
+
+void way_back_warn_of_pairs(const struct tool *tool, const struct job *applied, size_t count)
+{
+        struct applied_jobs jobs = { .all = applied, .count = count };
+
+        if (count > 0 && applied[0].knows_commands)
+                tool_require(jobs_read(tool, /* name= */ NULL, /* consistent= */ false, compare_with_applied, &jobs));
 }
