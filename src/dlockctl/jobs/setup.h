@@ -29,7 +29,7 @@ struct job_setup {
         const char *exec_words; /* the program and its arguments, as ExecStart= has them */
         bool is_applied;        /* it belongs to "job apply" */
         bool sets_shell;        /* SHELL is CRONTAB_SHELL by default, as under cron, and not the user's login shell */
-        bool lacks_variables;   /* it is installed with variables, but their file is gone or empty */
+        int variables_error;    /* -errno if it is installed with variables, but these cannot be read */
 };
 
 /* Returns a hash of the user and the command, which is never 0. Hosts compare these hashes (SAFETY.md L20), so every

@@ -34,7 +34,8 @@ def test_no_export_or_removal_overlooks_an_unreadable_job() -> None:
             for name in (name for name in host.files() if not name.endswith(".timer")):
                 for target in "/proc/self/mem", name:
                     with unreadable(host.units / name, target):
-                        for status, out, error in host.job("export"), deploy(host, "", table=table):
+                        removal = [deploy(host, "", table=table)] if name.endswith(".service") else []
+                        for status, out, error in host.job("export"), *removal:
                             assert (status, out) == (2, "") and f"cannot read /etc/systemd/system/{name}" in error, error
             (job,) = jobs_of(host)
             with unreadable(host.units / f"dlock-job-{job}.service"):
@@ -54,6 +55,19 @@ def test_an_export_does_not_drop_variables_whose_file_is_gone() -> None:
             deployed(host, TIDY, table=table)
             assert "/srv/cache" in host.job("export")[1]
             deployed(host, "", table=table)
+
+
+@needs_root
+def test_a_damaged_file_blocks_neither_its_repair_nor_another_table() -> None:
+    with Days() as days:
+        host = Host(days)
+        deployed(host, TIDY)
+        next(host.units.glob("*.env*")).write_bytes(bytes(60))
+        with unreadable(host.units / "dlock-job-shop::tidy.service"):
+            deployed(host, "post: @daily root true", table="blog")
+        assert "shop::tidy: changed" in deployed(host, TIDY) and "/srv/cache" in host.job("export")[1]
+        next(host.units.glob("*.env*")).write_bytes(bytes(60))
+        assert "shop::tidy: removed" in deployed(host, "")
 
 
 def start(host: Host, job: str, variables: str = "") -> tuple[int, str]:

@@ -89,13 +89,17 @@ def test_a_job_whose_variables_cannot_arrive_is_a_problem_and_does_not_run(labs)
         wait_until(lambda: host.out("cat /var/tmp/seen", check=False) == "/srv/" and not problems(host), "the run")
 
     for job, settings in (("shop::tidy-up/a", "LoadCredential="), ("shop::tidy-up/a", "LoadCredential= SetCredential="),
-                          ("tidy-up/b", "EnvironmentFile=")):
+                          ("tidy-up/b", "EnvironmentFile="), ("added", "EnvironmentFile=")):
         set_for_all_services(host, settings, "other")
         expect_no_run_until(job, f"rm {DROP_INS}/other.conf; systemctl daemon-reload")
     for job, pattern in ("shop::tidy-up/a", "systemd/system/*.env-*"), ("tidy-up/b", "systemd/system/*.env"), ("added", "default/*-added"):
         file = host.out(f"ls /etc/{pattern}")
         host.run(f"mv {file} /root/kept; ln -s /proc/self/mem {file}")  # its first read gives EIO
         expect_no_run_until(job, f"mv /root/kept {file}")
+
+    host.run("rm /etc/systemd/system/*.env")
+    assert seen_by(host, "tidy-up/b") == ""
+    host.run("dlockctl job remove tidy-up/b && systemctl is-system-running")
 
 
 def test_a_node_in_lxc_waits_for_its_encrypted_key(labs) -> None:

@@ -60,9 +60,9 @@ static bool read_job(const struct tool *tool, const char *path, struct job_setup
 {
         if (!units_read(path, ret_job))
                 return false;
-        if (ret_job->lacks_variables)
-                tool_die(EXIT_USAGE, "%s has lost its variables, which were in %s; apply its file again", ret_job->name,
-                         env_file_path_of(ret_job));
+        if (ret_job->variables_error < 0)
+                tool_die(EXIT_USAGE, "cannot read %s, with the variables of %s: %s; apply its file again",
+                         env_file_path_of(ret_job), ret_job->name, strerror(-ret_job->variables_error));
 
         ret_job->line = choose_spelling(ret_job);
         /* Another host reaches the same cluster in its own way. */

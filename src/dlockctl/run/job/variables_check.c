@@ -10,23 +10,25 @@
 #include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/variables.h"
 #include "dlockctl/unit_status.h"
+#include "report/services.h"
 #include "table_variables.h"
 
 /* A busy systemd must not delay the job for long. */
 #define SYSTEMD_ANSWER_MS 2000
 
-/* A host without dbus gives no answer, and must run its jobs all the same. */
-static bool is_left_out_by_systemd(const char *job_name)
+/* The functions below return why the variables have not arrived, or NULL. */
+
+/* A host without dbus gives no answer, and must run its jobs all the same. systemd may show the name of the
+ * file with or without its escapes, so only the beginning is compared. */
+static const char *judge_setting(const char *job_name, const char *path, const char *directory)
 {
         _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = SYSTEMD_ANSWER_MS };
         _cleanup_free_ char *files = systemd_get(&systemd, job_unit(job_name, "service"), "Service.EnvironmentFiles");
 
-        if (systemd.error != 0)
-                return false;
-        return !strstr(files, job_unit(job_name, "env")) && !strstr(files, env_file_path(job_name));
+        if (systemd.error != 0 || strstr(files, phrase("%s/" JOB_UNIT_PREFIX, directory)))
+                return NULL;
+        return phrase("systemd has not read %s; expected no drop-in that empties EnvironmentFile=", path);
 }
-
-/* The functions below return why the variables have not arrived, or NULL. */
 
 /* systemd ignores a failure with an optional file. It shows here too, unless the file is hidden from the job's user. */
 static const char *judge_file(const char *path)
@@ -49,9 +51,17 @@ static const char *judge_plain_job(const char *name)
                 return fault;
         if (stat(path, &status) == 0 && status.st_size == 0)
                 return phrase("%s is empty; apply the job's file again", path);
-        if (is_left_out_by_systemd(name))
-                return phrase("systemd has not read %s; expected no drop-in that empties EnvironmentFile=", path);
-        return NULL;
+        return judge_setting(name, path, SERVICES_UNITS);
+}
+
+static const char *judge_file_of_admin(const char *name)
+{
+        const char *path = variables_admin_path(name);
+        const char *fault = judge_file(path);
+
+        if (fault || access(path, F_OK) < 0)
+                return fault;
+        return judge_setting(name, path, "/etc/default");
 }
 
 static const char *judge_job_of_table(const char *name)
@@ -73,7 +83,7 @@ struct step variables_check(const struct run_plan *plan)
         const char *reason = is_in_table ? judge_job_of_table(plan->lock) : judge_plain_job(plan->lock);
 
         if (!reason)
-                reason = judge_file(variables_admin_path(plan->lock));
+                reason = judge_file_of_admin(plan->lock);
         if (!reason)
                 return step_go();
         return step_end(conclusion_make(JOB_UNIT_EXIT_NO_VARIABLES, "%s does not run without its variables: %s",
