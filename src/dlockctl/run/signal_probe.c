@@ -4,7 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "dlockctl/lease/title.h"
+#include "dlockctl/title.h"
 
 /* An older signal at the probe is unrelated to the present one. */
 #define SAME_SIGNAL_MS 2000

@@ -16,8 +16,7 @@ void title_init(char **argv)
         program_invocation_name = phrase("%s", program_invocation_name);
         program_invocation_short_name = phrase("%s", program_invocation_short_name);
 
-        /* The kernel puts each argument right behind the last one. Another caller of main(), such as a test, may not.
-         */
+        /* The kernel puts each argument right behind the last one. A test that calls main() may not. */
         command_line = argv[0];
         for (char **word = argv; *word && *word == command_line + command_line_size; word++) {
                 command_line_size += strlen(*word) + 1;
