@@ -36,7 +36,7 @@ def install(host):
 def make(host, way, stop_s, ttl_s=10, is_busy=True):
     name = f"shop-{host.name}-{way}-{next(NUMBERS):03}"
     command = f"/usr/bin/env TTL={ttl_s} python3 {PROGRAM} {way} {name} {stop_s}{' busy' * is_busy}"
-    return Application(host, name, f"dlockctl run --wait --ttl {ttl_s}s {name} -- {command}" if way == "run" else command)
+    return Application(host, name, f"dlockctl run --wait --ttl {ttl_s}s {name} -- sh -c 'exec {command}'" if way == "run" else command)
 
 
 def wait_until_held(applications):
