@@ -48,13 +48,13 @@ def test_one_of_two_voters_steps_aside_and_serves_on():
 def test_nobody_counts_on_a_host_that_shuts_down():
     with Cluster(settings=STEADY) as cluster, cluster.leader.client() as client:
         wait_until(lambda: client.links()[2][TROUBLES] == "ok", "the host says that it has no troubles")
-        assert "1 more may fail" in tool(cluster, "status")[1]
+        wait_until(lambda: "1 more may fail" in tool(cluster, "status", server=cluster.leader.address)[1], "all three count")
         cluster.nodes[2].process.send_signal(signal.SIGUSR2)
-        wait_until(lambda: "0 more may fail" in tool(cluster, "status")[1], "the status leaves that voter out")
+        wait_until(lambda: "0 more may fail" in tool(cluster, "status", server=cluster.leader.address)[1], "the status leaves that voter out")
         wait_until(lambda: client.links()[2][TROUBLES] == "-", "its troubles are not known")
         cluster.nodes[2].stop()
         cluster.nodes[2].start()
-        wait_until(lambda: "1 more may fail" in tool(cluster, "status")[1], "the voter counts again")
+        wait_until(lambda: "1 more may fail" in tool(cluster, "status", server=cluster.leader.address)[1], "the voter counts again")
 
 
 @needs_history
