@@ -74,8 +74,11 @@ def lock_plainly(name):
     def change(verb):
         status = run(verb)
         # systemd's signal also ends this child, which may have done its work. So begin again with a free lock.
-        if status < 0 and run("unlock") in (0, 1):
-            status = run("lock") if verb == "lock" else 0
+        # systemd goes on until it finds no new process, so the next child may get the signal too.
+        while status < 0:
+            status = run("unlock")
+            if status in (0, 1):
+                status = run("lock") if verb == "lock" else 0
         assert status == 0, f"{verb} has ended with {status}"
 
     change("lock")
