@@ -58,7 +58,6 @@ static enum yield choose_yield_by_start(struct move_facts facts)
         const struct service_state *service = &facts.standing->service;
         const struct mark *mark = &facts.standing->mark;
         const bool keeps_ending = mark->kind != MARK_KIND_PLAIN && mark->age_ms < DOWN_MS;
-        const bool was_moved_by_person = facts.was_moved_here && !service->is_preferred;
 
         if (facts.held_ms == 0 || keeps_ending)
                 return YIELD_TO_HEALTHY;
@@ -66,8 +65,7 @@ static enum yield choose_yield_by_start(struct move_facts facts)
         case START_ASSURED:
                 return YIELD_TO_NONE;
         case START_PROLONGED:
-                /* That person wants the service here, although a healthy host had it. */
-                return was_moved_by_person ? YIELD_TO_NONE : YIELD_TO_UNTRIED;
+                return YIELD_TO_UNTRIED;
         case START_ORDINARY:
         case START_OVERDUE:
         case START_FAILED:

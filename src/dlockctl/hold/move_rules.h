@@ -24,8 +24,7 @@ struct move_facts {
         /* Its health. If it is unhealthy, standing->mark has the kind and the age of the last reported failure. */
         const struct hold_standing *standing;
         uint64_t now_ms;
-        uint64_t held_ms;    /* the time since it got the lock; 0: the service has not been allowed to start yet */
-        bool was_moved_here; /* by "dlockctl service move", or by --prefer */
+        uint64_t held_ms; /* the time since it got the lock; 0: the service has not been allowed to start yet */
 };
 
 /* It begins as all zero. */

@@ -11,7 +11,7 @@
 static const struct {
         const char *holder, *standby;
         enum mark_kind mark;
-        bool was_moved_here, moves;
+        bool moves;
 } cases[] = {
         { "starting", INTERRUPTED, .moves = true },
         { "failing; start=overdue", INTERRUPTED, .moves = true },
@@ -19,8 +19,8 @@ static const struct {
         { "failing; start=prolonged", FAILED, .moves = false },
         { "failing; start=overdue", FAILED, .moves = true },
         { "failing; start=prolonged", UNTRIED, .moves = true },
-        { "failing; start=prolonged", UNTRIED, .was_moved_here = true, .moves = false },
-        { "failing; start=prolonged; preferred=yes", UNTRIED, .was_moved_here = true, .moves = true },
+        { "failing; start=prolonged; chosen=yes", UNTRIED, .moves = true },
+        { "failing; start=prolonged; preferred=yes", UNTRIED, .moves = true },
         { "starting; start=assured", UNTRIED, .moves = false },
         { "starting; start=assured", INTERRUPTED, .mark = MARK_KIND_DOWN, .moves = true },
         { "starting; start=assured", INTERRUPTED, .mark = MARK_KIND_PART, .moves = true },
@@ -33,7 +33,7 @@ TEST_LOOP(a_start_holds_a_move_back_but_neither_a_drain_nor_a_pass_at_the_grant,
         const struct move_memory memory = { 0 };
         struct hold_standing standing = { .health = HOLD_UNHEALTHY, .mark.kind = cases[_i].mark };
         const struct move_facts at_grant = { .standing = &standing };
-        const struct move_facts later = { &standing, .held_ms = 5000, .was_moved_here = cases[_i].was_moved_here };
+        const struct move_facts later = { &standing, .held_ms = 5000 };
 
         service_state_parse(cases[_i].holder, &standing.service);
         ck_assert(move_rules_has_better_host(&memory, later, &queue) == cases[_i].moves);
