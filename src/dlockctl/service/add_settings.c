@@ -6,6 +6,7 @@
 
 #define SETTINGS_HEAD SERVICE_HEAD "[Service]\n"
 #define GRACE_SETTING "Environment=ASSURED_GRACE="
+#define PREFER_LINE "Environment=PREFER=yes\n"
 
 const char *add_double_percent_signs(const char *value)
 {
@@ -81,12 +82,21 @@ const char *add_compose_supervisor(const struct service_options *options, const 
         if (options->grace_ms != 0)
                 text = put_grace(text, options->grace_ms);
         /* With --again, the existing drop-in may have this line already. */
-        if (options->prefer && !strstr(text, "\nEnvironment=PREFER=yes\n")) {
+        if (options->prefer && !strstr(text, "\n" PREFER_LINE)) {
                 if (text[0] == '\0')
                         phrase_add(&text, SETTINGS_HEAD);
-                phrase_add(&text, "Environment=PREFER=yes\n");
+                phrase_add(&text, PREFER_LINE);
         }
         return text;
+}
+
+uint64_t add_find_preferred_grace_ms(const char *supervisor_text)
+{
+        const char *line = strstr(supervisor_text, "\n" GRACE_SETTING);
+
+        if (!line || !strstr(supervisor_text, "\n" PREFER_LINE))
+                return 0;
+        return strtoull(line + strlen("\n" GRACE_SETTING), NULL, 10);
 }
 
 const char *add_compose_addresses(const struct service_options *options, const struct setup *setup)
