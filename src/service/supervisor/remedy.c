@@ -88,15 +88,21 @@ static void decide_stopped_unit(struct remedy *remedy, const struct symptom *sym
 
 /* --- the check and the link --- */
 
+uint64_t remedy_plan_restart_ms(const struct remedy_history *history, uint64_t failed_at_ms, uint64_t allowed_until_ms)
+{
+        const uint64_t pause_ms = MIN(PAUSE_MS_MIN << history->check_restarts, PAUSE_MS_MAX);
+        /* The allowance of a slow start also holds moves back, so they need their time after it. */
+        const uint64_t earliest_ms = allowed_until_ms + PAUSE_MS_MIN;
+
+        return MAX(failed_at_ms + pause_ms, earliest_ms);
+}
+
 /* The third failed check in a row asks for a move, and so does each later one. If the service is still here after a
  * pause, there is no better host, so it is restarted in place. */
 static void decide_check(struct remedy *remedy, const struct symptom *symptom)
 {
         struct remedy_history *history = &remedy->history;
-        const uint64_t pause_ms = MIN(PAUSE_MS_MIN << history->check_restarts, PAUSE_MS_MAX);
         const uint64_t dpkg_delay_ms = symptom->dpkg_runs ? DPKG_MS : 0;
-        /* The allowance of a slow start also holds moves back, so they need their time after it. */
-        const uint64_t earliest_ms = symptom->allowed_until_ms + PAUSE_MS_MIN;
 
         if (symptom->failed_checks < REMEDY_FAILURES) {
                 history->check_restart_at_ms = 0;
@@ -105,7 +111,8 @@ static void decide_check(struct remedy *remedy, const struct symptom *symptom)
         if (symptom->has_new_result) {
                 remedy->asks_for_move = true;
                 if (history->check_restart_at_ms == 0)
-                        history->check_restart_at_ms = MAX(symptom->now_ms + pause_ms, earliest_ms);
+                        history->check_restart_at_ms =
+                                remedy_plan_restart_ms(history, symptom->now_ms, symptom->allowed_until_ms);
         }
         if (history->check_restart_at_ms != 0 && symptom->now_ms >= history->check_restart_at_ms + dpkg_delay_ms) {
                 remedy->action = REMEDY_RESTART;

@@ -74,6 +74,8 @@ struct remedy {
 };
 
 struct remedy remedy_decide(const struct remedy_history *history, const struct symptom *symptom);
+/* Returns when the service is restarted if its check fails for the third time at failed_at_ms, and never passes. */
+uint64_t remedy_plan_restart_ms(const struct remedy_history *history, uint64_t failed_at_ms, uint64_t allowed_until_ms);
 
 /* Call this when the host gets the lock of the service. Earlier failures then no longer count. */
 void remedy_note_grant(struct remedy_history *history);

@@ -22,6 +22,8 @@
 /* If a start takes longer than this, the reported state names the unit that is still starting. For a quick start the
  * name is left out, because each change of the state costs an entry in the cluster's log. */
 #define SLOW_START_MS 3000
+/* For the same reason, the reported time of the next try stays while it is too late by at most this time. */
+#define RETRY_TOLERANCE_S 15
 
 /* What lasts only for one look. */
 struct look {
@@ -510,6 +512,31 @@ static enum service_start judge_start(const struct supervisor *supervisor, const
         return allowance_judge_holder(&supervisor->allowance, &supervisor->check, facts->now_ms);
 }
 
+/* Returns when a start that has more than the usual time will be interrupted, or 0. That can be hours away. */
+static uint64_t find_retry_wall_s(const struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        const struct allowance *allowance = &supervisor->allowance;
+        const struct check_settings *check = &supervisor->check;
+
+        /* While the units are activating, only their own timeouts apply. */
+        if (allowance->stage != STAGE_ACTIVE || supervisor->state.start == START_ORDINARY)
+                return 0;
+
+        const uint64_t fails_at_ms = allowance->stage_began_ms + check->grace_ms + REMEDY_FAILURES * check->every_ms;
+        const uint64_t expected_ms =
+                remedy_plan_restart_ms(&supervisor->history, fails_at_ms, allowance_find_end_ms(allowance));
+        const uint64_t retry_ms = supervisor->history.check_restart_at_ms ?: expected_ms;
+
+        /* An overdue restart waits for something else, such as the end of dpkg. */
+        if (retry_ms < facts->now_ms)
+                return 0;
+
+        const uint64_t wall_s = (facts->wall_ms + retry_ms - facts->now_ms) / 1000;
+        const uint64_t told_s = supervisor->state.retry_wall_s;
+
+        return told_s >= wall_s && told_s <= wall_s + RETRY_TOLERANCE_S ? told_s : wall_s + RETRY_TOLERANCE_S / 2;
+}
+
 /* Updates the counts that people are told of. */
 static void update_series(struct supervisor *supervisor, const struct supervisor_facts *facts)
 {
@@ -564,6 +591,7 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
         update_mark(supervisor, &look);
         update_series(supervisor, facts);
         supervisor->state.start = judge_start(supervisor, facts);
+        supervisor->state.retry_wall_s = find_retry_wall_s(supervisor, facts);
 }
 
 uint64_t supervisor_next_look_ms(const struct supervisor *supervisor, uint64_t now_ms)

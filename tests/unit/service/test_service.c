@@ -447,7 +447,8 @@ TEST(each_start_begins_a_new_grace_and_an_older_check_does_not_count)
         ck_assert_str_eq(end_check(""), "starting");
         ck_assert_str_eq(end_check("no"), "starting; reason=no");
         (void)look_after(90000);
-        ck_assert_str_eq(end_check("no"), "failing; start=overdue; reason=no");
+        /* The wall clock of these tests stands at 0, so the time of the next try is in seconds from now. */
+        ck_assert_str_eq(end_check("no"), "failing; start=overdue; retry=36; reason=no");
 }
 
 /* SAFETY.md V26 */
@@ -475,7 +476,7 @@ TEST(only_a_passed_check_ends_an_allowance_and_a_dead_link_suspends_it)
         change(APP, UNIT_FAILED);
         ck_assert_str_eq(look_after(4000), "starting; start=prolonged");
         change(APP, UNIT_ACTIVE);
-        ck_assert_str_eq(look_after(499000), "starting; start=prolonged");
+        ck_assert_str_eq(look_after(499000), "starting; start=prolonged; retry=23");
         ck_assert_str_eq(end_check(""), "running");
         ck_assert(supervisor.allowance.time_ms == 0 && supervisor.mark.action == MARK_HEALTHY);
 }

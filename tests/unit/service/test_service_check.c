@@ -150,3 +150,19 @@ TEST(equal_sets_of_addresses_have_equal_texts)
         (void)snprintf(list, sizeof(list), "%s5", many);
         ck_assert_str_ne(format_addresses(list, two), one);
 }
+
+TEST_LOOP(a_long_state_has_its_time_of_the_next_try_whole_or_not_at_all, 1, 64)
+{
+        struct service_state state = { .phase = SERVICE_FAILING,
+                                       .start = START_PROLONGED,
+                                       .addresses = "192.0.2.100,2001:db8::100",
+                                       .crashes = 1,
+                                       .crashing_since_ms = 1800000000000,
+                                       .retry_wall_s = 1800000000 };
+        char unit[64] = "", text[SERVICE_STATE_BYTES];
+
+        memset(unit, 'u', (size_t)_i);
+        service_state_set_fault(&state, FAULT_OUTSIDE, unit);
+        (void)service_state_format(&state, text);
+        ck_assert_msg(!strstr(text, "retry=") || strstr(text, "retry=1800000000"), "%s", text);
+}
