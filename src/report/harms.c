@@ -7,6 +7,9 @@
 #include "base/text.h"
 
 #define KEY "harms="
+/* For version 1.8.0, "unsteady" covers the two lowest degrees. So the lowest is stored as that word with a second one,
+ * which 1.8.0 skips. Then neither version repeats a message of the other. */
+#define ONLY_RESTARTED "unsteady,only-restarted"
 
 /* The cluster stores these words, so they never change. */
 static const struct {
@@ -30,6 +33,8 @@ const char *harms_format(unsigned set)
 {
         char *list = "";
 
+        if ((set & HARM_DEGREES) == HARM_RESTARTED)
+                phrase_join(&list, ",", ONLY_RESTARTED);
         for (size_t i = 0; i < ARRAY_SIZE(words); i++)
                 if (set & words[i].harm)
                         phrase_join(&list, ",", words[i].word);
@@ -47,5 +52,9 @@ bool harms_parse(const char *text, unsigned *ret_set)
         for (size_t i = 0; i < ARRAY_SIZE(words); i++)
                 if (strstr(phrase(",%s,", list), phrase(",%s,", words[i].word)))
                         *ret_set |= words[i].harm;
+        if (*ret_set & HARM_UNSTEADY)
+                *ret_set |= HARM_RESTARTED;
+        if (text_after(list, ONLY_RESTARTED))
+                *ret_set &= ~(unsigned)HARM_UNSTEADY;
         return true;
 }

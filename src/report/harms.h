@@ -8,18 +8,19 @@
 #include <stdbool.h>
 
 enum harm {
-        /* Three degrees, of which each includes those before it. */
-        HARM_UNSTEADY = 1 << 0, /* it works, but not always */
-        HARM_FAILING = 1 << 1,  /* it runs, but does not do all its work */
-        HARM_DOWN = 1 << 2,     /* it does not run */
+        /* Four degrees, of which each includes those before it. */
+        HARM_RESTARTED = 1 << 0, /* it has short outages, which a restart or a move ends */
+        HARM_UNSTEADY = 1 << 1,  /* it works, but not always */
+        HARM_FAILING = 1 << 2,   /* it runs, but does not do all its work */
+        HARM_DOWN = 1 << 3,      /* it does not run */
 
-        HARM_HANGING = 1 << 3,   /* a run of a job does not end */
-        HARM_SETUP = 1 << 4,     /* a service is set up wrongly */
-        HARM_UNGUARDED = 1 << 5, /* a unit of a service can start without the lock */
-        HARM_UNSTOPPED = 1 << 6, /* a unit of a service may be in effect where it should have stopped */
+        HARM_HANGING = 1 << 4,   /* a run of a job does not end */
+        HARM_SETUP = 1 << 5,     /* a service is set up wrongly */
+        HARM_UNGUARDED = 1 << 6, /* a unit of a service can start without the lock */
+        HARM_UNSTOPPED = 1 << 7, /* a unit of a service may be in effect where it should have stopped */
 };
 
-#define HARM_DEGREES ((unsigned)(HARM_UNSTEADY | HARM_FAILING | HARM_DOWN))
+#define HARM_DEGREES ((unsigned)(HARM_RESTARTED | HARM_UNSTEADY | HARM_FAILING | HARM_DOWN))
 
 /* All three are empty for a problem that cannot get worse. */
 struct harms {

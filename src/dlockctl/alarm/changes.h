@@ -68,6 +68,9 @@ void changes_find_outage(struct changes *changes, const struct told *key, const 
 bool changes_exist(const struct changes *changes);
 /* Returns true if the item is a told problem whose record needs other harms. That can be so without a message. */
 bool change_outdates_record(const struct change *item);
+/* A told problem that is neither listed nor over is no change, but some of its harms may have ended. Returns the
+ * others. For any other told problem, it returns all. */
+unsigned changes_find_remaining_harms(const struct changes *changes, const struct told *told);
 /* Returns true if each told problem is over, and there is no other to tell of. */
 bool changes_leave_no_problem(const struct changes *changes);
 /* Returns the time from a message to its reminder. told_for_ms is the time from the announcement of the newest problem

@@ -6,9 +6,7 @@
  *     dlock/alarm/mail              the lock of the program "mail" (program_lock)
  *     dlock/alarm/mail/job/backup   a told problem: the folder "job/" gives its topic, and "backup" is its subject
  *
- * The note of such a lock has the subject too. If the problem is a trouble of a host, the lock's state has the words
- * that the host reported. They are quoted later, in the message that the trouble is over. For other problems, the
- * state has the harms that were told (report/harms.h). */
+ * The note of such a lock has the subject too. told_state.h describes its state. */
 #pragma once
 
 #include "changes.h"

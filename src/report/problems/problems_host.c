@@ -15,6 +15,7 @@
  * "web2", in the array problems->others. */
 #include <string.h>
 
+#include "base/level.h"
 #include "base/text.h"
 #include "format/job_table.h"
 #include "format/job_unit.h"
@@ -52,8 +53,11 @@ static bool is_old_job_report(const struct trouble *trouble)
 }
 
 /* A node at its limit keeps changing between these two kinds. So "nearly full" does not end the harm of "full". */
-static struct harms harms_of_kind(const char *kind)
+static struct harms harms_of_kind(const struct problems *problems, const char *kind)
 {
+        /* An alarm of version 1.8.0 would quote the stored harms to people, or overwrite them and so cause a repeat. */
+        if (problems_have_member_below(problems, LEVEL_1_9))
+                return (struct harms){ .said = 0 };
         if (strcmp(kind, TROUBLE_KIND_FULL) == 0)
                 return harms_of_degree(HARM_FAILING);
         if (strcmp(kind, TROUBLE_KIND_NEARLY_FULL) == 0)
@@ -109,7 +113,7 @@ static void add_troubles(struct problems *problems, const char *host, const char
                         .command = trouble.command,
                         .report = trouble.text,
                         .since_wall_ms = trouble.since_wall_ms,
-                        .harms = harms_of_kind(trouble.kind),
+                        .harms = harms_of_kind(problems, trouble.kind),
                         .may_heal = is_old_job_report(&trouble),
                 };
 

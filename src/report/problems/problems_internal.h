@@ -23,6 +23,8 @@ void problems_add(struct problems *problems, struct problem problem, const char 
 /* Records a subject that has no problem. The verdict tells the alarm whether an earlier problem is over. */
 void problems_add_verdict(struct problems *problems, enum problem_topic topic, const char *name,
                           enum problem_verdict verdict);
+/* Adds VERDICT_UNKNOWN, and notes that these harms of an earlier problem are over. */
+void problems_add_ended_harms(struct problems *problems, enum problem_topic topic, const char *name, unsigned harms);
 /* Removes all problems and verdicts, and marks no topic as seen. */
 void problems_clear(struct problems *problems);
 /* Puts the worst problem first. */

@@ -20,6 +20,8 @@
 #define DEPLOY_MS 3600000
 /* A job that fails now and then has stopped working after so many failures in a row. */
 #define LASTING_FAILURES 5
+/* A frequent job has such series by chance. So they must span a day, and cause at most one message in that time. */
+#define LASTING_FAILURES_MS UINT64_C(86400000)
 
 /* Converts a past age of the cluster to wall time. job->age_ms is the present age. */
 static uint64_t wall_ms_at(const struct job *job, uint64_t age_ms)
@@ -57,10 +59,31 @@ static const char *late_suffix(const struct job *job)
         return job->late_reason == JOB_NO_SUCCESS ? ", and is late" : "";
 }
 
+/* Due times are exact, so five runs that are due every six hours do span a day. */
+static uint64_t time_of_run(const struct job_run *run)
+{
+        return run->due_wall_ms ?: run->since_wall_ms;
+}
+
+static bool has_stopped_working(const struct job *job)
+{
+        const size_t newest = job_last_ended_index(job);
+        size_t count = 0;
+
+        /* That field counts only the tries for one due time, period or word. */
+        if (job->failures >= LASTING_FAILURES)
+                return true;
+        while (newest + count < job->run_count && job_run_has_failed(&job->runs[newest + count]))
+                count++;
+        if (count < LASTING_FAILURES)
+                return false;
+        return time_of_run(&job->runs[newest]) >= time_of_run(&job->runs[newest + count - 1]) + LASTING_FAILURES_MS;
+}
+
 /* For a job whose last run has failed. If it often does, one more failure is no news. */
 static struct harms find_harms_of_failure(const struct job *job)
 {
-        const bool is_usual = job_count_failures(job).reliability != JOB_RELIABLE && job->failures < LASTING_FAILURES;
+        const bool is_usual = job_count_failures(job).reliability != JOB_RELIABLE && !has_stopped_working(job);
         const unsigned harms = is_usual ? HARM_UNSTEADY : HARM_UNSTEADY | HARM_FAILING;
 
         return (struct harms){ .said = harms, .lasting = harms };
@@ -70,6 +93,7 @@ static struct harms find_harms_of_failure(const struct job *job)
 static const struct harms harms_of_no_run = { .said = HARM_UNSTEADY | HARM_DOWN, .lasting = HARM_DOWN };
 /* A run that hangs holds up the next ones, and usually ends as a failure. Neither is news. */
 static const struct harms harms_of_hang = { .said = HARM_DEGREES | HARM_HANGING, .lasting = HARM_HANGING };
+#define ENDED_BY_SUCCESS (HARM_FAILING | HARM_DOWN | HARM_HANGING)
 
 /* An unreliable job fails again and again, with successes in between. This problem has the same topic as a single
  * failure, so the alarm sees one lasting problem, and does not report each failure and each success. */
@@ -86,7 +110,7 @@ static void add_unreliable(struct problems *problems, const struct job *job)
                 problem.harms = find_harms_of_failure(job);
         } else {
                 problem.harms = harms_of_degree(HARM_UNSTEADY);
-                problem.harms.ended |= HARM_HANGING;
+                problem.harms.ended = ENDED_BY_SUCCESS;
         }
         problems_add(problems, problem, "%s%s", text, late_suffix(job));
 }
@@ -210,7 +234,7 @@ static void find_failed_or_late(struct problems *problems, const struct job *job
                 add_late(problems, job);
                 break;
         case FINDING_DOUBTFUL:
-                problems_add_verdict(problems, TOPIC_JOB, job->name, VERDICT_UNKNOWN);
+                problems_add_ended_harms(problems, TOPIC_JOB, job->name, ENDED_BY_SUCCESS);
                 break;
         case FINDING_NONE:
                 problems_add_verdict(problems, TOPIC_JOB, job->name, judge_recovery(job));

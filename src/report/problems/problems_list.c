@@ -130,6 +130,12 @@ void problems_add_verdict(struct problems *problems, enum problem_topic topic, c
                 (struct problem_subject){ .topic = topic, .verdict = verdict, .name = alloc_text(name, strlen(name)) };
 }
 
+void problems_add_ended_harms(struct problems *problems, enum problem_topic topic, const char *name, unsigned harms)
+{
+        problems_add_verdict(problems, topic, name, VERDICT_UNKNOWN);
+        problems->others[problems->other_count - 1].ended_harms = harms;
+}
+
 void problems_clear(struct problems *problems)
 {
         for (size_t i = 0; i < problems->count; i++) {
@@ -249,4 +255,15 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
                 return problems_judge_unlisted_trouble(problems, subject);
         }
         return VERDICT_UNKNOWN;
+}
+
+unsigned problems_find_ended_harms(const struct problems *problems, enum problem_topic topic, const char *subject)
+{
+        for (size_t i = 0; i < problems->other_count; i++) {
+                const struct problem_subject *other = &problems->others[i];
+
+                if (other->ended_harms != 0 && other->topic == topic && strcmp(other->name, subject) == 0)
+                        return other->ended_harms;
+        }
+        return 0;
 }

@@ -12,6 +12,8 @@
 
 /* The stop of a service that has run is listed after this time, which is the default limit of systemd. */
 #define SLOW_STOP_MS 90000
+/* While dlock keeps restarting a service, a crash loop counts as a new one after this time without a crash. */
+#define CALM_MS 600000
 
 /* Worst first. */
 enum finding {
@@ -197,14 +199,30 @@ static struct service_judgement judge_unreliable(const struct service *service, 
         return problems_make_judgement(problem, sentence);
 }
 
-static struct service_judgement judge_relapses(const struct service *service, const struct service_outage *outage,
-                                               struct relapse_sum relapses)
+/* Returns true if the service is far from a crash loop, and from five minutes of outage. */
+static bool has_only_relapses(const struct evidence *evidence)
 {
+        return problems_service_is_well(evidence->service) && evidence->crashes.count == 0 &&
+               evidence->outage->crashed_wall_ms + CALM_MS < clock_wall_ms() &&
+               evidence->outage->downtime.worst_window_ms < OUTAGE_RESTART_MS;
+}
+
+static struct service_judgement judge_relapses(const struct problems *problems, const struct evidence *evidence)
+{
+        const struct service *service = evidence->service;
+        const struct service_outage *outage = evidence->outage;
+        const struct relapse_sum relapses = evidence->relapses;
         struct problem problem = make_unsteady_problem(PROBLEM_SERVICE_CRASHING, service, outage);
         const char *sentence =
                 phrase("The service %s keeps failing: dlock had to restart or move it %" PRIu64 " times (%s)",
                        service->name, relapses.count, relapses.where);
 
+        /* Five deploys can cause this problem, and it stays open for hours. So each other fault counts as worse. */
+        problem.harms.said = HARM_RESTARTED;
+        problem.harms.lasting = HARM_RESTARTED;
+        /* An alarm of version 1.8.0 cannot record that the harm is back, so a new one would repeat its message. */
+        if (has_only_relapses(evidence) && !problems_have_member_below(problems, LEVEL_1_9))
+                problem.harms.ended |= HARM_UNSTEADY;
         /* The supervisor's journal says why it has acted. */
         problem.command = phrase("%s -u %s", problem.command, jobs_quote(phrase("dlock-check@%s", service->name)));
         return problems_make_judgement(problem, sentence);
@@ -218,7 +236,7 @@ static struct service_judgement judge_health(const struct problems *problems, co
         case FINDING_UNRELIABLE:
                 return judge_unreliable(evidence->service, evidence->outage);
         case FINDING_RELAPSES:
-                return judge_relapses(evidence->service, evidence->outage, evidence->relapses);
+                return judge_relapses(problems, evidence);
         case FINDING_TOO_EARLY:
                 return (struct service_judgement){ .verdict = VERDICT_UNKNOWN };
         case FINDING_NONE:

@@ -82,7 +82,7 @@ static struct harms find_harms_of_nowhere(const struct service *service, const s
         struct harms harms = harms_of_degree(HARM_DOWN);
 
         if (!outage_is_total(outage, service))
-                harms.lasting = HARM_UNSTEADY;
+                harms.lasting = HARM_RESTARTED;
         return harms;
 }
 
@@ -91,7 +91,7 @@ static struct harms find_harms_of_unhealthy(const struct service_host *host, con
         struct harms harms = harms_of_degree(HARM_FAILING);
 
         if (downtime_judge(&outage->downtime) != DOWNTIME_PRESENT_OUTAGE)
-                harms.lasting = HARM_UNSTEADY;
+                harms.lasting = HARM_RESTARTED;
         /* A service that was down is back in part only if it has finished its start, and has stayed. */
         if (host->state.start != START_ORDINARY || outage->phase_ms < OUTAGE_LIMIT_MS)
                 harms.ended = 0;
@@ -118,6 +118,15 @@ static const char *describe_bad_holder(const struct service_host *host, uint64_t
         if (host->state.phase == SERVICE_STOPPING)
                 phrase_add(&text, ", and has been for %s", words_duration(phase_ms));
         return text;
+}
+
+/* Unlike "systemctl restart", this works on each host of the service. A stop that fails still keeps the service off,
+ * so the start must follow in any case. */
+static const char *advise_new_start(const struct service *service)
+{
+        const char *name = jobs_quote(service->name);
+
+        return phrase("dlockctl service stop %s; dlockctl service start %s", name, name);
 }
 
 static const char *advise_on_bad_holder(const struct service *service, const struct service_host *host)
@@ -149,15 +158,26 @@ static bool may_need_grace(const struct service *service, const struct service_h
         return false;
 }
 
-static const char *advise_on_grace(const struct service *service, const struct service_host *holder)
+/* dlock cannot tell a slow start from one that hangs, as while a database is away. The two need opposite cures, so a
+ * person gets both (SAFETY.md V26). */
+static const char *advise_on_start(const struct service *service, const struct service_host *holder)
 {
-        if (holder->state.start == START_ASSURED)
-                return ". dlock lets it go on until its --grace is over";
+        char *text = "";
+
         if (!may_need_grace(service, holder))
                 return "";
-        return phrase(
-                ". If it only needs longer to start, run \"dlockctl service add --again %s --grace TIME\" on each host",
-                jobs_quote(service->name));
+        /* People get whole minutes, so this rounds up. */
+        if (holder->state.retry_wall_s != 0)
+                phrase_add(&text, ". dlock will try again by %s", jobs_when((holder->state.retry_wall_s + 59) * 1000));
+        if (holder->state.start == START_ASSURED)
+                phrase_add(&text, ". A slow start may go on until its --grace is over%s",
+                           service->movable ? ", unless you move the service" : "");
+        else
+                phrase_add(
+                        &text,
+                        ". If the start is only slow, run \"dlockctl service add --again %s --grace TIME\" on each host",
+                        jobs_quote(service->name));
+        return phrase_add(&text, ". If it hangs, remove the cause, and try now with \"%s\"", advise_new_start(service));
 }
 
 static struct service_judgement judge_bad_holder(const struct service *service, const struct service_outage *outage,
@@ -177,7 +197,7 @@ static struct service_judgement judge_bad_holder(const struct service *service, 
         const char *condition = may_run ? "is unhealthy" : "runs nowhere";
 
         return problems_make_judgement(problem, phrase("The service %s %s: it is %s%s", service->name, condition,
-                                                       detail, advise_on_grace(service, host)));
+                                                       detail, advise_on_start(service, host)));
 }
 
 /* The service runs despite "dlockctl service stop". A hold unit needs a moment to see that stop, and one of an older

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "dlockctl/alarm/changes.h"
+#include "dlockctl/alarm/told_state.h"
 #include "format/trouble.h"
 #include "report/maps.h"
 #include "report/problems/problems_internal.h"
@@ -34,10 +35,10 @@ static bool is_mailed(void)
         struct told told = { .topic = problems->all->topic, .subject = problems->all->subject };
         struct changes changes = { .problems = problems, .told = { .all = &told, .count = record != NULL } };
 
-        told.has_harms = record && harms_parse(record, &told.harms);
+        told_state_parse(record ?: "", &told);
         changes_find(&changes);
         ck_assert_uint_eq(changes.count, 1);
-        record = harms_format(changes.items->harms);
+        record = told_state_format(problems->all, changes.items->harms);
         free(changes.items);
         problems_clear(problems);
         return changes_exist(&changes);
@@ -49,18 +50,26 @@ TEST(the_stored_words_never_change_and_later_ones_are_skipped)
 
         ck_assert_str_eq(harms_format(~0U), "harms=unsteady,failing,down,hanging,setup,unguarded,unstopped");
         ck_assert(harms_parse("harms=downcast,setup,later", &set) && set == HARM_SETUP);
+        ck_assert_str_eq(harms_format(HARM_RESTARTED | HARM_SETUP), "harms=unsteady,only-restarted,setup");
+        ck_assert(harms_parse("harms=unsteady,only-restarted", &set) && set == HARM_RESTARTED);
+        ck_assert(harms_parse("harms=unsteady", &set) && set == (HARM_RESTARTED | HARM_UNSTEADY));
         ck_assert(!harms_parse("", &set));
 }
 
 /* --- jobs --- */
 
+#define HOUR_MS UINT64_C(3600000)
+static uint64_t interval_ms = 6 * HOUR_MS;
+
 /* results has the newest run first: "x" has failed, and "." has succeeded. */
 static bool mails_job(const char *results, enum job_trouble condition)
 {
-        struct job job = { .name = "backup", .run_count = strlen(results), .failures = (uint32_t)strspn(results, "x") };
+        struct job job = { .name = "backup", .run_count = strlen(results) };
 
-        for (size_t i = 0; i < job.run_count; i++)
+        for (size_t i = 0; i < job.run_count; i++) {
                 job.runs[i].result = results[i] == 'x' ? JOB_FAILED : JOB_OK;
+                job.runs[i].due_wall_ms = (100 - i) * interval_ms;
+        }
         job.condition = condition;
         problems_find_job(problems, &job);
         return is_mailed();
@@ -73,6 +82,14 @@ TEST(an_unreliable_job_is_told_again_each_time_that_it_stops_working)
                 ck_assert(!mails_job(".x.x.x.x.x", JOB_WELL) && !mails_job("xxxx.x.x.x.x", JOB_FAILING));
                 ck_assert(mails_job("xxxxx.x.x.x.x", JOB_FAILING) && !mails_job("xxxxxx", JOB_FAILING));
         }
+}
+
+TEST(failures_within_one_day_may_be_chance)
+{
+        interval_ms = 4 * HOUR_MS;
+        ck_assert(mails_job(".x.x.x.x.x", JOB_WELL) && !mails_job("xxxxxx.x.x.x.x", JOB_FAILING));
+        ck_assert(mails_job("xxxxxxx.x.x.x.x", JOB_FAILING));
+        interval_ms = 6 * HOUR_MS;
 }
 
 static const enum job_trouble late_conditions[] = { JOB_MISSED, JOB_NO_SUCCESS, JOB_HANGS };
@@ -223,4 +240,12 @@ TEST(the_warning_of_a_host_is_told_again_once_when_it_becomes_a_fault)
 
         ck_assert(mails_trouble(&warning) && !mails_trouble(&warning) && mails_trouble(&fault));
         ck_assert(!mails_trouble(&warning) && !mails_trouble(&fault));
+}
+
+TEST(the_harms_that_version_1_8_has_stored_for_a_trouble_are_not_its_words)
+{
+        struct told told;
+
+        told_state_parse("harms=unsteady,failing", &told);
+        ck_assert_str_eq(told.report, "");
 }

@@ -9,8 +9,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/os/clock.h"
 #include "base/phrase.h"
 #include "dlockctl/alarm/changes.h"
+#include "report/jobs/job_words.h"
 #include "unit/outages_kit.h"
 #include "unit/suite.h"
 
@@ -50,6 +52,7 @@ struct trial {
         struct told record;
         bool has_record, is_told;
         unsigned mails;
+        bool has_told_only_restarts; /* so one more mail may tell of a worse fault */
 };
 
 static void note_broken(struct trial *trial, const char *promise)
@@ -88,6 +91,7 @@ static void record_change(struct trial *trial, const struct change *change)
         } else if (change->kind == CHANGE_BEGAN && change->problem->kind != PROBLEM_SERVICE_SETUP) {
                 trial->is_told = true;
                 trial->mails++;
+                trial->has_told_only_restarts |= (change->harms & HARM_DEGREES) == HARM_RESTARTED;
                 trial->mailed_ms = trial->mailed_ms ?: trial->passed_ms;
         }
 }
@@ -215,7 +219,7 @@ static void check_mails(struct trial *trial)
                 EXPECT(trial, trial->is_told);
         if (is_worker && 4 * given->run_ms >= 3 * cycle_ms)
                 EXPECT(trial, trial->mails == 0 && deeds.moves == 0);
-        EXPECT(trial, trial->mails <= count_allowed_mails(trial));
+        EXPECT(trial, trial->mails <= count_allowed_mails(trial) + trial->has_told_only_restarts);
 }
 
 static void repair(struct trial *trial)
@@ -459,4 +463,35 @@ TEST_LOOP(a_healthy_standby_that_comes_late_need_not_wait_for_a_prolonged_start,
         trial.behaviour.last_host_is_ok = true;
         pass_until_look(&trial);
         EXPECT(&trial, trial.worked_ms > 0);
+}
+
+/* The time that the problem names is rounded up, and a move comes a little before a restart would. */
+TEST_LOOP(the_problem_of_a_start_that_hangs_says_when_dlock_tries_again, 0, 2 * WORLD_HOSTS_MAX)
+{
+        PHRASE_SCOPE;
+        const struct behaviour given = { .run_ms = NEVER,
+                                         .ready_ms = NEVER,
+                                         .has_check = true,
+                                         .hosts = 1 + (size_t)_i / 2,
+                                         .grace_ms = _i % 2 ? 35 * MINUTE_MS : 0 };
+        struct trial trial;
+
+        begin_trial(&trial, given, NEVER_READY);
+        pass_time(&trial, (getenv("WHOLE_SWEEP") ? 480 : 20) * MINUTE_MS);
+        for (int round = 0; round < 2; round++) {
+                _cleanup_problems_ struct problems *problems = problems_new();
+                const unsigned before = world_get_deeds().interruptions;
+
+                world_find_problems(problems);
+                const char *sentence = problems->all->sentence;
+                ck_assert(strstr(sentence, "try now with \"dlockctl service stop app; dlockctl service start app\""));
+                while (world_get_deeds().interruptions == before)
+                        (void)world_step();
+
+                bool is_named = false;
+                for (uint64_t ahead_ms = 0; ahead_ms <= 2 * MINUTE_MS; ahead_ms += MINUTE_MS)
+                        is_named |= strstr(sentence, strrchr(jobs_when(clock_wall_ms() + ahead_ms), ' ')) != NULL;
+                ck_assert_msg(is_named, "it was %s: %s", jobs_when(clock_wall_ms()), sentence);
+                pass_time(&trial, MINUTE_MS);
+        }
 }
