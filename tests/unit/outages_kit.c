@@ -445,9 +445,25 @@ struct deeds world_get_deeds(void)
         return world.deeds;
 }
 
+/* Returns their number, which is at most three. */
+static size_t add_odd_standbys(struct service_host *standbys)
+{
+        const unsigned faults = world.behaviour->faults | (world.behaviour->has_warning ? 1U << FAULT_MISSING : 0);
+        size_t count = faults != 0;
+
+        for (enum service_fault fault = 0; fault < FAULTS; fault++)
+                if (faults & 1U << fault)
+                        service_state_set_fault(&standbys->state, fault, APP);
+        if (world.behaviour->has_other_address) {
+                (void)strcpy(standbys[count++].state.addresses, "192.0.2.1");
+                (void)strcpy(standbys[count++].state.addresses, "192.0.2.2");
+        }
+        return count;
+}
+
 void world_find_problems(struct problems *problems)
 {
-        struct service_host holder = world.holder, next[WORLD_HOSTS_MAX] = { 0 };
+        struct service_host holder = world.holder, next[WORLD_HOSTS_MAX + 2] = { 0 };
         struct service service = { .name = "app",
                                    .lock = "app",
                                    .holders = { .all = &holder, .count = 1 },
@@ -459,8 +475,7 @@ void world_find_problems(struct problems *problems)
         service_state_parse(world.told, &holder.state);
         for (size_t i = 0; i < service.next.count; i++)
                 service_state_parse(service_state_format(&world.queue[i + 1]->supervisor.state, text), &next[i].state);
-        if (world.behaviour->has_warning)
-                service_state_set_fault(&next[service.next.count++].state, FAULT_MISSING, APP);
+        service.next.count += add_odd_standbys(&next[service.next.count]);
         if (world.queue[0]->hold == UNIT_STARTING)
                 service.holders.count = service.next.count = 0;
         for (size_t i = 0; i < world.entry_count; i++)

@@ -28,11 +28,13 @@ struct behaviour {
         uint64_t pause_ms; /* RestartSec=; 0: the unit has no Restart= */
         size_t hosts;
         bool has_check;
-        uint64_t ready_ms;    /* from each start until the service works, and passes its check */
-        uint64_t grace_ms;    /* --grace; 0: it was not given */
-        bool last_host_is_ok; /* there the service works at once, and for ever */
-        bool last_host_fails; /* there the service ends after 4 s, without having worked */
-        bool has_warning;     /* one more standby lacks the unit, and never gets the lock */
+        uint64_t ready_ms;      /* from each start until the service works, and passes its check */
+        uint64_t grace_ms;      /* --grace; 0: it was not given */
+        bool last_host_is_ok;   /* there the service works at once, and for ever */
+        bool last_host_fails;   /* there the service ends after 4 s, without having worked */
+        bool has_warning;       /* one more standby lacks the unit, and never gets the lock */
+        unsigned faults;        /* of that standby: a bit for each enum service_fault */
+        bool has_other_address; /* two more standbys differ in their --address */
 };
 
 /* dlock's actions so far. */
