@@ -27,8 +27,8 @@ class Alarms:
         file.write_text(f"#!/bin/sh\n{program}\n")
         file.chmod(mode)
 
-    def start(self, host, prefix=(), **variables):
-        return subprocess.Popen([*prefix, DLOCKCTL, "jobs", "--alarm"], text=True, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, cwd="/",
+    def start(self, host, prefix=(), dlockctl=DLOCKCTL, **variables):
+        return subprocess.Popen([*prefix, dlockctl, "jobs", "--alarm"], text=True, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, cwd="/",
                                 env=environment_of(self.cluster, DLOCK_CONFIG_DIR=str(self.hosts[host]), **variables))
 
     def subjects(self, **variables):

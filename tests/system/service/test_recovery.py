@@ -157,6 +157,50 @@ def test_a_start_gets_twice_as_long_after_moves_and_restarts_and_the_advice_ends
     assert holder.out("ls /var/lib/dlock-check") == standby.out("ls /var/lib/dlock-check") == ""
 
 
+def add_hanging(hosts: Sequence[Host], options: str = "") -> Service:
+    """A start hangs for good if it begins while /run/away exists, as some do while their database is away."""
+    api = Service("api")
+    write_units(hosts, api="[Service]\nRuntimeDirectory=api\nExecStart=sh -c 'test -e /run/away || touch /run/api/ready; exec sleep infinity'\n")
+    for host in hosts:
+        host.write(f"{UNITS}/{api.supervisor}.d/quick.conf", "[Service]\nEnvironment=EVERY=2s GRACE=8s\n")
+    add(hosts, api, f"{LEASE} --check 'test -e /run/api/ready' {options}")
+    return api
+
+
+def test_after_each_move_to_a_start_that_hangs_the_standby_takes_over_after_the_normal_grace(labs: Labs) -> None:
+    _, (a, b, _) = three_hosts(labs)
+    api, outages = add_hanging((a, b)), []
+    b.run("touch /run/away")
+    for _ in range(3):
+        a.run(f"systemd-run dlockctl service move api {b.name}")
+        wait_until(lambda: b.is_active("api"), "the move")
+        begin = time.monotonic()
+        wait_until(lambda: a.ok("test -e /run/api/ready"), "the way back", 200)
+        outages.append(time.monotonic() - begin)
+        settle((a, b), api, ill=[b])
+        # The host seems healthy again, as it would after ten minutes.
+        b.run(f"systemctl restart {api.supervisor} && rm -f /run/dlock-check/api")
+        settle((a, b), api)
+    print(f"      outages: {outages}", flush=True)
+    assert outages[-1] < 2 * outages[0], outages
+
+
+def test_the_message_about_a_start_that_hangs_has_a_command_that_tries_now(labs: Labs) -> None:
+    _, (a, b, _) = three_hosts(labs)
+    alarm, api = Alarm([b]), add_hanging((a, b), "--grace 35min")
+    a.run("touch /run/away && systemctl restart api")
+    message = alarm.wait_for("api", 1)
+    assert re.search(r"dlock will try again by .*\d\d:\d\d", message), message
+    a.run("rm /run/away")
+    b.run(re.search(r'try now with "(.*?)"', message)[1], bound=180)
+    assert settle((a, b), api)[0].ok("test -e /run/api/ready")
+
+    warning = "--grace keeps it down for 35 min"
+    assert warning in a.run("dlockctl service add --again api --prefer").stderr
+    assert warning not in a.run(f"dlockctl service add api {LEASE} --check 'test -e /run/api/ready' --grace 35min").stderr
+    assert "PREFER=yes" not in a.unit(api.supervisor, "Environment")
+
+
 # --- ends with the status 0 ------------------------------------------------------------------------------------------
 
 
@@ -198,6 +242,29 @@ def test_a_warning_hides_no_outage(labs: Labs) -> None:
     alarm.expect_silence(75)
 
 
+def deploy_until_listed(hosts: Sequence[Host], name: str) -> None:
+    """Each deploy takes so long that dlock starts the service before it does."""
+    def deploy() -> bool:
+        next(host for host in hosts if host.is_active(name)).run(["systemctl", "stop", name])
+        wait_until(lambda: any(host.is_active(name) for host in hosts), "dlock to start it", 120)
+        wait_for_running(hosts[0], Service(name), 120)
+        return "restart or move" in str(problems(hosts[0]))
+    wait_until(deploy, "dlock to count the deploys", 400)
+
+
+def test_deploys_hide_no_crash_loop_and_that_hides_no_outage(labs: Labs) -> None:
+    _, hosts = three_hosts(labs)
+    alarm = Alarm(hosts)
+    write_units(hosts[:2], shop=f"{FRAGILE}Restart=on-failure\n")
+    add(hosts[:2], Service("shop"), LEASE)
+    deploy_until_listed(hosts[:2], "shop")
+    assert "dlock had to restart or move it" in alarm.wait_for("shop", 1)
+    spoil(hosts, "shop", "frail")
+    assert "keeps crashing" in alarm.wait_for("shop", 2)
+    spoil(hosts, "shop", "broken")
+    assert "runs nowhere" in alarm.wait_for("shop", 3)
+
+
 def test_a_stop_and_a_repair_end_a_problem_for_good(labs: Labs) -> None:
     _, hosts = three_hosts(labs)
     alarm, faults = Alarm(hosts), {"shop": "broken", "cart": "frail"}
@@ -232,8 +299,8 @@ def test_the_crashes_of_a_drained_host_do_not_return_with_it(labs: Labs) -> None
     assert not problems(c)
 
 
-def test_an_upgrade_from_1_7_repeats_no_message_and_ends_no_problem(labs: Labs) -> None:
-    _, hosts = three_hosts(labs, packages=debs(BUILD / "released-1.7.0/build"))
+def upgrade_with_open_problems(labs: Labs, version: str) -> None:
+    _, hosts = three_hosts(labs, packages=debs(BUILD / f"released-{version}/build"))
     a, b, c = hosts
     alarm = Alarm(hosts)
     add_fragile((a, b), "well", "warned", "down", "frail")
@@ -258,6 +325,14 @@ def test_an_upgrade_from_1_7_repeats_no_message_and_ends_no_problem(labs: Labs) 
     assert "runs nowhere" in alarm.wait_for("warned", 2)
     c.run("dlockctl reset-period backup && dlockctl run --every 1d backup true")
     assert alarm.wait_for("backup", 2) == "Over: backup is well again" and len(alarm.lines) == 7, alarm.lines
+
+
+def test_an_upgrade_from_1_7_repeats_no_message_and_ends_no_problem(labs: Labs) -> None:
+    upgrade_with_open_problems(labs, "1.7.0")
+
+
+def test_an_upgrade_from_1_8_repeats_no_message_and_ends_no_problem(labs: Labs) -> None:
+    upgrade_with_open_problems(labs, "1.8.0")
 
 
 for test in [value for name, value in globals().items() if name.startswith("test_")]:
