@@ -17,6 +17,7 @@ from services import (
     listed,
     moved,
     play,
+    problems,
     service_hosts,
     settle,
     started,
@@ -34,6 +35,7 @@ SETTINGS = f"/etc/postgresql/{POSTGRESQL}/main/postgresql.conf"
 PACKAGES = ("postgresql", "postgresql-common", f"postgresql-{POSTGRESQL}")
 # The supervisor starts a stopped service after 5 s.
 LONGER_THAN_A_RESTART_S = 8
+RECOVERY_S = 45
 
 
 def sql(host, statement):
@@ -137,6 +139,51 @@ def a_stop_or_a_crash_is_mended_in_place(_, hosts):
     back_in_place(hosts, "a stop of the instance", f"pg_ctlcluster {POSTGRESQL} main stop")
     back_in_place(hosts, "a stop of the mount", f"systemctl stop {MOUNT}")
     back_in_place(hosts, "a crash", f"systemctl kill --signal=KILL {CLUSTER}")
+
+
+def recover_slowly(hosts, victim):
+    """Kills a process of the server. A pause of the recovery stands in for a long log."""
+    holder = forgive(hosts, PG)[0]
+    token = listed(holder, PG)["token"]
+    sql(holder, "DROP TABLE IF EXISTS bulk; CREATE TABLE bulk AS SELECT generate_series(1, 500000)")
+    holder.run("systemd-run -q --collect --uid=postgres psql -c 'SELECT pg_sleep(600)'")
+    pid = wait_until(lambda: holder.run(victim, check=False).stdout.strip(), "the process")
+    begin = time.time()
+    recovery = holder.out(f"kill -KILL {pid}; until pkill -e -STOP -u postgres -f ': startup'; do sleep 0.02; done")
+    recovery = re.search(r"pid (\d+)", recovery)[1]
+    holds_for(RECOVERY_S, lambda: time.sleep(1) or holder.unit(CLUSTER, "ActiveState") in ("activating", "active"), "the recovery goes on")
+    holder.run(["kill", "-CONT", recovery])
+    wait_until(lambda: holder.ok("pg_isready"), "it to be back")
+    within("back after the kill", time.time() - begin, RECOVERY_S + 30)
+    assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
+    assert sql(holder, "SELECT count(*) FROM bulk") == "500000"
+
+
+def it_recovers_from_a_killed_backend(_, hosts):
+    recover_slowly(hosts, "pgrep -u postgres -f 'local. SELECT'")
+
+
+def it_recovers_from_a_killed_postmaster(_, hosts):
+    recover_slowly(hosts, f"systemctl show --value -p MainPID {CLUSTER}")
+
+
+def it_recovers_from_a_full_disk(_, hosts):
+    """PostgreSQL ends when it cannot write its log. It may start again, or not, so a person makes room wherever the disk is."""
+    holder, ballast = forgive(hosts, PG)[0], f"{PG.mount}/ballast"
+    server = holder.unit(CLUSTER, "MainPID")
+    holder.run(f"fallocate -l 1G {ballast}; cat /dev/zero >>{ballast}", check=False)
+    write = ["psql", "-XAtq", "-c", "SELECT pg_logical_emit_message(true, 'any', 'text')", "-c", "SELECT pg_switch_wal()"]
+    wait_until(lambda: "No space left" in holder.run(write, user="postgres", check=False).stderr, "the log to be full")
+    wait_until(lambda: holder.unit(CLUSTER, "MainPID") != server, "the server to end")
+    wait_until(lambda: any(each["subject"] == PG.name and not each["may_heal"] for each in problems(holder)), "a lasting problem", 300)
+    print(f"      {[each['text'] for each in problems(holder)]}", flush=True)
+    wait_until(lambda: any(host.ok(["rm", ballast]) for host in hosts), "a host that has the disk", 180)
+    begin = time.time()
+    wait_until(lambda: time.sleep(1) or holder.ok(["pg_isready", "-h", ADDRESS]), "it to be back", 300)
+    print(f"      back {time.time() - begin:.0f} s after the repair", flush=True)
+    wait_for_state(holder, PG, "running")
+    forgive(hosts, PG)
+    settle_with_data(hosts)
 
 
 def the_journal_says_how_to_keep_it_stopped(_, hosts):
@@ -298,6 +345,9 @@ def test_postgresql_on_a_shared_disk(labs):
                 a_restart_of_a_waiting_hold_returns,
                 apt_leaves_it_where_it_is,
                 a_stop_or_a_crash_is_mended_in_place,
+                it_recovers_from_a_killed_backend,
+                it_recovers_from_a_killed_postmaster,
+                it_recovers_from_a_full_disk,
                 the_journal_says_how_to_keep_it_stopped,
                 a_check_as_postgres_leaves_its_shared_memory_alone,
                 a_bad_configuration_moves_it,
