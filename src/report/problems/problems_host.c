@@ -91,7 +91,7 @@ static void add_trouble(struct problems *problems, struct problem problem, const
 {
         const char *job = find_job_of_unit(trouble->key);
 
-        if (job_table_measure(job) == 0 || problems_judge(problems, TOPIC_JOB, job) != VERDICT_GONE) {
+        if (job_table_measure(job) == 0 || !problems_lack_subject(problems, TOPIC_JOB, job)) {
                 problems_add(problems, problem, "On %s, %s", host, trouble->text);
                 return;
         }

@@ -267,3 +267,10 @@ unsigned problems_find_ended_harms(const struct problems *problems, enum problem
         }
         return 0;
 }
+
+bool problems_lack_subject(const struct problems *problems, enum problem_topic topic, const char *subject)
+{
+        enum problem_verdict recorded;
+
+        return problems->seen[topic] && !find_record(problems, topic, subject, &recorded);
+}
