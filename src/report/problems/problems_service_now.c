@@ -173,10 +173,10 @@ static const char *advise_on_start(const struct service *service, const struct s
                 phrase_add(&text, ". A slow start may go on until its --grace is over%s",
                            service->movable ? ", unless you move the service" : "");
         else
-                phrase_add(
-                        &text,
-                        ". If the start is only slow, run \"dlockctl service add --again %s --grace TIME\" on each host",
-                        jobs_quote(service->name));
+                phrase_add(&text,
+                           ". If the start is only slow, run \"dlockctl service add --again %s --grace TIME\" "
+                           "on each host",
+                           jobs_quote(service->name));
         return phrase_add(&text, ". If it hangs, remove the cause, and try now with \"%s\"", advise_new_start(service));
 }
 

@@ -147,7 +147,7 @@ def recover_slowly(hosts, victim):
     token = listed(holder, PG)["token"]
     sql(holder, "DROP TABLE IF EXISTS bulk; CREATE TABLE bulk AS SELECT generate_series(1, 500000)")
     holder.run("systemd-run -q --collect --uid=postgres psql -c 'SELECT pg_sleep(600)'")
-    pid = wait_until(lambda: holder.run(victim, check=False).stdout.strip(), "the process")
+    pid = wait_until(lambda: holder.out(victim, check=False), "the process")
     begin = time.time()
     recovery = holder.out(f"kill -KILL {pid}; until pkill -e -STOP -u postgres -f ': startup'; do sleep 0.02; done")
     recovery = re.search(r"pid (\d+)", recovery)[1]

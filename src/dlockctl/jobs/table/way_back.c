@@ -30,8 +30,9 @@ static bool check_at_rest(const struct job *old, const char *name)
 {
         if (may_begin_runs(old) && job_is_in_table(old))
                 tool_warn(
-                        "the table %s seems to do the work of %s, so both would run. If it is other work, give it a table of "
-                        "its own. Otherwise keep it in --table %s, or move it out of that table. First: dlockctl job pause %s",
+                        "the table %s seems to do the work of %s, so both would run. If it is other work, "
+                        "give it a table of its own. Otherwise keep it in --table %s, or move it out of "
+                        "that table. First: dlockctl job pause %s",
                         job_table_name(old->name), name, job_table_name(old->name), jobs_quote(old->name));
         else if (may_begin_runs(old))
                 tool_warn("%s seems to do the work of %s, so both would run. First: dlockctl job pause %s", old->name,
