@@ -202,9 +202,13 @@ static struct service_judgement judge_unreliable(const struct service *service, 
 /* Returns true if the service is far from a crash loop, and from five minutes of outage. */
 static bool has_only_relapses(const struct evidence *evidence)
 {
-        return problems_service_is_well(evidence->service) && evidence->crashes.count == 0 &&
-               evidence->outage->crashed_wall_ms + CALM_MS < clock_wall_ms() &&
-               evidence->outage->downtime.worst_window_ms < OUTAGE_RESTART_MS;
+        const struct service_outage *outage = evidence->outage;
+
+        if (!problems_service_is_well(evidence->service) || outage->good_run_ms < OUTAGE_RESTART_MS)
+                return false;
+        if (evidence->crashes.count > 0 || clock_wall_ms() < outage->crashed_wall_ms + CALM_MS)
+                return false;
+        return outage->downtime.worst_window_ms < OUTAGE_RESTART_MS;
 }
 
 static struct service_judgement judge_relapses(const struct problems *problems, const struct evidence *evidence)
