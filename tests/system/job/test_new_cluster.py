@@ -16,9 +16,13 @@ def deploy(hosts: list[Host], release: int) -> None:
         host.run(APPLY.replace("USER", "www-data").replace("FILE", "-"), stdin=text)
 
 
-def skipped_jobs(host: Host) -> set[str]:
+def problems_of_table(host: Host) -> list[dict]:
     listed = json.loads(host.out("dlockctl --json status --problems", check=False))["problems"]
-    problems = [each for each in listed if "shop::" in each["text"]]
+    return [each for each in listed if "shop::" in each["text"]]
+
+
+def skipped_jobs(host: Host) -> set[str]:
+    problems = problems_of_table(host)
     assert all(each["command"] == APPLY for each in problems), problems
     return {re.search(r"shop::(\w+)", each["text"])[1] for each in problems}
 
@@ -34,7 +38,7 @@ def expect_problems_until_deploy(hosts: list[Host], release: int) -> None:
     names = {"bill", f"new{release}"}
     wait_until(lambda: skipped_jobs(hosts[0]) == names, "the problems")
     deploy(hosts, release)
-    wait_until(lambda: not any(skipped_jobs(host) for host in hosts), "the end of the problems")
+    wait_until(lambda: not any(map(problems_of_table, hosts)), "the end of the problems")
     for name in names:
         hosts[-1].run(f"dlockctl job run shop::{name}")
     assert set(re.findall(r"shop::(\w+)", hosts[0].out("dlockctl jobs"))) == names
