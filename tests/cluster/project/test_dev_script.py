@@ -178,3 +178,9 @@ def test_all_examples_publish_their_ports_on_loopback() -> None:
     for name in ("container/compose.yaml", "man/dlock-programming.7.md"):
         hosts = re.findall(r"([\d.:]*)74\d\d:74\d\d", (ROOT / "packaging" / name).read_text(encoding="utf-8"))
         assert set(hosts) == {"127.0.0.1:"}
+
+
+def test_no_page_sends_a_fixed_holder() -> None:
+    """All who copy such an example are told that they have the lock."""
+    for page in ROOT / "README.md", *(ROOT / "packaging/man").glob("*.md"):
+        assert not re.findall(r'"holder": *"\w.*', page.read_text(encoding="utf-8")), page
