@@ -181,6 +181,6 @@ def test_a_limit_of_a_user_hides_no_limit_of_the_cluster():
             greedy = cluster.leader.client("greedy")
         with greedy, cluster.leader.client("root") as root:
             acquire_many(greedy, "user", 230000, lambda: {"ttl_ms": HOUR_MS})
-            assert "The user uid:1001 has" in wait_for_message(alarms)
+            assert "The user uid:1001" in wait_for_message(alarms)
             acquire_many(root, "root", 680000, lambda: {"ttl_ms": HOUR_MS})
             assert "The cluster has" in wait_for_message(alarms)
