@@ -15,7 +15,7 @@ struct shutdown_look {
         char unit[LIMIT_UNIT_BYTES + 1]; /* that program or node */
 };
 
-/* What lasts from one look to the next. It begins as zeros. */
+/* The caller fills this struct with zeros, passes it to each look, and frees it with shutdown_wait_done(). */
 struct shutdown_wait {
         struct manager manager;
         struct manager_jobs told_nodes; /* their stop jobs */

@@ -3,9 +3,9 @@
 
 #include "sim.h"
 
-/* What the node does at SIGUSR2. */
+/* Simulates SIGUSR2, which tells the node that its host has begun to shut down. */
 void shutdown_begin(struct sim *sim, struct sim_node *node);
-/* What it does at the SIGTERM that follows. */
+/* Simulates the SIGTERM that stops the node later in that shutdown. */
 void shutdown_stop_node(struct sim *sim, struct sim_node *node);
 
 /* The functions below check SAFETY.md M10. Call this one for each raft message that a node receives. */
