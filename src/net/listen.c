@@ -182,6 +182,16 @@ int listen_accept(int fd)
         return client < 0 ? -errno : client;
 }
 
+void listen_accept_batch(int fd, bool (*handler)(void *context, int client), void *context)
+{
+        for (unsigned i = 0; i < LIMIT_ACCEPTS_PER_TURN; i++) {
+                const int client = listen_accept(fd);
+
+                if (client < 0 || !handler(context, client))
+                        return;
+        }
+}
+
 static void remove_path(int fd)
 {
         struct sockaddr_un bound = { 0 };

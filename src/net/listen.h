@@ -28,6 +28,10 @@ bool listen_has(const struct listen_sockets *sockets, const struct address *addr
 bool listen_lacks_address(const struct address *address);
 /* The next connection, non-blocking and close-on-exec, or -errno (-EAGAIN: none now). */
 int listen_accept(int fd);
+/* Accepts up to LIMIT_ACCEPTS_PER_TURN connections, and passes each one to the handler. An iteration of the loop serves
+ * all open connections. If it accepted only one, a new client would wait an iteration for each client before it.
+ * The handler returns false to end the batch. */
+void listen_accept_batch(int fd, bool (*handler)(void *context, int client), void *context);
 
 /* Closes, and removes the socket paths that were bound here. */
 void listen_close(struct listen_sockets *sockets);

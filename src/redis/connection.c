@@ -311,24 +311,23 @@ static void close_oldest_stranger(struct connection_set *set)
         connection_free(oldest);
 }
 
-void connection_set_add(struct connection_set *set, int fd)
+bool connection_set_add(struct connection_set *set, int fd)
 {
         struct connection *connection = connection_new(set, fd);
+        const bool is_stranger = connection->is_stranger;
         struct loop *loop = set->requests->loop;
 
         if (loop_add_turn(loop, on_turn, connection, &connection->turn) < 0 ||
             loop_add_io(loop, fd, EPOLLIN, on_io, connection, &connection->io) < 0) {
                 connection_free(connection);
-                return;
-        }
-
-        if (set->count - set->stranger_count > set->served_max) {
+        } else if (set->count - set->stranger_count > set->served_max) {
                 gateway_note_refusal();
                 refuse_and_quit(connection, "ERR max number of clients reached", "");
                 connection_free(connection);
         } else if (set->stranger_count > REDIS_STRANGERS_MAX) {
                 close_oldest_stranger(set);
         }
+        return !is_stranger;
 }
 
 /* --- all connections --- */

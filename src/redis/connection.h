@@ -23,8 +23,9 @@ void connection_set_init(struct connection_set *set, struct requests *requests, 
 /* Closes all connections. Call requests_done() before. */
 void connection_set_done(struct connection_set *set);
 
-/* Takes over an accepted socket. Above served_max, the client gets an error, and the socket is closed. */
-void connection_set_add(struct connection_set *set, int fd);
+/* Takes over an accepted socket. Above served_max, the client gets an error, and the socket is closed.
+ * Returns false if the client is a stranger. */
+bool connection_set_add(struct connection_set *set, int fd);
 
 /* A stop of the server has three steps. From the first one on, only the commands that have arrived still run. */
 void connection_set_begin_stop(struct connection_set *set);
