@@ -185,6 +185,18 @@ bool client_id_is_of_user(uint32_t machine, uint32_t uid, const char *client)
         return client_id_same_user(client_id_of_holder(machine, uid, "", own), client);
 }
 
+static bool is_randomized(const char *client)
+{
+        return client[user_part_size(client)] == '~';
+}
+
+static bool has_space_for_letters(const char *client)
+{
+        const size_t size = user_part_size(client) + strlen("~") + RANDOM_LETTERS + strlen(holder_part(client));
+
+        return size <= LIMIT_CLIENT_ID_BYTES;
+}
+
 bool client_id_randomize(char client[CLIENT_ID_BYTES])
 {
         static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._";
@@ -192,9 +204,7 @@ bool client_id_randomize(char client[CLIENT_ID_BYTES])
         char holder[CLIENT_ID_BYTES];
         uint64_t random = random_u64();
 
-        const bool is_randomized = client[size] == '~';
-        const size_t new_size = size + strlen("~") + RANDOM_LETTERS + strlen(holder_part(client));
-        if (is_randomized || new_size > LIMIT_CLIENT_ID_BYTES)
+        if (is_randomized(client) || !has_space_for_letters(client))
                 return false;
         (void)strcpy(holder, holder_part(client));
         client[size++] = '~';
@@ -215,4 +225,18 @@ bool client_id_matches(const char *owner, const char *client)
 
         const char *owners_holder = after_random_letters(owner + user_part_size(owner));
         return owners_holder && strcmp(owners_holder, holder_part(client)) == 0;
+}
+
+bool client_id_is_transient(const char *client)
+{
+        const char *holder = client_id_parse_holder(client, &(uint32_t){ 0 });
+
+        if (!holder)
+                return false;
+        if (is_randomized(client))
+                return true;
+
+        /* Each user has only one id without a holder, so that is cheap to keep. An id without space for random letters
+         * is kept too, because dlock-web would have no other one if another user took it. */
+        return holder[0] != '\0' && has_space_for_letters(client);
 }

@@ -43,3 +43,6 @@ bool client_id_same_user(const char *client, const char *other);
 bool client_id_randomize(char client[CLIENT_ID_BYTES]);
 /* owner equals the id of this holder, with or without random letters. */
 bool client_id_matches(const char *owner, const char *client);
+/* True if the cluster forgets this id as soon as it holds nothing (SAFETY.md F12). All nodes must agree on that, so a
+ * change of this rule needs a new feature level. */
+bool client_id_is_transient(const char *client);

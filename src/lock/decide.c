@@ -17,13 +17,18 @@ static bool may_speak_for(const char *first_user, const struct principal *princi
         return strcmp(first_user, principal->text) == 0 || principal_is_same_user(first_user, principal->text) || (may && principal_reaches(principal->text, first_user));
 }
 
-/* A client id that was used over insecure TCP belongs to the first local user who uses it. */
+/* F9: true if the request must be refused, because its client id belongs to another user. */
 static bool client_is_foreign(const struct lock_table *table, const struct lock_request *request)
 {
         struct lock_client_view view;
 
-        return lock_table_find_client(table, &request->client, &view) && (!principal_is_remote(view.principal) || principal_is_guest(request->principal.text)) &&
-               !may_speak_for(view.principal, &request->principal);
+        if (!lock_table_find_client(table, &request->client, &view) || may_speak_for(view.principal, &request->principal))
+                return false;
+        /* An id that came over insecure TCP passes to the first local user who uses it, but to no user of a guest. */
+        if (principal_is_remote(view.principal))
+                return principal_is_guest(request->principal.text);
+        /* F12: a transient id can change hands while a request is open. Its sender must still learn what became of it. */
+        return !lock_table_is_transient(table, &request->client) || !lock_repeat_only_settles(table, request);
 }
 
 static void copy_owner(struct client_id *owner, const char *text)

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/hash.h"
+#include "format/client_id.h"
 #include "lock/record.h"
 
 /* First byte of every body. */
@@ -713,7 +714,8 @@ static void charge_client(struct lock_table *table, struct lock_account **accoun
 {
         const struct client_record *client = lock_table_get_client(table, id);
 
-        if (client)
+        /* F12: a transient id may have passed to another user, who must not pay for what the former one has left. */
+        if (client && !client_id_is_transient(id->text))
                 lock_table_charge(table, account, &client->account->principal, limit);
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "format/client_id.h"
 #include "lock/record.h"
 
 /* Each entry forgets expired records. One that expired this long ago shows that no entry has come. */
@@ -66,6 +67,21 @@ bool lock_table_find_of(const struct lock_table *table, const struct lock_name *
                 if (session != 0 ? lock->session && lock->session->id == session : strcmp(lock->owner->id.text, client) == 0)
                         return view_lock(lock, ret_view);
         return false;
+}
+
+bool lock_table_find_of_holder(const struct lock_table *table, const struct lock_name *name, const char *client,
+                               const struct principal *user, struct lock_view *ret_view)
+{
+        for (struct lock_record *lock = lock_table_get_lock(table, name); lock; lock = lock_table_next_holder(lock))
+                if (client_id_matches(lock->owner->id.text, client) &&
+                    strcmp(lock->account->principal.text, user->text) == 0)
+                        return view_lock(lock, ret_view);
+        return false;
+}
+
+bool lock_table_is_transient(const struct lock_table *table, const struct client_id *id)
+{
+        return table->level >= LEVEL_TRANSIENT && client_id_is_transient(id->text);
 }
 
 bool lock_table_find_client(const struct lock_table *table, const struct client_id *id, struct lock_client_view *ret_view)

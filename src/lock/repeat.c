@@ -84,3 +84,14 @@ bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight
                 repeat_answer(&result, decision);
         return true;
 }
+
+bool lock_repeat_only_settles(const struct lock_table *table, const struct lock_request *request)
+{
+        struct lock_result_view result;
+        struct lock_waiter_view waiter;
+        const bool is_copy = lock_table_find_result(table, request->handle, &result) && is_result_of(&result, request);
+
+        if (request->kind != LOCK_CHANGE_CANCEL)
+                return is_copy;
+        return !is_copy || !lock_table_find_waiter(table, result.index, &waiter);
+}

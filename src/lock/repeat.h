@@ -19,3 +19,7 @@
  *   new entry. */
 bool lock_repeat_decide(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, struct lock_decision *decision);
+
+/* True if the request can change no hold and no waiter, but only settles what became of an earlier request. That holds
+ * for a copy of an accepted request, and for a CANCEL that removes no waiter. */
+bool lock_repeat_only_settles(const struct lock_table *table, const struct lock_request *request);

@@ -52,11 +52,11 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
         if (*client->guest_tag)
                 (void)snprintf(text, sizeof(text), "uid:%d@guest.%s", client->is_root ? 0 : 1000, client->guest_tag);
         (void)principal_set(&request->principal, text, strlen(text));
-        if (kind == LOCK_CHANGE_CLIENT)
+        request->client = sim_client_id(sim, as);
+        if (kind == LOCK_CHANGE_CLIENT) {
                 (void)snprintf(text, sizeof(text), "assigned-%" PRIu64 "-%" PRIu64, bytes_load_u64(client->handle.bytes), client->seq);
-        else
-                (void)snprintf(text, sizeof(text), "c%u", as);
-        (void)client_id_set(&request->client, text, strlen(text));
+                (void)client_id_set(&request->client, text, strlen(text));
+        }
         if (!lock_change_names(kind))
                 return;
         (void)snprintf(text, sizeof(text), "lock/%c", 'a' + (char)lock);
@@ -380,7 +380,7 @@ static void believe_read(struct sim_client *client)
         unsigned lock = (unsigned)(client->request.name.text[5] - 'a');
 
         client->unsure[lock] = false;
-        client->holds[lock] = client->read_owner && client->read_owner[1] == (char)('0' + client->number);
+        client->holds[lock] = client->read_owner && sim_client_number(client->read_owner) == client->number;
         if (client->holds[lock])
                 learn_token(client, lock, client->read_token);
         else
@@ -414,7 +414,7 @@ static void finish(struct sim *sim, struct sim_client *client, enum lock_outcome
                 return;
         }
         keep_handle(sim, client, outcome == LOCK_YES);
-        if (request->kind == LOCK_CHANGE_CLIENT || request->client.text[1] != (char)('0' + client->number))
+        if (request->kind == LOCK_CHANGE_CLIENT || sim_client_number(request->client.text) != client->number)
                 return;
         if (!lock_change_names(request->kind)) {
                 lease_opened(sim, client, outcome, answer ? answer->token : 0);
@@ -790,4 +790,21 @@ void client_hang_up(struct sim *sim, struct sim_client *client)
 void client_wait_no_longer(struct sim *sim, struct sim_client *client)
 {
         finish(sim, client, LOCK_UNKNOWN, NULL);
+}
+
+struct client_id sim_client_id(const struct sim *sim, unsigned number)
+{
+        static const struct client_id plain = { .size = 2, .text = "c0" };
+        static const struct client_id holder = { .size = 17, .text = "web-0000000a-7-c0" };
+        struct client_id id = sim->has_holder_ids ? holder : plain;
+
+        id.text[id.size - 1] = (char)('0' + number);
+        return id;
+}
+
+unsigned sim_client_number(const char *id)
+{
+        const char *letter = strchr(id, 'c');
+
+        return letter ? (unsigned)(letter[1] - '0') : SIM_CLIENTS;
 }

@@ -88,14 +88,22 @@ static uint64_t connection_of(const struct sim_socket *socket)
         return socket->number + 1;
 }
 
-static void ask_change(const struct pending *pending, const struct replica_origin *origin, enum lock_change_kind kind)
+static struct principal user_of(const struct pending *pending)
 {
-        struct lock_request request = { .kind = kind, .fields = pending->request.fields };
         unsigned number = pending->socket->program->number;
+        struct principal principal;
         char user[32];
 
         (void)snprintf(user, sizeof(user), "uid:1000@c%u.0000000%u", number, number);
-        (void)principal_set(&request.principal, user, strlen(user));
+        (void)principal_set(&principal, user, strlen(user));
+        return principal;
+}
+
+static void ask_change(const struct pending *pending, const struct replica_origin *origin, enum lock_change_kind kind)
+{
+        struct lock_request request = { .kind = kind, .fields = pending->request.fields };
+
+        request.principal = user_of(pending);
         replica_request(pending->socket->node->replica, origin, &request, pending->deadline);
 }
 
@@ -206,6 +214,10 @@ void front_answer(struct sim *sim, const struct sim_node *node, const struct rep
                 outcome_of_change(&front->daemon, request->type, answer, &result);
                 result.tag = request->tag;
                 wire_write_result(out_of(pending->socket), &result);
+        } else if (request->type == WIRE_CHECK) {
+                const struct principal user = user_of(pending);
+
+                page_write_check(&front->daemon, out_of(pending->socket), request, &user, answer->outcome == LOCK_YES);
         } else if (request->type != WIRE_WATCH) {
                 page_write_read(&front->daemon, out_of(pending->socket), request, answer->outcome == LOCK_YES);
         } else if (answer->outcome != LOCK_YES) {

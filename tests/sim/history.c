@@ -705,7 +705,7 @@ static void commit_change(struct sim *sim, const struct raft_entry *entry)
 static void note_users(struct sim *sim, uint64_t index)
 {
         for (unsigned i = 0; i < SIM_CLIENTS; i++) {
-                const struct client_id id = { .size = 2, .text = { 'c', (char)('0' + i) } };
+                const struct client_id id = sim_client_id(sim, i);
                 char *user = &sim->history->users[i][index];
                 struct lock_client_view view;
 
@@ -714,6 +714,8 @@ static void note_users(struct sim *sim, uint64_t index)
                 *user = view.principal[strlen(view.principal) - 1];
                 if (user[-1] != 0 && user[-1] != *user)
                         sim_fail(sim, "id %s is taken over at %" PRIu64, id.text, index);
+                if (view.last_index == index && view.held == 0 && lock_table_is_transient(sim->truth, &id))
+                        sim_fail(sim, "id %s holds nothing at %" PRIu64 ", and is not forgotten", id.text, index);
         }
 }
 

@@ -107,8 +107,7 @@ void lease_renew(struct sim *sim, struct sim_client *client, struct sim_node *no
 
         (void)snprintf(text, sizeof(text), "uid:1000@c%u.0000000%u", client->number, client->number);
         (void)principal_set(&request.principal, text, strlen(text));
-        (void)snprintf(text, sizeof(text), "c%u", client->number);
-        (void)client_id_set(&request.client, text, strlen(text));
+        request.client = sim_client_id(sim, client->number);
         client->renewal.session = id;
         client->renewal.asked_at = sim->now;
         client->renewal.was_over = !history_session_lives(sim, client, id);

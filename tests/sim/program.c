@@ -320,7 +320,7 @@ static void start(struct sim *sim, struct program *program)
         for (unsigned i = 0; i < count; i++)
                 size += (size_t)snprintf(servers + size, 16, "%snode%u:7401", i > 0 ? "," : "",
                                          (first + i) % count + 1);
-        (void)snprintf(program->client, sizeof(program->client), "c%c", '0' + (char)program->number);
+        (void)strcpy(program->client, sim_client_id(sim, program->number).text);
         system_enter(sim, program);
         if (dlock_new(&program->dlock, servers, error, sizeof(error)) < 0)
                 sim_fail(sim, "no handle: %s", error);

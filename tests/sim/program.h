@@ -37,7 +37,7 @@ struct belief {
 struct program {
         struct sim *sim;
         unsigned number;
-        char client[4];
+        char client[LIMIT_CLIENT_ID_BYTES + 1];
         struct dlock *dlock;
         uint64_t clock_rate; /* per 1,000 */
         uint64_t wake_at, act_at, paused_until;

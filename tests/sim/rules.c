@@ -88,7 +88,7 @@ static const char *user_of(const struct lock_change *change)
         if (principal_is_root(principal->text))
                 return "root";
         if (principal_is_guest(principal->text))
-                return users[change->client.text[1] - '0'];
+                return users[sim_client_number(change->client.text)];
         return users[principal->text[principal->size - 1] - '0'];
 }
 

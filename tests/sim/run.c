@@ -197,6 +197,7 @@ static void begin(struct sim *sim)
         bool has_programs = sim->seed % 3 == 0 && !sim->wants_due && !sim->wants_fixed;
 
         run_set_up(sim, counts[sim_random(sim, ARRAY_SIZE(counts))]);
+        sim->has_holder_ids = sim->seed % 7 < 2 && !sim->wants_due && !sim->wants_fixed;
         sim->ordered = sim_chance(sim, 500);
         sim->faults = true;
         sim->faults_until = sim->now + sim_between(sim, 3000, 25000) * MS;

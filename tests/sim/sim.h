@@ -234,6 +234,7 @@ struct sim {
         unsigned max_voters;
         unsigned fault_kinds;                /* of this run */
         uint64_t drift_per_1000;             /* that clients allow for: no session may end before; 0: clocks do what they want, and jump */
+        bool has_holder_ids;                 /* the clients have the ids of HTTP holders, which are transient (F12) */
         bool stumbles;                       /* leaders fall again and again */
         size_t chunk_bytes;                  /* of a snapshot */
         bool disks_get_lost;                 /* else members are removed */
@@ -319,6 +320,9 @@ enum sim_count { COUNT_EVENTS, COUNT_COMMITTED, COUNT_YES, COUNT_NO, COUNT_UNKNO
 uint64_t sim_draw(uint64_t *stream);
 uint64_t sim_random(struct sim *sim, uint64_t below);
 bool sim_chance(struct sim *sim, unsigned per_1000);
+/* The id of the client with this number, and the number in such an id. */
+struct client_id sim_client_id(const struct sim *sim, unsigned number);
+unsigned sim_client_number(const char *id);
 uint64_t sim_between(struct sim *sim, uint64_t low, uint64_t high);
 void sim_at(struct sim *sim, uint64_t at, enum event_kind kind, unsigned node, unsigned other, uint64_t life, void *what);
 bool sim_next(struct sim *sim, struct sim_event *ret_event);

@@ -243,7 +243,7 @@ bool history_owns(const struct sim *sim, unsigned lock, const struct sim_client 
         const struct holding *holding;
 
         for (size_t at = 0; (holding = history_next_at(sim->history, lock, sim->committed_last, &at));)
-                if (holding->owner[1] == (char)('0' + client->number))
+                if (sim_client_number(holding->owner) == client->number)
                         return true;
         return false;
 }
@@ -261,7 +261,7 @@ bool history_session_lives(const struct sim *sim, const struct sim_client *clien
 {
         struct lock_session_view view;
 
-        return lock_table_find_session(sim->truth, session, &view) && !view.ended && !view.broken && view.client[1] == (char)('0' + client->number);
+        return lock_table_find_session(sim->truth, session, &view) && !view.ended && !view.broken && sim_client_number(view.client) == client->number;
 }
 
 /* What has ended does not come back, so it has at any later time. */
@@ -285,11 +285,20 @@ static void check_principal(struct sim *sim, const struct sim_client *client, co
 {
         const struct lock_request *request = &client->request;
         uint64_t index = MIN(answer->index, sim->committed_last);
-        char first = request->client.size == 2 ? sim->history->users[request->client.text[1] - '0'][index] : request->principal.text[request->principal.size - 1];
+        const unsigned number = sim_client_number(request->client.text);
+        const char own = request->principal.text[request->principal.size - 1];
+        char first = number < SIM_CLIENTS ? sim->history->users[number][index] : own;
 
-        if (answer->outcome == LOCK_FOREIGN_CLIENT && first == request->principal.text[request->principal.size - 1])
+        if (answer->outcome == LOCK_FOREIGN_CLIENT && first == own)
                 sim_fail(sim, "client %u may not use an id that is its own", client->number);
-        if (answer->outcome == LOCK_YES && first != request->principal.text[request->principal.size - 1] && (first != 0 || request->kind != LOCK_CHANGE_BREAK))
+        if (answer->outcome != LOCK_YES)
+                return;
+        /* F12: anybody may cancel under a transient id, and the entry of a request may have made the table forget it. */
+        if (sim->has_holder_ids && first == 0)
+                first = sim->history->users[number][index - 1];
+        if (sim->has_holder_ids && (first == 0 || request->kind == LOCK_CHANGE_CANCEL))
+                return;
+        if (first != own && (first != 0 || request->kind != LOCK_CHANGE_BREAK))
                 sim_fail(sim, "client %u used the id of another", client->number);
 }
 
@@ -360,7 +369,7 @@ void history_read(struct sim *sim, struct sim_node *node, struct sim_client *cli
                 return;
         /* What it has itself, if it is among them. */
         for (size_t at = 0; (own = history_next_at(sim->history, lock, answer->index, &at));)
-                if (own->owner[1] == (char)('0' + client->number))
+                if (sim_client_number(own->owner) == client->number)
                         break;
         if (!own)
                 own = holder;

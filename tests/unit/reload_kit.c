@@ -206,8 +206,10 @@ static struct lock_request begin_request(enum lock_change_kind kind, unsigned le
         request.principal = principal_of(level >= LEVEL_USERS ? users[user] : first_users[user]);
         if (pick(10) == 0)
                 user = pick(user_count);
-        request.client.size =
-                (uint8_t)snprintf(request.client.text, sizeof(request.client.text), "%u-%u", user, pick(3));
+        /* Each user has three ids. The last one is that of an HTTP holder, which is transient (F12). */
+        const unsigned id = pick(3);
+        request.client.size = (uint8_t)snprintf(request.client.text, sizeof(request.client.text), "%s%u-%u",
+                                                id == 2 ? "web-0000000a-" : "", user, id);
         if (lock_change_names(kind))
                 request.name = name_of(names[pick(name_count)]);
         if (lock_change_names_hold(kind))

@@ -4,9 +4,12 @@
 #include "dlockd/daemon.h"
 #include "wire/wire.h"
 
-/* CHECK, SHOW, QUEUE or LIST, from the table as it is now. fresh false: the node did not catch up in time, which is also
+/* SHOW, QUEUE or LIST, from the table as it is now. fresh false: the node did not catch up in time, which is also
  * said for HISTORY. */
 void page_write_read(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, bool fresh);
+/* The same for the CHECK of this user. */
+void page_write_check(const struct daemon *daemon, struct bytes *out, const struct wire_request *request,
+                      const struct principal *user, bool fresh);
 /* The same for JOBS. */
 void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, bool fresh);
 /* event NULL: the log could not be read. */
