@@ -8,6 +8,6 @@
 
 #include "web/api/holding.h"
 
-/* Renews the locks of the request if its holder has them, and otherwise goes on with holding_acquire().
+/* Renews the locks of the request if its holder has them, and otherwise goes on as with a first PUT.
  * It takes over the holding, so the caller must not use it afterwards. */
 void holds_renew_or_acquire(struct holding *holding);

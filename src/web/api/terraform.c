@@ -33,6 +33,7 @@ static struct holding *begin_holding(struct server_request *request)
 {
         struct holding *holding = holding_new(request, PREFIX);
 
+        holding->path_size = strlen(holding->lock);
         url_append_query(server_url(request), holding->locks[0], sizeof(holding->locks[0]));
         (void)client_id_of_holder(cluster_machine(), request->uid, HOLDER, holding->client);
         return holding;
@@ -40,7 +41,8 @@ static struct holding *begin_holding(struct server_request *request)
 
 static void finish_ok(struct holding *holding)
 {
-        server_json(holding->request, 200, json_object_new_object());
+        if (holding->request)
+                server_json(holding->request, 200, json_object_new_object());
         holding_free(holding);
 }
 
@@ -49,7 +51,8 @@ static void finish_locked_by(struct holding *holding, unsigned status, const str
 {
         const char *state_name = holding->lock + strlen(PREFIX);
 
-        server_json(holding->request, status, lock_info_read(hold, state_name));
+        if (holding->request)
+                server_json(holding->request, status, lock_info_read(hold, state_name));
         holding_free(holding);
 }
 
@@ -130,15 +133,14 @@ static void on_hold_to_unlock(const struct dlock_answer *found, void *context)
 {
         struct holding *holding = context;
         const struct dlock_row *hold = get_hold(found);
-        const size_t path_size = strlen(PREFIX) + strlen(holding->request->name);
-        const bool has_query = strlen(holding->lock) > path_size;
+        const bool has_query = strlen(holding->lock) > holding->path_size;
 
         if (hold) {
                 unlock(holding, hold);
         } else if (found->outcome != DLOCK_NO) {
                 holding_fail(holding, found);
         } else if (has_query) {
-                holding->lock[path_size] = '\0';
+                holding->lock[holding->path_size] = '\0';
                 find_holder(holding, on_found_without_query);
         } else {
                 finish_ok(holding);
@@ -149,6 +151,7 @@ void terraform_unlock(struct server_request *request)
 {
         struct holding *holding = begin_holding(request);
 
+        holding_mark_release(holding);
         if (request->body_size > 0 && !lock_info_write(request->body, holding->note))
                 finish_bad_body(holding);
         else

@@ -215,6 +215,9 @@ static void on_hangup(void *context, _unused_ uint32_t events)
 {
         struct exchange *exchange = context;
 
+        if (exchange->request.ignores_hangup)
+                return;
+
         cancel_route(exchange);
         exchange->stage = EXCHANGE_DEAD;
         server_wake(exchange->server, exchange->connection);
