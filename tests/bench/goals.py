@@ -9,8 +9,8 @@ import statistics
 import sys
 
 from clients import measure_python, prepare_environment
-from peers import measure
-from services import Dlock, DlockRedis, DlockWeb, Etcd, EtcdGateway, Released
+from peers import WAITERS, measure
+from services import Dlock, DlockRedis, DlockWeb, Etcd, EtcdGateway, Released, ReleasedWeb
 
 # In this time a cluster fills its log, so that it deletes old entries as it does in use.
 WARM_UP_SECONDS = 6
@@ -23,8 +23,8 @@ def list_rows(stack, peers, seconds, state):
         measure(service, 64, "own", WARM_UP_SECONDS, state, False)
         return service
 
-    def load(service, clients, field="rate"):
-        return lambda: getattr(measure(service, clients, "own", seconds, state, False), field)
+    def load(service, clients, field="rate", kind="own"):
+        return lambda: getattr(measure(service, clients, kind, seconds, state, False), field)
 
     dlock = start(Dlock)
     if "gateway" in peers:
@@ -38,10 +38,19 @@ def list_rows(stack, peers, seconds, state):
         print(f"{Released.program} is missing, so nothing is compared with 1.1.0.", file=sys.stderr)
     # A lock is two operations. Python renews its leases in a thread, unlike the load of libdlock. So this ratio has no goal.
     yield "Python against libdlock, 1 thread", "none", lambda: 2 * measure_python(dlock, 1, 0, seconds), load(dlock, 1)
+    web = start(DlockWeb)
     if Etcd.name in peers:
-        web, etcd = start(DlockWeb), start(EtcdGateway)
-        for clients, goal in (16, "at least 2"), (256, "at least 2.5"):
-            yield f"dlock-web against the HTTP gateway of etcd {etcd.version()}, {clients} clients", goal, load(web, clients), load(etcd, clients)
+        etcd = start(EtcdGateway)
+        title = f"dlock-web against the HTTP gateway of etcd {etcd.version()}"
+        yield f"{title}, 1 client", "at least 2", load(web, 1), load(etcd, 1)
+        for clients in 16, 256:
+            yield f"{title}, {clients} clients", "at least 3", load(web, clients), load(etcd, clients)
+        yield f"{title}, 16 clients that connect for each request", "none", *(load(each, 16, kind="reconnect") for each in (web, etcd))
+    if ReleasedWeb.program.exists():
+        yield (f"dlock-web against 1.8.0, 1 lock with {WAITERS} waiters", "at least 0.95",
+               *(load(each, WAITERS + 1, kind="contended") for each in (web, start(ReleasedWeb))))
+    else:
+        print(f"{ReleasedWeb.program} is missing, so nothing is compared with 1.8.0.", file=sys.stderr)
 
 
 def main():

@@ -4,6 +4,7 @@
  * unleased: the same without a lease.
  * long: the same as own, with names of 240 bytes.
  * random: the same as own, with a new random name for each acquisition.
+ * reconnect: the same as own, with a new connection for each request. Only the clients of HTTP can do that.
  * fill: the clients acquire random names without a lease, and keep them. Their number stands in the place of SECONDS.
  * contended: all clients want the same lock, and each hand-off is an operation, from the release to the next grant.
  * plain, consistent: each client acquires a lock of its own once, and each check of it is an operation.
@@ -44,12 +45,13 @@ static const struct kind {
         const char *word;
         enum names names;
         enum then then;
-        bool has_lease;
+        bool has_lease, reconnects;
 } kinds[] = {
         { "own", NAMES_OWN, THEN_RELEASE, .has_lease = true },
         { "unleased", NAMES_OWN, THEN_RELEASE, .has_lease = false },
         { "long", NAMES_LONG, THEN_RELEASE, .has_lease = true },
         { "random", NAMES_RANDOM, THEN_RELEASE, .has_lease = true },
+        { "reconnect", NAMES_OWN, THEN_RELEASE, .has_lease = true, .reconnects = true },
         { "fill", NAMES_RANDOM, THEN_KEEP, .has_lease = false },
         { "contended", NAMES_SAME, THEN_RELEASE, .has_lease = true },
         { "plain", NAMES_OWN, THEN_CHECK, .has_lease = false },
@@ -57,7 +59,7 @@ static const struct kind {
 };
 
 /* ZooKeeper's library seeds random() itself, so names from that generator can repeat. */
-static unsigned long draw_bits(void)
+unsigned long load_draw_bits(void)
 {
         static unsigned short state[3];
         static bool is_seeded;
@@ -78,6 +80,7 @@ struct runner {
 
 struct load {
         const struct kind *kind;
+        int epoll;
         struct runner *runners;
         unsigned count, busy; /* busy: clients that wait for an answer */
         uint64_t acquisitions_left;
@@ -190,13 +193,21 @@ static void name_lock(const struct load *load, struct runner *runner)
                                number);
                 return;
         case NAMES_RANDOM:
-                (void)snprintf(runner->lock, sizeof(runner->lock), "%08lx%08lx%08lx%08lx", draw_bits(), draw_bits(),
-                               draw_bits(), draw_bits());
+                (void)snprintf(runner->lock, sizeof(runner->lock), "%08lx%08lx%08lx%08lx", load_draw_bits(),
+                               load_draw_bits(), load_draw_bits(), load_draw_bits());
                 return;
         case NAMES_SAME:
                 (void)snprintf(runner->lock, sizeof(runner->lock), "%d", (int)getpid());
                 return;
         }
+}
+
+static void watch_connection(const struct load *load, struct runner *runner)
+{
+        struct epoll_event event = { .events = EPOLLIN, .data.ptr = runner };
+
+        if (epoll_ctl(load->epoll, EPOLL_CTL_ADD, client_get_fd(runner->client), &event) < 0)
+                load_fail("cannot watch a connection: %s", strerror(errno));
 }
 
 /* Sends nothing if the load is over, and the client has nothing to release. */
@@ -220,6 +231,8 @@ static void send_next_request(struct load *load, struct runner *runner, uint64_t
                 load->acquisitions_left--;
                 client_acquire(runner->client);
         }
+        if (load->kind->reconnects)
+                watch_connection(load, runner);
 }
 
 static void receive(struct load *load, struct runner *runner)
@@ -239,7 +252,7 @@ static void receive(struct load *load, struct runner *runner)
         send_next_request(load, runner, now);
 }
 
-static void run(struct load *load, int epoll)
+static void run(struct load *load)
 {
         uint64_t now = now_ns(), look = now;
         struct epoll_event ready[EVENTS];
@@ -248,7 +261,7 @@ static void run(struct load *load, int epoll)
                 send_next_request(load, &load->runners[i], now);
         while (load->busy > 0) {
                 client_flush_all();
-                const int count = epoll_wait(epoll, ready, EVENTS, LOOK_MS);
+                const int count = epoll_wait(load->epoll, ready, EVENTS, LOOK_MS);
 
                 for (int i = 0; i < count; i++)
                         for (struct runner *runner = ready[i].data.ptr; runner; runner = runner->next_on_connection)
@@ -262,44 +275,44 @@ static void run(struct load *load, int epoll)
 }
 
 /* These two return the seconds in which operations were counted. */
-static double run_for_seconds(struct load *load, int epoll, uint64_t seconds)
+static double run_for_seconds(struct load *load, uint64_t seconds)
 {
         load->until = now_ns() + seconds * SECOND_NS;
         load->acquisitions_left = UINT64_MAX;
-        run(load, epoll);
+        run(load);
         return (double)seconds;
 }
 
-static double run_until_filled(struct load *load, int epoll, uint64_t locks)
+static double run_until_filled(struct load *load, uint64_t locks)
 {
         const uint64_t began = now_ns();
 
         load->until = UINT64_MAX;
         load->acquisitions_left = locks;
-        run(load, epoll);
+        run(load);
         return (double)(now_ns() - began) / (double)SECOND_NS;
 }
 
-static void connect_all(struct load *load, int epoll, const char *server)
+static void connect_all(struct load *load, const char *server)
 {
         for (unsigned i = 0; i < load->count; i++) {
                 struct runner *runner = &load->runners[i];
                 struct runner *earlier = i >= LOAD_SHARED_CONNECTIONS ? runner - LOAD_SHARED_CONNECTIONS : NULL;
-                struct epoll_event event = { .events = EPOLLIN, .data.ptr = runner };
                 const struct client_setup setup = {
                         .server = server,
                         .lock = runner->lock,
                         .number = i,
                         .has_lease = load->kind->has_lease,
                         .is_contended = load->kind->names == NAMES_SAME,
+                        .reconnects = load->kind->reconnects,
                 };
 
                 name_lock(load, runner);
                 runner->client = client_new(&setup);
                 if (earlier && client_get_fd(earlier->client) == client_get_fd(runner->client))
                         earlier->next_on_connection = runner;
-                else if (epoll_ctl(epoll, EPOLL_CTL_ADD, client_get_fd(runner->client), &event) < 0)
-                        load_fail("client %u: %s", i, strerror(errno));
+                else
+                        watch_connection(load, runner);
         }
 }
 
@@ -331,18 +344,19 @@ static const struct kind *find_kind(const char *word)
         for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
                 if (strcmp(kinds[i].word, word) == 0)
                         return &kinds[i];
-        load_fail("invalid kind %s: expected own, unleased, long, random, fill, contended, plain or consistent", word);
+        load_fail(
+                "invalid kind %s: expected own, unleased, long, random, reconnect, fill, contended, plain or consistent",
+                word);
 }
 
 int main(int argc, char **argv)
 {
-        struct load load = { 0 };
+        struct load load = { .epoll = epoll_create1(EPOLL_CLOEXEC) };
         uint64_t amount = argc == 5 ? strtoul(argv[3], NULL, 10) : 0;
-        int epoll = epoll_create1(EPOLL_CLOEXEC);
         double processor, seconds;
 
         load.count = argc == 5 ? (unsigned)strtoul(argv[2], NULL, 10) : 0;
-        if (load.count == 0 || amount == 0 || epoll < 0)
+        if (load.count == 0 || amount == 0 || load.epoll < 0)
                 load_fail("usage: load_SERVICE SERVER CLIENTS SECONDS KIND");
         load.kind = find_kind(argv[4]);
         if (has_checks(load.kind) && !client_check)
@@ -350,16 +364,16 @@ int main(int argc, char **argv)
         load.runners = calloc(load.count, sizeof(load.runners[0]));
         if (!load.runners)
                 load_fail("out of memory");
-        connect_all(&load, epoll, argv[1]);
+        connect_all(&load, argv[1]);
         (void)puts("ready");
         (void)fflush(stdout);
         if (getchar() == EOF)
                 load_fail("expected a line on standard input");
         processor = own_processor_seconds();
         if (load.kind->then == THEN_KEEP)
-                seconds = run_until_filled(&load, epoll, amount);
+                seconds = run_until_filled(&load, amount);
         else
-                seconds = run_for_seconds(&load, epoll, amount);
+                seconds = run_for_seconds(&load, amount);
         processor = own_processor_seconds() - processor;
         if (!load.times)
                 load_fail("no operation was done within %.0f s", seconds);

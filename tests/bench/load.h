@@ -21,6 +21,7 @@ struct client_setup {
         unsigned number;    /* 0 for the first client */
         bool has_lease;     /* the service frees the lock if the client dies */
         bool is_contended;  /* all clients want the same lock, and wait for it */
+        bool reconnects;    /* each request has a new connection, and so a new descriptor */
 };
 
 /* Connects. Clients are made in the order of their numbers, and freed in the opposite order. */
@@ -42,6 +43,8 @@ void client_flush_all(void);
 
 /* For the services: prints an error and exits. */
 _Noreturn void load_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Returns 32 random bits. */
+unsigned long load_draw_bits(void);
 /* A connected TCP socket that sends at once. */
 int load_connect(const char *server);
 void load_send(int fd, const char *text);

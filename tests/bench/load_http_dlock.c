@@ -1,7 +1,7 @@
-/* load_http_dlock.c - clients of dlock-web, each with its own lock and one connection of HTTP/1.1.
+/* load_http_dlock.c - clients of dlock-web, each with one connection of HTTP/1.1.
  *
- * As the manual says, each acquisition has a new holder. Clients of etcd do what those in load_etcd.c do, but
- * without a lease. Only the kind "own" has a meaning here. */
+ * As the manual says, each acquisition has a new random holder. Clients of etcd do what those in load_etcd.c do, but
+ * without a lease, and they have no contended lock. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,12 +13,13 @@
 #ifndef IS_ETCD
 #define IS_ETCD false
 #endif
+#define LINE_BYTES (LOAD_NAME_BYTES + 64)
 #define TOKEN "\"token\":"
 #define LENGTH "Content-Length: "
 
 struct client {
         int fd;
-        unsigned number, acquisitions;
+        struct client_setup setup;
         unsigned long long token;
         const char *proof; /* a success has this text */
         char received[2048];
@@ -32,6 +33,10 @@ static void send_request(struct client *client, const char *line, const char *bo
         (void)snprintf(text, sizeof(text),
                        "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" LENGTH "%zu\r\n\r\n%s",
                        line, strlen(body), body);
+        if (client->setup.reconnects) {
+                (void)close(client->fd);
+                client->fd = load_connect(client->setup.server);
+        }
         client->proof = proof;
         client->size = 0;
         load_send(client->fd, text);
@@ -41,10 +46,10 @@ struct client *client_new(const struct client_setup *setup)
 {
         struct client *client = calloc(1, sizeof(*client));
 
-        if (!client || setup->is_contended)
+        if (!client || (IS_ETCD && setup->is_contended))
                 load_fail("%s: expected memory, and a lock for each client", setup->lock);
         client->fd = load_connect(setup->server);
-        client->number = setup->number;
+        client->setup = *setup;
         return client;
 }
 
@@ -56,30 +61,30 @@ int client_get_fd(const struct client *client)
 /* etcd wants its keys in Base64, and eight digits are valid in that. */
 void client_acquire(struct client *client)
 {
-        char line[64] = "POST /v3/kv/txn", body[256];
+        char line[LINE_BYTES] = "POST /v3/kv/txn", body[256];
 
         if (IS_ETCD) {
                 (void)snprintf(body, sizeof(body),
                                "{\"compare\":[{\"key\":\"%1$08u\",\"target\":\"CREATE\",\"create_revision\":0}],"
                                "\"success\":[{\"request_put\":{\"key\":\"%1$08u\"}}]}",
-                               client->number);
+                               client->setup.number);
         } else {
-                (void)snprintf(line, sizeof(line), "PUT /v1/locks/own-%u", client->number);
-                (void)snprintf(body, sizeof(body), "{\"holder\":\"%d-%u-%u\"}", getpid(), client->number,
-                               client->acquisitions++);
+                (void)snprintf(line, sizeof(line), "PUT /v1/locks/%s", client->setup.lock);
+                (void)snprintf(body, sizeof(body), "{\"holder\":\"%08lx%08lx%08lx%08lx\",\"wait_ms\":60000}",
+                               load_draw_bits(), load_draw_bits(), load_draw_bits(), load_draw_bits());
         }
         send_request(client, line, body, IS_ETCD ? "\"succeeded\":true" : "HTTP/1.1 201");
 }
 
 void client_release(struct client *client)
 {
-        char text[96];
+        char text[LINE_BYTES];
 
         if (IS_ETCD) {
-                (void)snprintf(text, sizeof(text), "{\"key\":\"%08u\"}", client->number);
+                (void)snprintf(text, sizeof(text), "{\"key\":\"%08u\"}", client->setup.number);
                 send_request(client, "POST /v3/kv/deleterange", text, "\"deleted\":\"1\"");
         } else {
-                (void)snprintf(text, sizeof(text), "DELETE /v1/locks/own-%u?token=%llu", client->number, client->token);
+                (void)snprintf(text, sizeof(text), "DELETE /v1/locks/%s?token=%llu", client->setup.lock, client->token);
                 send_request(client, text, "", "HTTP/1.1 204");
         }
 }

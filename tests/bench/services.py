@@ -104,7 +104,7 @@ class DlockRedis(Dlock):
 
     def __enter__(self):
         with contextlib.ExitStack() as stack:
-            self.cluster = stack.enter_context(Cluster())
+            stack.push(super().__enter__().cluster)
             self.start_gateway(stack)
             self.stack = stack.pop_all()
         return self
@@ -132,7 +132,14 @@ class DlockWeb(DlockRedis):
     name, load = "HTTP", "http_dlock"
 
     def start_gateway(self, stack):
-        self.gateway = stack.enter_context(Web(self.cluster))
+        web = Web(self.cluster)
+        web.command[0] = self.program.with_name("dlock-web")
+        self.gateway = stack.enter_context(web)
+
+
+class ReleasedWeb(DlockWeb):
+    """The last version in which a PUT did not try the grant first."""
+    name, program = "1.8.0", BUILD / "released-1.8.0/build/dlockd"
 
 
 class Service:
