@@ -1,4 +1,4 @@
-/* clock.c - counts the age of the cluster, and corrects it by the leader. rows/born_row.c stores the birth. */
+/* clock.c - counts the age of the cluster, and corrects it by the leader. born_row.c stores the birth. */
 #include "replica/clock.h"
 
 #include "base/cleanup.h"

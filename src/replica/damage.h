@@ -5,13 +5,13 @@
  * a snapshot (raft/repair.h). Answers that depend on its table wait until then.
  *
  * A restart must not make the node forget that it is damaged. The rows on disk have a checksum, the row "sum"
- * (rows/sum_row.h), which the node checks at each start. But a wrong table can have a matching checksum, for example
+ * (sum_row.h), which the node checks at each start. But a wrong table can have a matching checksum, for example
  * if the node was outvoted. The node then stores a wrong checksum on purpose, so that the next start finds the damage
  * again. */
 #pragma once
 
 #include "replica/replica.h"
-#include "replica/rows/sum_row.h"
+#include "replica/sum_row.h"
 
 /* How the node noticed the damage. */
 enum damage {

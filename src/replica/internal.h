@@ -5,20 +5,20 @@
 #include "lock/events.h"
 #include "lock/flight.h"
 #include "lock/rules.h"
-#include "replica/chores/chores.h"
+#include "replica/acked_row.h"
+#include "replica/born_row.h"
+#include "replica/chores.h"
 #include "replica/clock.h"
 #include "replica/compare.h"
 #include "replica/damage.h"
 #include "replica/entry.h"
 #include "replica/evict.h"
-#include "replica/members/guests.h"
-#include "replica/members/roster.h"
+#include "replica/guests.h"
 #include "replica/process.h"
 #include "replica/question.h"
 #include "replica/question_flow.h"
 #include "replica/reach.h"
-#include "replica/rows/acked_row.h"
-#include "replica/rows/born_row.h"
+#include "replica/roster.h"
 
 /* How often a member says again what the leader must hear. */
 #define REPLICA_REPEAT_MS 500
@@ -113,7 +113,7 @@ struct replica {
 
         /* the base */
         uint64_t base_index, log_first, last_flush_ms;
-        uint64_t backlog_bytes;              /* of the entries from there up to applied (rows/backlog.h) */
+        uint64_t backlog_bytes;              /* of the entries from there up to applied (backlog.h) */
         struct bytes base_configuration;
         struct raft_base base;               /* as it was loaded, or last taken */
         struct stored_rows stored;

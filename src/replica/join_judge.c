@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "replica/host_users.h"
 #include "replica/internal.h"
-#include "replica/members/host_users.h"
 
 /* A node without an invite can replace a member only after that member has been silent for this many election
  * timeouts. */

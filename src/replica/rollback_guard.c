@@ -48,7 +48,7 @@ bool replica_write_acked(struct replica *replica, struct raft_record *ret_record
                 return false;
 
         *ret_record = acked_row_update(&replica->acked_row, replica->settings.cluster, &body);
-        /* The sum of the base snapshot covers this row too (rows/sum_row.h). */
+        /* The sum of the base snapshot covers this row too (sum_row.h). */
         replica->stored.acked_hash = base_hash_row(ret_record);
         return true;
 }

@@ -6,8 +6,8 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "replica/backlog.h"
 #include "replica/internal.h"
-#include "replica/rows/backlog.h"
 
 /* The base follows the applied index after this time, or earlier if the backlog is full. */
 #define FLUSH_MS 1000

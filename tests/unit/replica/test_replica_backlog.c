@@ -6,7 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/limits.h"
-#include "replica/rows/backlog.h"
+#include "replica/backlog.h"
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 

@@ -1,4 +1,4 @@
-#include "replica/rows/backlog.h"
+#include "replica/backlog.h"
 
 #include "base/hash.h"
 #include "base/limits.h"

@@ -1,5 +1,5 @@
 /* born_row.c - reads and writes the row with the birth. */
-#include "replica/rows/born_row.h"
+#include "replica/born_row.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "replica/chores/chores.h"
+#include "replica/chores.h"
 
 #include "base/cleanup.h"
 #include "base/limits.h"

@@ -1,4 +1,4 @@
-#include "store/search/name_index.h"
+#include "store/name_index.h"
 
 #include <stdlib.h>
 #include <string.h>

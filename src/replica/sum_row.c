@@ -1,5 +1,5 @@
 /* sum_row.c - adds up the hashes of the rows that are loaded or written. */
-#include "replica/rows/sum_row.h"
+#include "replica/sum_row.h"
 
 #include "replica/internal.h"
 

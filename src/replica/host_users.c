@@ -1,5 +1,5 @@
 /* host_users.c - looks for earlier members on the host of a node that joins. */
-#include "replica/members/host_users.h"
+#include "replica/host_users.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* reach_report.c - the table of reports. A cluster has few voters, so each look-up is a linear search. */
-#include "replica/reach/reach_report.h"
+#include "replica/reach_report.h"
 
 #include "base/cleanup.h"
 #include "raft/configuration.h"

@@ -1,5 +1,5 @@
 /* reach_gap.c - two voters have a gap if one of them reports no link to the other, although the other runs. */
-#include "replica/reach/reach_gap.h"
+#include "replica/reach_gap.h"
 
 #include "base/cleanup.h"
 

@@ -1,5 +1,5 @@
 /* guests.c - an unsorted array of the guests that are linked or have questions. */
-#include "replica/members/guests.h"
+#include "replica/guests.h"
 
 #include "replica/internal.h"
 

@@ -1,5 +1,5 @@
 /* acked_row.c - the format of the row with the acked indexes, in both directions. */
-#include "replica/rows/acked_row.h"
+#include "replica/acked_row.h"
 
 #include <string.h>
 

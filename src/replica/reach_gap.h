@@ -5,7 +5,7 @@
  * reports in which each voter lists its links (reach_report.h). */
 #pragma once
 
-#include "replica/reach/reach_report.h"
+#include "replica/reach_report.h"
 
 /* The number of pairs of voters, and so the largest number of gaps. */
 #define REACH_GAPS (LIMIT_VOTERS * (LIMIT_VOTERS - 1) / 2)

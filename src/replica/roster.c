@@ -1,5 +1,5 @@
 /* roster.c - chooses between the heard configuration and those in this node's log. */
-#include "replica/members/roster.h"
+#include "replica/roster.h"
 
 #include <stdlib.h>
 #include <string.h>
