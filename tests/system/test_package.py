@@ -5,8 +5,6 @@ import time
 from dlock import (ALL_SOCKETS, AT, BUILD, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, PACKAGES, PATIENCE, ROOT, SOCKETS, UNREACHABLE, ask, busy_clients, debs,
                    install, one_host, owner, preempt, release, set_ini, wait_for_voters)
 from lab import wait_until
-from passed_tests import depends_on
-from plans import MANUAL
 
 # All files but those that any work of apt, dpkg and systemd changes.
 FILES = (
@@ -95,7 +93,6 @@ def test_each_service_scores_at_most_2_for_exposure(labs):
 
 
 def test_programs_find_their_libraries_and_pages(labs):
-    depends_on(MANUAL)
     (a,) = labs.boot("a").hosts
     install(a)
     assert a.out("dlockd --version").startswith("dlockd ") and a.ok("dlockctl --version")

@@ -20,13 +20,14 @@ import plans
 RUNNER = "differences.py", "kept_logs.py", "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "selection.py", "steps.py", "time_limit.py"
 # Each target notes that it ran. Then it runs the script of its name in build, if there is one.
 MAKEFILE = """
+VERSION := 1.0
 Makefile: ;
 %:
 \t@echo $@ $(SUITE) $(PART) >> build/ran
 \t@test ! -e build/$@.sh || . build/$@.sh
 """
-FILES = {"Makefile": MAKEFILE, ".gitignore": "/build/\n__pycache__/\n", "README.md": "", "CHANGELOG": "", "src/a.c": "", "src/README.md": "",
-         "packaging/man/dlock-jobs.7.md": "", "packaging/man/dlockctl.1": ""}
+FILES = {"Makefile": MAKEFILE, ".gitignore": "/build/\n__pycache__/\n", "README.md": "", "src/a.c": "", "src/b.c": ""}
+LTO = "link-time optimization"
 HOSTS = ["system", "system trixie"]
 STEPS = len(plans.steps_of(plans.long()))
 # What the two runners import, without daemons or hosts.
@@ -37,33 +38,25 @@ STAND_INS = {
 # Each sample notes that it ran. Then it runs the program of its name in build, if there is one.
 SAMPLES = {
     "sample.py": """import pathlib
-def sample(name, action=lambda: None):
+def sample(name):
     with open("build/ran", "a") as ran:
         ran.write(f"tested {name}\\n")
-    action()
     for program in pathlib.Path("build").glob(f"{name}.py"):
         exec(program.read_text(), {"pathlib": pathlib})
 def long(test):
     test.kind = "long"
     return test
 """,
-    "page.py": "TEXT = open('packaging/man/dlock-jobs.7.md').read()",
-    "between.py": "from page import TEXT",
-    "test_a.py": "import page",
-    "test_b.py": "from between import TEXT\nfrom sample import *\n@long\ndef test_imports(*_): sample('imports')",
-    "test_c.py": """from passed_tests import depends_on
-from sample import *
+    "test_a.py": """from sample import *
 @long
-def test_opens(*_): sample("opens", pathlib.Path("README.md").read_text)
+def test_first(*_): sample("first")
 @long
-def test_lists(*_): sample("lists", lambda: list(pathlib.Path("packaging/man").glob("*.7.md")))
+def test_second(*_): sample("second")
 @long
-def test_declares(*_): sample("declares", lambda: depends_on("packaging/man/*.1"))
-@long
-def test_plain(*_): sample("plain")
+def test_third(*_): sample("third")
 """,
 }
-SAMPLE_NAMES = {"imports", "opens", "lists", "declares", "plain"}
+SAMPLE_NAMES = {"first", "second", "third"}
 
 
 class Tree:
@@ -82,12 +75,13 @@ class Tree:
         (self.root / name).write_text(text)
 
     def git(self, *words):
-        subprocess.run(["git", "-c", "user.name=ann", "-c", "user.email=ann@example.org", *words], cwd=self.root, env=self.environment,
-                       capture_output=True, timeout=PATIENCE, check=True)
+        return subprocess.run(["git", "-c", "user.name=ann", "-c", "user.email=ann@example.org", *words], cwd=self.root, env=self.environment,
+                              capture_output=True, text=True, timeout=PATIENCE, check=True).stdout
 
     def commit(self):
         self.git("add", "--all")
         self.git("commit", "--allow-empty", "--message=more")
+        return self.git("rev-parse", "HEAD")[:8]
 
     def start(self, plan="long", **variables):
         self.write("build/ran", "")
@@ -103,6 +97,10 @@ class Tree:
             self.said = process.communicate(timeout=2 * PATIENCE)[0]
         assert process.returncode == status, self.said
         return self.ran()
+
+    def summary(self, step):
+        """What the last run has said of the step at its end."""
+        return re.search(rf"^ +{step} +(.*)", self.said, re.M)[1]
 
 
 @contextlib.contextmanager
@@ -123,57 +121,66 @@ def test_a_second_run_does_only_what_has_not_passed():
 
 
 @takes_long
-def test_each_change_of_the_source_counts_although_it_is_not_committed():
+def test_a_pass_outlives_a_repair_but_shows_its_age():
     with scratch_tree() as tree:
-        source = tree.root / "src/a.c"
-        for change in (source.touch, lambda: tree.write("src/a.c"), lambda: tree.write("src/new.c"), lambda: source.chmod(0o755),
-                       lambda: source.rename(source.with_name("b.c"))):
-            change()
-            assert tree.run(STEPS="link-time") == ["lto"]
-        tree.commit()
-        tree.write("build/ignored.c")
-        assert tree.run(STEPS="link-time") == []
-
-
-@takes_long
-def test_a_step_that_clones_the_last_commit_runs_again_after_a_commit():
-    with scratch_tree() as tree:
+        first = tree.commit()
+        tree.run()
+        assert tree.said.count(f"passed at {first}; files changed since: 0 in src, 0 elsewhere") == STEPS, tree.said
         tree.write("src/a.c")
-        tree.run()
+        tree.write("README.md")
         tree.commit()
-        assert tree.run() == ["cluster", "newcomer", "newcomer trixie", "tarball", "tarball sid"]
-        tree.commit()
-        assert tree.run() == []
+        (tree.root / "src/b.c").unlink()
+        tree.write("src/new.c")
+        old = f"passed at {first}; files changed since: 3 in src, 1 elsewhere"
+        assert tree.run() == [] and tree.said.count(old) == STEPS, tree.said
+        last = tree.commit()
+        assert tree.run(STEPS=LTO) == ["lto"] and tree.said.count(old) == STEPS - 1, tree.said
+        assert tree.summary(LTO) == f"passed at {last}; files changed since: 0 in src, 0 elsewhere"
 
 
 @takes_long
-def test_a_change_of_a_document_repeats_only_the_steps_that_test_it():
-    of_manual = {"cluster", "system", "packages", "vm"}
+def test_a_new_version_begins_with_an_empty_record():
+    with scratch_tree() as tree:
+        everything = sorted(tree.run())
+        tree.write("Makefile", MAKEFILE.replace("1.0", "1.1"))
+        assert sorted(tree.run()) == everything and "have passed for version 1.1" in tree.said
+
+
+@takes_long
+def test_a_pass_with_uncommitted_changes_never_looks_like_one_of_the_commit():
+    """One file is changed only at the begin of the step, and one only at its end."""
+    with scratch_tree() as tree:
+        commit = tree.commit()
+        tree.write("src/a.c")
+        tree.write("build/lto.sh", ": > src/a.c; echo changed > src/b.c")
+        tree.run(STEPS=LTO)
+        tree.write("src/b.c", "")
+        assert tree.run(RESUME=LTO) == []
+        assert tree.summary(LTO) == f"passed at {commit} with uncommitted changes; files changed since: 2 in src, 0 elsewhere"
+
+
+@takes_long
+def test_a_pass_whose_commit_is_gone_says_so():
+    with scratch_tree() as tree:
+        commit = tree.commit()
+        tree.run(STEPS=LTO)
+        for command in "reset HEAD^", "reflog expire --expire=now --all", "prune":
+            tree.git(*command.split())
+        tree.run(RESUME=LTO)
+        assert tree.summary(LTO) == f"passed at {commit}; git cannot tell what has changed since"
+
+
+@takes_long
+def test_a_step_that_fails_when_it_is_repeated_loses_its_pass():
     with scratch_tree() as tree:
         tree.run()
-        for document, targets in (("src/README.md", set()), ("packaging/README.md", set()), ("packaging/man/README.md", set()),
-                                  ("CHANGELOG", {"packages"}), ("README.md", of_manual - {"vm"} | {"newcomer"}),
-                                  ("packaging/man/dlockctl.1", of_manual), ("packaging/man/dlock-jobs.7.md", of_manual | {"ten-minutes"}),
-                                  ("packaging/man/dlock-operations.7.md", of_manual | {"i386"}),
-                                  ("packaging/man/dlock-programming.7.md", of_manual | {"tarball"})):
-            tree.write(document)
-            tree.commit()
-            assert {line.split()[0] for line in tree.run()} == targets, document
-
-
-@takes_long
-def test_each_document_that_a_step_names_exists():
-    for step in plans.steps_of(plans.long()):
-        assert all(any(ROOT.glob(pattern)) for pattern in step.documents), step
-
-
-@takes_long
-def test_a_step_during_which_the_source_changed_is_not_remembered():
-    with scratch_tree() as tree:
-        tree.write("build/lto.sh", "echo changed > src/a.c")
-        assert tree.run(STEPS="link-time") == ["lto"] and "the source changed while it ran" in tree.said
-        tree.write("src/a.c", "")
-        assert tree.run(STEPS="link-time") == ["lto"]
+        for settings in {}, {"CK_RUN_CASE": "one"}:
+            tree.write("build/lto.sh", "false")
+            tree.run(STEPS=LTO, status=1, **settings)
+            assert tree.run(RESUME="hosts") == [] and tree.summary(LTO) == "NOT PASSED"
+            tree.write("build/lto.sh", "true")
+            commit = tree.commit()
+            assert tree.run() == ["lto"] and tree.summary(LTO).startswith(f"passed at {commit};"), tree.said
 
 
 def is_sleep(comm):
@@ -181,23 +188,39 @@ def is_sleep(comm):
     return comm and pathlib.Path(comm).read_text(encoding="utf-8") == "sleep\n"
 
 
+@contextlib.contextmanager
+def stuck_in_lto(tree, number, **variables):
+    """A run stays in that step until the block ends, and then gets the signal."""
+    tree.write("build/waits", "")
+    tree.write("build/lto.sh", "echo /proc/$$/comm >build/waits; exec sleep 600")
+    with tree.start(**variables) as process:
+        try:
+            wait_until(lambda: is_sleep((tree.root / "build/waits").read_text().strip()), "the step runs")
+            yield
+        finally:
+            os.killpg(process.pid, number)
+        process.communicate(timeout=PATIENCE)
+    assert process.returncode
+    tree.write("build/lto.sh", "true")
+
+
 @takes_long
-def test_an_interrupted_run_resumes_with_the_step_that_was_running():
+def test_an_interrupted_repetition_resumes_with_the_steps_that_it_has_not_finished():
     with scratch_tree() as tree:
+        tree.run()
         for number in signal.SIGINT, signal.SIGKILL:
-            tree.write("src/a.c", number.name)
-            tree.write("build/waits", "")
-            tree.write("build/lto.sh", "echo /proc/$$/comm >build/waits; exec sleep 600")
-            with tree.start() as process:
-                try:
-                    wait_until(lambda: is_sleep((tree.root / "build/waits").read_text().strip()), "the step runs")
-                finally:
-                    os.killpg(process.pid, number)
-                process.communicate(timeout=PATIENCE)
-            before = tree.ran()
-            assert process.returncode and before[-1] == "lto", before
-            tree.write("build/lto.sh", "true")
-            assert tree.run()[0] == "lto" and f"\n{STEPS} of {STEPS} steps have passed" in tree.said, tree.said
+            with stuck_in_lto(tree, number, STEPS=f"coverage,{LTO},hosts"):
+                assert tree.ran() == ["sim-coverage", "lto"]
+            assert tree.run() == ["lto", *HOSTS] and f"\n{STEPS} of {STEPS} steps have passed" in tree.said, tree.said
+
+
+@takes_long
+def test_two_runs_at_once_share_the_record_but_no_step():
+    with scratch_tree() as tree:
+        with stuck_in_lto(tree, signal.SIGINT, STEPS=f"coverage,{LTO}"):
+            assert tree.run(STEPS="hosts") == HOSTS
+            assert tree.run(STEPS=f"hosts,{LTO}", status=1) == [] and f'another make long has the step "{LTO}"' in tree.said
+        assert tree.run(RESUME=f"coverage,{LTO},hosts") == ["lto"] and f"\n4 of {STEPS} steps have passed" in tree.said, tree.said
 
 
 @takes_long
@@ -207,19 +230,19 @@ def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
         for name in ("tests.mk", "system/system.mk", "system/services.py", "system/watcher.py", "system/service/test_service.py", "cluster/wire.py",
                      "unit/lock/test_reload.c", "packages.sh"):
             tree.write(f"tests/{name}", (ROOT / "tests" / name).read_text())
-        for name in "WORDS", "SYSTEM", "ONLY", "SLACK", "TRIALS", "PATIENCE", "RELOAD_SEEDS", "CHECKS", "MUTATION", "CK_RUN_CASE":
-            assert tree.run(STEPS="hosts", **{name: "5"}) == HOSTS and f"with {name}=5 counts only" in tree.said, name
-        assert tree.run(STEPS="hosts", SLACK="5") == []
-        assert tree.run(STEPS="hosts") == HOSTS
-        assert tree.run(STEPS="hosts", TERM="dumb", SLACK="") == []
+        for name in "WORDS", "SYSTEM", "ONLY", "SLACK", "TRIALS", "PATIENCE", "RELOAD_SEEDS", "CHECKS", "MUTATION", "CK_RUN_CASE", "DEB_CFLAGS_SET":
+            assert tree.run(STEPS="hosts", **{name: "5"}) == HOSTS and f"with {name}=5 does not count" in tree.said, name
+        assert tree.run(RESUME="hosts") == HOSTS
+        assert tree.run(STEPS="hosts", SLACK="5") == HOSTS and "steps have passed" not in tree.said
+        assert tree.run(RESUME="hosts", TERM="dumb", SLACK="") == []
 
 
 @takes_long
 def test_a_part_does_not_count_as_the_whole_step():
     with scratch_tree() as tree:
         assert tree.run(PART="3/8") == [f"{target} 3/8" for target in HOSTS]
-        assert tree.run(STEPS="hosts") == HOSTS
-        assert tree.run(PART="3/8") == []
+        assert tree.run(RESUME="hosts") == HOSTS
+        assert tree.run(PART="3/8") == [f"{target} 3/8" for target in HOSTS]
 
 
 class Runner:
@@ -239,7 +262,7 @@ class Runner:
 
     def run(self, **options):
         """The tests that ran."""
-        self.tree.run(STEPS=self.step, **options)
+        self.tree.run(**{"RESUME": self.step} | options)
         return self.tested()
 
 
@@ -252,58 +275,47 @@ def runners():
 @takes_long
 def test_a_second_run_does_only_the_tests_that_have_not_passed():
     for tree, runner in runners():
-        tree.write("build/plain.py", "assert False")
-        tree.write("build/opens.py", "import outcomes; raise outcomes.Skipped('no wings')")
+        before = tree.commit()
+        tree.write("build/first.py", "assert False")
+        tree.write("build/second.py", "import outcomes; raise outcomes.Skipped('no wings')")
         assert runner.run(status=1) == SAMPLE_NAMES
-        tree.write("build/plain.py", "")
-        tree.write("build/opens.py", "")
-        assert runner.run() == {"plain", "opens"} and "2 passed, 3 left out" in tree.said, tree.said
-        # Neither a plain run, nor other settings, nor another source use these passes.
+        assert tree.summary(runner.step).startswith(f"NOT PASSED, but 1 of its tests passed at {before};"), tree.said
+        tree.write("build/first.py", "")
+        tree.write("build/second.py", "")
+        # Neither a plain run nor a weakened one uses these passes, or adds to them.
         tree.write("build/ran", "")
         subprocess.run(runner.command, cwd=tree.root, env=tree.environment | {"KINDS": "long"}, capture_output=True, timeout=PATIENCE, check=True)
         assert runner.tested() == runner.run(CK_FORK="no") == SAMPLE_NAMES
+
         tree.write("src/a.c")
-        assert runner.run() == SAMPLE_NAMES
+        repair = tree.commit()
+        assert runner.run() == {"first", "second"} and "2 passed, 1 left out" in tree.said, tree.said
+        assert tree.summary(runner.step) == f"passed at {before} and {repair}; files changed since: 1 in src, 0 elsewhere"
+        tree.run(STEPS=runner.step)
+        assert runner.tested() == SAMPLE_NAMES
+        assert tree.summary(runner.step) == f"passed at {repair}; files changed since: 0 in src, 0 elsewhere"
 
 
 @takes_long
-def test_a_change_of_a_document_repeats_only_the_tests_that_read_it():
-    for tree, runner in runners():
-        runner.run()
-        for document, names in (("README.md", {"opens"}), ("packaging/man/dlock-jobs.7.md", {"imports", "lists"}),
-                                ("packaging/man/dlock-new.7.md", {"lists"}), ("packaging/man/dlockctl.1", {"declares"}),
-                                ("packaging/man/dlock.ini.5", set())):
-            tree.write(document)
-            assert runner.run() == names, document
-        assert "0 passed, 5 left out" in tree.said, tree.said
-
-
-@takes_long
-def test_a_test_during_which_its_source_or_document_changed_is_not_remembered():
-    for tree, runner in runners():
-        for name in "src/a.c", "README.md":
-            tree.write("build/opens.py", f"pathlib.Path('{name}').write_text('changed')")
-            assert runner.run() == SAMPLE_NAMES
-            tree.write(name, "")
-        tree.write("build/opens.py", "")
-        assert runner.run() == {"opens"}
-
-
-@takes_long
-def test_a_whole_run_leaves_out_the_tests_that_passed_in_a_part():
+def test_a_run_that_is_killed_keeps_its_passed_tests_and_their_commit():
     with scratch_tree() as tree:
         runner = Runner(tree, "system", "hosts on Debian 12")
-        (name,) = runner.run(PART="3/8")
-        assert runner.run(PART="3/8") == set()
-        assert runner.run() == SAMPLE_NAMES - {name}
+        before = tree.commit()
+        tree.write("build/system.sh", f"SHARDS=1 {' '.join(runner.command)}")
+        tree.write("build/third.py", "import os, signal; os.killpg(0, signal.SIGKILL)")
+        assert runner.run(status=-signal.SIGKILL) == SAMPLE_NAMES
+        tree.write("build/third.py", "")
+        after = tree.commit()
+        assert runner.run() == {"third"} and tree.summary(runner.step).startswith(f"passed at {before} and {after};"), tree.said
 
 
 @takes_long
-def test_a_wrong_part_gets_one_line():
+def test_a_wrong_choice_of_steps_gets_one_line():
     with scratch_tree() as tree:
         for part in "0/8", "9/8", "3", "1/4", "x", "1,/8":
             assert tree.run(PART=part, status=1) == [] and tree.said == f"error: invalid PART={part}: expected one of 1/8 to 8/8\n"
         assert tree.run(PART="1/8", STEPS="link-time", status=1) == [] and tree.said.count("\n") == 1
+        assert tree.run(RESUME="hosts", STEPS="link-time", status=1) == [] and tree.said.count("\n") == 1
 
 
 def booted_tests(*words, part=""):

@@ -6,15 +6,12 @@ import tempfile
 
 from dlock import AT, BUILD, FOLLOWER_1, LEADER, ROOT, is_led, owner, preempt, set_ini, wait_for_voters
 from lab import wait_until
-from passed_tests import depends_on
-from plans import MANUAL, README
 from test_guides import invite
 from test_package import assert_nothing_left, inventory
 
 
 def make_install(tree):
     """Installs into a directory, and returns what make prints. All tests share one build folder, so they take turns."""
-    depends_on(README, MANUAL)
     command = ["flock", BUILD, "make", "install", f"DESTDIR={tree}", "PREFIX=/usr/local"]
     return subprocess.run(command, cwd=ROOT, env={**os.environ, "MAKEFLAGS": ""},
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True).stdout
