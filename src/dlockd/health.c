@@ -108,14 +108,17 @@ static void check_log(struct health *health, const struct daemon *daemon)
 {
         char command[TROUBLE_COMMAND_BYTES];
 
-        if (is_behind(daemon, health->goal_index)) {
+        if (!is_behind(daemon, health->goal_index)) {
+                health->goal_index = replica_heard_commit(daemon->replica);
+                end_fault(daemon, "log");
+        } else if (progress_is_snapshot_arriving(daemon)) {
+                report_fault(daemon, "log", LASTING_MS, "dlockctl members",
+                             "is still receiving a snapshot from its leader, so its clients get no lock yet");
+        } else {
                 report_fault(daemon, "log", LASTING_MS, advise_ping(daemon, command),
                              "does not catch up with its leader, so its clients get no lock: "
                              "check the MTU of its network");
-                return;
         }
-        health->goal_index = replica_heard_commit(daemon->replica);
-        end_fault(daemon, "log");
 }
 
 /* Reports a node that listens on an address that its host does not have. systemd binds the socket to such an address

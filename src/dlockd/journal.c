@@ -240,6 +240,7 @@ void journal_start(struct daemon *daemon)
 
 void journal_turn(struct daemon *daemon)
 {
+        journal_snapshots_log_installed(daemon);
         log_damage(daemon);
         log_changes(daemon);
         log_members(daemon);

@@ -168,25 +168,48 @@ static void check_disk(struct daemon *daemon, uint64_t step_ms)
         update_stall(&progress->disk, last_write, is_writing, step_ms);
 }
 
-/* Warns if this node knows of newer entries, but applies none. Time without a leader does not count, because members.c
- * has its own warning for that. */
+void progress_note_chunk(struct daemon *daemon)
+{
+        daemon->progress.chunk_wait_ms = stall_limit_ms(daemon);
+}
+
+bool progress_is_snapshot_arriving(const struct daemon *daemon)
+{
+        return daemon->progress.chunk_wait_ms > 0;
+}
+
+/* Measures how long this node has known of newer entries, but applied none. Time without a leader does not count,
+ * because members.c has its own warning for that. */
 static void check_log(struct daemon *daemon, uint64_t step_ms)
 {
-        struct stall *log = &daemon->progress.log;
+        struct node_progress *progress = &daemon->progress;
         uint64_t applied = replica_applied(daemon->replica);
-        bool had_stalled = has_stalled(daemon, log);
         const bool should_rise = applied < replica_newest_index(daemon->replica);
         const uint64_t led_ms = raft_has_quorum(replica_raft(daemon->replica)) ? step_ms : 0;
 
-        update_stall(log, applied, should_rise, led_ms);
-        if (has_stalled(daemon, log) && !had_stalled)
-                diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
-                               "there is a leader, but no change has been completed here for %" PRIu64
-                               " seconds: run \"dlockctl status --problems\", and check the disks of the voters "
-                               "and the MTU of the network",
-                               stall_limit_ms(daemon) / 1000);
-        if (had_stalled && !has_stalled(daemon, log))
-                diag_notice("changes are completed again");
+        update_stall(&progress->log, applied, should_rise, led_ms);
+        progress->chunk_wait_ms -= MIN(progress->chunk_wait_ms, led_ms);
+}
+
+/* Warns once of each stall that no snapshot explains, and then logs its end. */
+static void report_stalled_log(struct daemon *daemon)
+{
+        struct node_progress *progress = &daemon->progress;
+
+        if (!has_stalled(daemon, &progress->log)) {
+                if (progress->has_warned_of_log)
+                        diag_notice("changes are completed again");
+                progress->has_warned_of_log = false;
+                return;
+        }
+        if (progress->has_warned_of_log || progress_is_snapshot_arriving(daemon))
+                return;
+        progress->has_warned_of_log = true;
+        diag_explained(DIAG_WARNING, MESSAGE_DISK_HUNG,
+                       "there is a leader, but no change has been completed here for %" PRIu64
+                       " seconds: run \"dlockctl status --problems\", and check the disks of the voters "
+                       "and the MTU of the network",
+                       progress->log.lasted_ms / 1000);
 }
 
 void progress_tick(struct daemon *daemon)
@@ -196,5 +219,6 @@ void progress_tick(struct daemon *daemon)
         daemon->progress.ticked_at = daemon->now;
         check_disk(daemon, step_ms);
         check_log(daemon, step_ms);
+        report_stalled_log(daemon);
         report_hung_disks(daemon);
 }

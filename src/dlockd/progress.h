@@ -25,10 +25,17 @@ struct node_progress {
         uint64_t ticked_at, probe_at;
         struct stall disk, log; /* they watch the newest durable write, and the applied index */
         char logged[1024];      /* the last log message about hung disks; "": no disk hangs */
+        bool has_warned_of_log; /* the present stall of the log has had its warning */
+        uint64_t chunk_wait_ms; /* the time left for the next chunk of a snapshot; 0: no snapshot is arriving */
 };
 
 /* Updates the measurements, and logs when a disk or the log stalls or recovers. */
 void progress_tick(struct daemon *daemon);
+/* Call it for each chunk of a snapshot that this node accepts. */
+void progress_note_chunk(struct daemon *daemon);
+/* Returns true if a chunk has arrived lately. The log then stands still although disks and network work, so no message
+ * may blame them. A snapshot that gets stuck does not count. */
+bool progress_is_snapshot_arriving(const struct daemon *daemon);
 /* Returns true if the disk of the member with the id "node" is known to hang. That member may be this node itself. The
  * disk of another member is known only while that member is linked. */
 bool progress_is_disk_hung(const struct daemon *daemon, uint64_t node);

@@ -73,6 +73,21 @@ TEST(a_log_that_stands_still_takes_the_majority_and_a_slow_one_does_not)
         ck_assert(progress_can_commit(&node));
 }
 
+TEST(a_snapshot_takes_the_majority_but_causes_a_warning_only_if_it_gets_stuck)
+{
+        newest = 5;
+        for (int chunk = 0; chunk < 3; chunk++) {
+                progress_note_chunk(&node);
+                tick(9, 1000);
+        }
+        ck_assert(!progress_can_commit(&node) && !node.progress.has_warned_of_log);
+        tick(1, 1000);
+        ck_assert(!progress_is_snapshot_arriving(&node) && node.progress.has_warned_of_log);
+        applied = newest;
+        tick(1, 1000);
+        ck_assert(progress_can_commit(&node) && !node.progress.has_warned_of_log);
+}
+
 TEST(an_idle_voter_finds_its_hung_disk)
 {
         tick(25, 1000);
