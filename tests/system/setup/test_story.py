@@ -326,7 +326,7 @@ def follow_remote(story):
 
 def follow_operations(story):
     first, second, _ = story.hosts
-    for text in (*section("dlock-operations", "LOOK AT THE CLUSTER"), *section("dlock-operations", "MONITOR"),
+    for text in (*section("dlock-operations", "LOOK AT THE CLUSTER"), *section("dlock-operations", "MONITOR"), *section("dlock-operations", "Judge a disk"),
                  *section("dlock-troubleshooting", "BEGIN HERE"), *section("dlock-operations", "WORK ON A HOST")):
         type_in(second, text)
     assert " leads in term " in type_in(second, *section("dlock-troubleshooting", "Why did the leader change?"))
@@ -382,6 +382,7 @@ def follow_recovery(story):
 
 def follow_restore(story):
     type_in(story.hosts[1], *section("dlock-operations", "BACK UP"))
+    type_in(story.hosts[1], *section("dlock-operations", "Check a backup"))
     story.on_each_host(*section("dlock-operations", "A majority still works"))
     wait_until(lambda: not any(map(is_in_use, story.hosts)), "the work to stop")
     rescue(story, *section("dlock-operations", "All nodes are lost"))
