@@ -103,12 +103,14 @@ def check_history(cluster, recorder, prefix=""):
     """The log of every node is one history in which all that was answered happened. Only locks with the prefix count."""
     cluster.wait_until_equal()
     logs = []
+    # Clients of other locks may go on, so the logs are compared as far as they reach now.
+    last = max(node.sql("SELECT max(idx) FROM log")[0][0] or 0 for node in cluster.nodes)
 
     def equal():
         # Applied is not yet on one's own disk: a majority's is enough for that.
         logs[:] = [node.sql("SELECT idx, term, kind, lock, client, token FROM log ORDER BY idx") for node in cluster.nodes]
         first = max(log[0][0] for log in logs)
-        tails = [[row for row in log if row[0] >= first] for log in logs]
+        tails = [[row for row in log if first <= row[0] <= last] for log in logs]
         return tails[0] == tails[1] == tails[2]
     wait_until(equal, "the logs are equal")
     owner, granted, released = {}, collections.defaultdict(dict), collections.defaultdict(set)

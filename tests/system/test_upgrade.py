@@ -88,10 +88,11 @@ class ReachedCluster:
         self.nodes = [Reached(host, unit) for host, unit in zip(hosts, NODES)]
 
     def wait_until_equal(self):
-        def equal():
-            states = [ask(node.host, "status", server=AT[node.unit])[1] for node in self.nodes]
-            return len({(state["applied"], state["log_last"]) for state in states}) == 1
-        wait_until(equal, "all nodes to be at the same index", PATIENCE)
+        """Each node has applied all that any had applied at the call. Other clients may go on meanwhile."""
+        def applied():
+            return [ask(node.host, "status", server=AT[node.unit])[1]["applied"] for node in self.nodes]
+        goal = max(applied())
+        wait_until(lambda: min(applied()) >= goal, f"all nodes to reach index {goal}", PATIENCE)
 
 
 @contextlib.contextmanager
