@@ -22,9 +22,13 @@ class Application(NamedTuple):
     name: str  # of its unit, its lock and its notes
     command: str
 
-    def notes(self):
-        file = pathlib.Path(f"/proc/{self.host.leader}/root{NOTES}/{self.name}")
+    def notes(self, suffix=""):
+        file = pathlib.Path(f"/proc/{self.host.leader}/root{NOTES}/{self.name}{suffix}")
         return file.read_text(encoding="utf-8").splitlines() if file.exists() else []
+
+    def turns(self):
+        """(begin, end) of each time in which it has held the contended lock."""
+        return [tuple(map(float, line.split())) for line in self.notes(".turns")]
 
 
 def install(host):
@@ -48,7 +52,7 @@ def wait_until_held(applications):
 def start(applications, options=""):
     """Each becomes a service. An exit status other than 0 gets into its notes."""
     for each in applications:
-        note_failure = f'sh -c "printenv EXIT_STATUS | grep -vx 0 >>{NOTES}/{each.name}; true"'
+        note_failure = f'sh -c "printenv EXIT_STATUS | grep -vx 0 >>{NOTES}/{each.name} || true"'
         each.host.run(f"systemd-run -q --collect --uid bob -u {each.name} -p 'ExecStopPost={note_failure}' {options} {each.command}")
     return wait_until_held(applications)
 
@@ -81,3 +85,11 @@ def assert_nothing_held(applications, asker):
 def assert_released(applications):
     others = {each.name: each.notes() for each in applications if each.notes() != ["held", "stopping", "released"]}
     assert not others, f"these have not held their locks to their end: {others}"
+
+
+def assert_turns_apart(applications):
+    """All hosts have the same clock."""
+    turns = sorted(turn for each in applications for turn in each.turns())
+    print(f"      turns at the contended lock: {len(turns)}", flush=True)
+    overlaps = [(one, other) for one, other in itertools.pairwise(turns) if other[0] < one[1]]
+    assert turns and not overlaps, f"two applications have held the lock at once: {overlaps}"

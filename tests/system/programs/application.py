@@ -3,6 +3,7 @@
 It holds the lock NAME for its whole life. After SIGTERM or SIGHUP it works for STOP_SECONDS more, and then releases the lock.
 A busy one also acquires and releases a second lock all the time. TTL in the environment has the seconds of its leases.
 Its file in /var/lib/applications gets the lines "held", "stopping" and "released", or else the error that has ended it.
+CONTENDED may name a lock that it shares with other applications. The file NAME.turns then gets the begin and end of each hold.
 """
 import json
 import os
@@ -12,6 +13,7 @@ import sys
 import time
 
 TTL_S = int(os.environ["TTL"])
+CONTENDED = os.environ.get("CONTENDED")
 
 
 def patiently(ask, errors):
@@ -50,7 +52,11 @@ def lock_by_redis(name, timeout=TTL_S):
 def lock_by_http(name):
     import http.client
 
+    deletes = 0
+
     def ask(method, query):
+        nonlocal deletes
+        deletes += method == "DELETE"
         connection = http.client.HTTPConnection("127.0.0.1", 7480, timeout=TTL_S)
         connection.request(method, f"/v1/locks/{name}?{query}", None if method == "DELETE" else "{}", {"Content-Type": "application/json"})
         answer = connection.getresponse()
@@ -58,10 +64,13 @@ def lock_by_http(name):
         connection.close()
         if answer.status == 503:
             raise ConnectionError(body)
-        assert answer.status < 300, body
+        # A DELETE whose answer was lost may have released the lock.
+        assert answer.status < 300 or (answer.status == 404 and deletes > 1), body
         return body
 
     query = f"holder={os.urandom(8).hex()}&ttl_ms={TTL_S * 1000}"
+    if name == CONTENDED:
+        query += f"&wait_ms={TTL_S * 1000}"
     token = json.loads(patiently(lambda: ask("PUT", query), OSError))["token"]
     return (lambda: patiently(lambda: ask("POST", f"token={token}"), OSError),
             lambda: patiently(lambda: ask("DELETE", f"token={token}"), OSError))
@@ -105,6 +114,14 @@ def note(name, line):
         print(line, file=file)
 
 
+def take_turn(way, name):
+    _, release = WAYS[way](CONTENDED)
+    begin = time.time()
+    time.sleep(0.1)
+    note(f"{name}.turns", f"{begin} {time.time()}")
+    release()
+
+
 def work(way, name, stop_s, busy=""):
     ends = []
 
@@ -121,6 +138,8 @@ def work(way, name, stop_s, busy=""):
         if busy:
             _, release_second = WAYS[way](f"{name}.second")
             release_second()
+        if CONTENDED:
+            take_turn(way, name)
         time.sleep(0.3 if busy else 1)
         renew()
     release()

@@ -1,10 +1,11 @@
-"""Hosts of 1.1.0 to 1.7.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
+"""Hosts of 1.1.0 to 1.8.0 are upgraded under load. No job, service or key restarts, runs twice or is lost."""
 import contextlib
 import time
 
+import applications
 import layer
 import test_jobs as jobs
-from dlock import AT, BUILD, FOLLOWER_2, NODES, PATIENCE, ask, debs, preempt
+from dlock import AT, BUILD, FOLLOWER_2, NODES, PATIENCE, ask, debs, preempt, wait_for_voters
 from lab import Host, wait_until
 from pace import paced
 from services import REDIS, WITH_WEB, add, find_unlocked_code, listed, service_hosts, settle, wait_for_no_problem
@@ -337,3 +338,72 @@ def test_hosts_of_1_7_keep_their_check_and_their_applied_file_which_then_moves_i
 
 
 test_hosts_of_1_7_keep_their_check_and_their_applied_file_which_then_moves_into_a_table.takes_long = True
+
+
+def start_applications(host: Host) -> list[applications.Application]:
+    """Each holds a lock of its own, and takes turns at the lock "till" with those of all hosts. It needs two seconds to stop."""
+    return applications.start([applications.make(host, way, stop_s=2) for way in ("http", "python")], "-E CONTENDED=till")
+
+
+def wait_for_turns(running: list[applications.Application]) -> None:
+    now = time.time()
+    applications.assert_holding(running, running[0].host)
+    wait_until(lambda: all(any(begin > now for begin, _ in each.turns()) for each in running), "each application to get the contended lock")
+
+
+def reboot_in_turn(hosts: list[Host], running: list[applications.Application], kinds: list[str]) -> list[applications.Application]:
+    """Returns the applications that run afterwards."""
+    for host in hosts:
+        ending, staying = [each for each in running if each.host is host], [each for each in running if each.host is not host]
+        # A shutdown would stop a run, and that is worth an alarm. So each reboot follows a due time.
+        wait_for_runs(hosts, kinds)
+        wait_until(lambda: not any(lock.startswith(("shop::", "backup")) for lock in applications.held_locks(hosts[0])), "the runs to end")
+        host.poweroff()
+        applications.assert_nothing_held(ending, staying[0].host)
+        settle([other for other in hosts if other is not host], REDIS)
+        wait_for_turns(staying)
+        host.boot()
+        applications.assert_released(ending)
+        wait_for_voters(host, None, 3)
+        holder, *_ = settle(hosts, REDIS)
+        assert [each for each in hosts if f" {ADDRESS}/" in each.out("ip address")] == [holder]
+        running = staying + start_applications(host)
+    return running
+
+
+@layer.needs("redis")
+def test_hosts_of_1_8_keep_their_table_and_their_applications_and_then_reboot_in_turn(labs) -> None:
+    lab, hosts = service_hosts(labs, REDIS, packages=debs(BUILD / "released-1.8.0/build", applications.PACKAGES))
+    a, b, c = hosts
+    table = ["bill", "index"]
+    kinds = ["success", *table]
+
+    lab.each(jobs.set_up)
+    lab.each(applications.install)
+    for host in hosts:
+        host.write("/root/shop.jobs", "WORD=kept\n" + "".join(f"{name}: * * * * * /usr/local/bin/note {name} $WORD\n" for name in table))
+        host.run("dlockctl job apply --table shop --user bob --remove /root/shop.jobs")
+        host.run(f"dlockctl job add report @yearly -- {LONG_JOB}")
+    report = b.start("dlockctl job run report", bound=1800)
+    old = [each for host in hosts for each in start_applications(host)]
+    upgrade_in_use(hosts, applications.PACKAGES, kinds, service_options="--check 'redis-cli ping'")
+    assert report.wait(PATIENCE) == 0, report.stderr.read()
+    wait_for_turns(old)
+
+    token = ask(c, "check", "held")[1]["token"]
+    with Watcher(hosts, REDIS) as watcher:
+        watcher.compares = False
+        new = reboot_in_turn(hosts, old, kinds)
+        wait_for_runs(hosts, kinds)
+    wait_for_turns(new)
+    applications.stop(new)
+    applications.assert_released(new)
+    applications.assert_nothing_held(old + new, a)
+    applications.assert_turns_apart(old + new)
+    assert "till" not in applications.held_locks(a) and ask(c, "check", "held")[1]["token"] == token
+    assert {text for name in table for _, text in jobs.notes(hosts, name)} == {"kept"}
+    assert all(host.unit("dlock-alarm.service", "ExecMainStartTimestampMonotonic") != "0" for host in hosts), "no alarm has looked"
+    expect_each_minute_once_and_no_alarm(hosts, kinds)
+
+
+test_hosts_of_1_8_keep_their_table_and_their_applications_and_then_reboot_in_turn.takes_long = True
