@@ -1,8 +1,9 @@
 /* changes.c - keeps the watch open while somebody subscribes.
  *
  *     CLOSED  -> OPENING   somebody subscribes, or a gap has lasted to the end of its second
- *     OPENING -> OPEN      the node has told its present index; after a failure, the watch is CLOSED again
- *     OPEN    -> CLOSED    a gap begins, the node has lost the next changes, or the last subscription ends
+ *     OPENING -> OPEN      the node has told an index to begin at; after a failure, the watch is CLOSED again
+ *     OPEN    -> CLOSED    a gap begins, or the last subscription ends
+ *     OPEN    -> OPENING   the node has lost the next changes
  *
  * The watch needs that index. Without one, it would first list all held locks, of which there may be millions. */
 #include "web/cluster/changes.h"
@@ -21,7 +22,7 @@
 
 enum watch_state {
         WATCH_CLOSED,
-        WATCH_OPENING, /* the node was asked for its present index */
+        WATCH_OPENING, /* the node was asked for an index to begin at */
         WATCH_OPEN,
 };
 
@@ -102,6 +103,17 @@ static uint64_t choose_start(const struct changes *changes, uint64_t present_ind
         return present_index;
 }
 
+static void open_watch(struct changes *changes, uint64_t start)
+{
+        struct dlock *handle = cluster_get_reader(changes->cluster);
+
+        if (dlock_watch_new(&changes->watch, handle, /* lock= */ NULL, /* exact= */ 0, start) < 0)
+                return;
+
+        change_ring_begin(&changes->ring, start);
+        changes->state = WATCH_OPEN;
+}
+
 /* If anything fails here, the watch stays closed, and changes_take() asks again. */
 static void on_status(const struct dlock_answer *answer, void *context)
 {
@@ -116,12 +128,7 @@ static void on_status(const struct dlock_answer *answer, void *context)
         if (is_in_gap(changes))
                 end_gap(changes, present_index);
 
-        struct dlock *handle = cluster_get_reader(changes->cluster);
-        if (dlock_watch_new(&changes->watch, handle, /* lock= */ NULL, /* exact= */ 0, start) < 0)
-                return;
-
-        change_ring_begin(&changes->ring, start);
-        changes->state = WATCH_OPEN;
+        open_watch(changes, start);
 }
 
 static void open_watch_if_due(struct changes *changes, uint64_t now_ms)
@@ -139,12 +146,29 @@ static void open_watch_if_due(struct changes *changes, uint64_t now_ms)
 
 /* --- reading the watch --- */
 
-/* The node no longer has the changes that the watch needs next. changes_take will open a new watch at the present, and
- * each subscription then gets DLOCK_CHANGE_ANEW. */
+/* A node that has just started remembers only a few changes, and the dashboard wants them all. A long memory would
+ * flood the clients. The watch then stays closed, and changes_take() opens it at the present. */
+static void on_oldest_change(const struct dlock_answer *answer, void *context)
+{
+        struct changes *changes = context;
+        const bool remembers_few = answer->outcome == DLOCK_NO && answer->index - answer->log_first < WEB_CHANGES_KEPT;
+
+        changes->state = WATCH_CLOSED;
+        if (remembers_few && subscriptions_exist(&changes->subscriptions))
+                open_watch(changes, answer->log_first);
+}
+
+/* The node does not have the changes that the watch needs next. Each subscription will get DLOCK_CHANGE_ANEW from a
+ * new watch. This asks for the very first change, because the refusal says where the node's memory begins. */
 static void restart_watch(struct changes *changes)
 {
+        const struct dlock_request oldest = { .operation = DLOCK_OP_WATCH, .limit = 1, .timeout_ms = SECOND_MS };
+
         close_watch(changes);
         subscriptions_reset(&changes->subscriptions);
+        if (cluster_ask(changes->cluster, /* client= */ NULL, &oldest, on_oldest_change, changes,
+                        /* ret_call= */ NULL) == 0)
+                changes->state = WATCH_OPENING;
 }
 
 static void keep_and_publish(struct changes *changes, const struct dlock_change *change)

@@ -77,7 +77,7 @@ bool subscriptions_accept_gaps(const struct subscriptions *all)
 
 /* --- beginning --- */
 
-/* Replays the changes that the client has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW instead. */
+/* Replays the changes that the client has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW first. */
 static void begin_subscription(struct cluster_subscription *subscription, const struct change_ring *ring,
                                uint64_t watch_index)
 {
@@ -93,6 +93,10 @@ static void begin_subscription(struct cluster_subscription *subscription, const 
                 return;
         }
 
+        /* A client that asks for more than is kept still gets the kept changes, so that a second dashboard shows what
+         * the first one does. A full ring and one more event might not fit into its stream. */
+        const bool gets_ring = after != NO_INDEX && after < oldest_index && ring->added < WEB_CHANGES_KEPT;
+
         /* The field "after" is the index that the client will name if it reconnects. */
         const struct dlock_change anew = {
                 .kind = DLOCK_CHANGE_ANEW,
@@ -101,10 +105,12 @@ static void begin_subscription(struct cluster_subscription *subscription, const 
                 .host = "",
                 .unit = "",
                 .note = "",
-                .index = watch_index,
-                .after = newest_index,
+                .index = gets_ring ? oldest_index : watch_index,
+                .after = gets_ring ? oldest_index : newest_index,
         };
         subscription->handler(&anew, subscription->context);
+        if (gets_ring)
+                change_ring_replay(ring, oldest_index, subscription->handler, subscription->context);
 }
 
 void subscriptions_begin(struct subscriptions *all, const struct change_ring *ring, uint64_t watch_index)

@@ -5,7 +5,8 @@
  *
  *     its client has seen   it first gets
  *     140                   the changes 141 to 150
- *     90, or nothing        DLOCK_CHANGE_ANEW, which tells the client to read the list of locks
+ *     nothing               DLOCK_CHANGE_ANEW, which tells the client to read the list of locks
+ *     90                    DLOCK_CHANGE_ANEW, and then the changes 101 to 150
  *
  * A "gap" is a run of changes that are left out under high load. No handler may call cluster_unsubscribe(). */
 #pragma once
