@@ -69,6 +69,10 @@ static int take_option(struct command_line *line, const struct command_option *o
                 return EXIT_YES;
         }
 
+        ARRAY_RESERVE(line->typed_options, line->typed_capacity, line->typed_count + 1);
+        line->typed_options[line->typed_count++] =
+                (struct typed_option){ .option = option, .value = text, .begin = line->current, .end = line->next };
+
         line->tool.given |= options_given_bit(command, option);
         if (option->take)
                 return option->take(line, option, text);
@@ -262,8 +266,9 @@ static bool may_begin_with_dash(const struct command_line *line, const char *wor
 
 static int read_word(struct command_line *line)
 {
-        char *word = *line->next++;
+        char *word = *line->next;
 
+        line->current = line->next++;
         if (!line->only_operands) {
                 if (strcmp(word, "--") == 0) {
                         line->only_operands = true;
@@ -349,4 +354,5 @@ void options_done(struct command_line *line)
 {
         free(line->options);
         free(line->operands);
+        free(line->typed_options);
 }

@@ -85,6 +85,8 @@ int suggest_check_name(const char *name)
         const char *expected = "visible characters";
         if (plain_size > 0)
                 expected = phrase("'%.*s'", (int)plain_size, (const char *)plain);
+        if (memchr(plain, '\'', plain_size))
+                expected = words_quote(phrase("%.*s", (int)plain_size, (const char *)plain));
 
         return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected %s, or --exact-name for this name", name,
                          explain_difference(name, visible.last_special), expected);

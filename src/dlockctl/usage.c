@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "suggest.h"
+#include "retype.h"
 
 bool usage_may_be_for_program(const struct command_line *line)
 {
@@ -24,14 +25,11 @@ const char *usage_insert_name(const struct command_line *line)
 {
         const char *synopsis = line->tool.command->operands; /* its first word stands for the name */
         char *text = phrase("dlockctl");
-        bool is_inserted = false;
 
         for (char **word = line->words; *word; word++) {
-                if (!is_inserted && strcmp(*word, "--") == 0) {
+                if (word[1] == line->program)
                         phrase_add(&text, " %.*s", (int)strcspn(synopsis, " "), synopsis);
-                        is_inserted = true;
-                }
-                phrase_add(&text, " %s", words_quote(*word));
+                phrase_add(&text, "%s", retype_words((char *[]){ *word, NULL }));
         }
 
         return text;

@@ -10,6 +10,7 @@
 #include "alarm.h"
 #include "announce.h"
 #include "base/sanitize.h"
+#include "dlockctl/retype.h"
 #include "dlockctl/host/systemctl.h"
 
 /* This file has the name of the program to test. If it is empty, all are tested. */
@@ -176,7 +177,7 @@ static void record_success(const struct tool *tool, const char *program)
         announce_record_test(tool, program);
 }
 
-static int print_and_record_results(const struct tool *tool, enum test_occasion occasion)
+static int print_and_record_results(const struct tool *tool, const char *program, enum test_occasion occasion)
 {
         char line[NAME_MAX + OUTPUT_BYTES + 16];
         _cleanup_fclose_ FILE *file = fopen(alarm_state_path(RESULT_FILE), "re");
@@ -202,7 +203,10 @@ static int print_and_record_results(const struct tool *tool, enum test_occasion 
         /* The advice makes sense only below the results. */
         if (fflush(stdout) != 0)
                 return EXIT_NO;
-        return tool_fail(EXIT_NO, "correct that, and repeat the test: dlockctl alarm test");
+
+        const char *name = program ? phrase(" %s", words_quote(program)) : "";
+        return tool_fail(EXIT_NO, "correct that, and repeat the test: dlockctl alarm test%s%s",
+                         retype_options_named("server"), name);
 }
 
 static bool has_results(void)
@@ -241,5 +245,5 @@ int test_message_ask(const struct tool *tool, const char *program, enum test_occ
         /* After the test, the unit does its usual work. If only that fails, the results still count. */
         if (code != EXIT_YES && !has_results())
                 return code;
-        return print_and_record_results(tool, occasion);
+        return print_and_record_results(tool, program, occasion);
 }

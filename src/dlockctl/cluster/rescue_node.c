@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "report/words.h"
+#include "dlockctl/retype.h"
 
 /* Returns true if the candidate's database is a better start than that of the node that was chosen so far. */
 static bool is_better(const struct rescue_facts *candidate, const struct rescue_choice *choice)
@@ -74,6 +75,6 @@ struct address rescue_choose_address(const struct rescue_request *request, const
 
         const char *command = request->backup ? phrase("restore %s", words_quote(request->backup)) : "recover";
         const char *hint = choices[0] != '\0' ? phrase(", with an ADDRESS such as %s", choices) : "";
-        tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s ADDRESS\"%s", command,
-                 hint);
+        tool_die(EXIT_USAGE, "the other hosts need an address of this one: expected \"dlockctl %s%s ADDRESS\"%s",
+                 command, retype_options(), hint);
 }

@@ -11,6 +11,7 @@
 #include "dlockctl/suggest.h"
 #include "format/rule.h"
 #include "known_locks.h"
+#include "dlockctl/retype.h"
 
 #define PUNCTUATION "/\\-_.: "
 /* A name up to this length is one typo away from too many others, and is a part of too many. */
@@ -136,10 +137,10 @@ const char *allow_verb_hint(const char *word)
         return is_among(word, " list ls show add set ") ? "dlockctl allow" : NULL;
 }
 
-/* The command with another name. */
+/* The command with another name. The user's --yes was for the mistaken rule, which refuses nobody. */
 static const char *format_allow_command(const char *name, const char *who)
 {
-        char *text = phrase("dlockctl allow %s", jobs_quote(name));
+        char *text = phrase("dlockctl allow%s %s", retype_options_except("yes"), jobs_quote(name));
 
         for (char *rest = phrase("%s", who); rest;)
                 phrase_add(&text, " %s", words_quote(strsep(&rest, " ")));
@@ -149,7 +150,7 @@ static const char *format_allow_command(const char *name, const char *who)
 /* Ends a piece of advice with the command that removes the mistaken rule. */
 static const char *add_removal(const char *advice, const char *rule)
 {
-        return phrase("%s; dlockctl allow --remove %s", advice, jobs_quote(rule));
+        return phrase("%s; dlockctl allow%s --remove %s", advice, retype_options_except("yes"), jobs_quote(rule));
 }
 
 static const char *advise_rule_for_all(const char *rule, const char *who)
@@ -164,7 +165,8 @@ static const char *choose_advice(const struct nearest *nearest, const char *who,
         if (is_among(rule, " all any everything default . ./ .. // "))
                 return advise_rule_for_all(rule, who);
         if (verb_hint)
-                return add_removal(phrase("It is no verb here. You may have meant: %s %s", verb_hint, words_quote(who)),
+                return add_removal(phrase("It is no verb here. You may have meant: %s%s %s", verb_hint,
+                                          retype_options_except("yes"), words_quote(who)),
                                    rule);
         if (nearest->distance == DISTANCE_FAR)
                 return "\"dlockctl list\", \"jobs\" and \"service\" show the names in use";

@@ -3,15 +3,16 @@
 #include "base/os/search.h"
 #include "dlockctl/host/program.h"
 #include "dlockctl/options.h"
+#include "dlockctl/retype.h"
 
 /* In "run my backup -- backup.sh", the name lacks its quotes, so "backup" is taken for the command. Returns the number
  * of words of such a name, here 2, or 0 if the operands do not look like that. An option or a path belongs to a real
- * command, and a word with an apostrophe could not be shown in quotes. */
+ * command. */
 static size_t count_name_words(char **operands)
 {
         size_t count = 1;
 
-        while (operands[count] && operands[count][0] != '-' && !strpbrk(operands[count], "/'"))
+        while (operands[count] && operands[count][0] != '-' && !strpbrk(operands[count], "/"))
                 count++;
         const bool command_follows = operands[count] && strcmp(operands[count], "--") == 0 && operands[count + 1];
 
@@ -26,14 +27,14 @@ static int refuse_command(const struct tool *tool, char **operands, int problem)
         char *name = "";
 
         if (options_lacks_dashes(tool->command, command))
-                return tool_fail(program_status_of(problem),
-                                 "%s cannot be run, and looks like an option: expected --%s", command, command);
+                return tool_fail(program_status_of(problem), "%s cannot be run, and looks like an option: expected %s",
+                                 command, retype_as_option(command));
         for (size_t i = 0; i < words; i++)
                 phrase_add(&name, "%s%s", i > 0 ? " " : "", operands[i]);
         if (words > 0)
                 return tool_fail(program_status_of(problem),
-                                 "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'", command,
-                                 strerror(problem), name);
+                                 "%s cannot be run: %s; expected quotes around a lock name with spaces: %s", command,
+                                 strerror(problem), words_quote(name));
         return program_refuse(command, problem);
 }
 

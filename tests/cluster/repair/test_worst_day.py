@@ -243,9 +243,10 @@ def test_a_new_host_restores_a_backup_once_and_never_repeats_tokens():
         assert "still works" in refusal(old, "restore", backup, "--yes")
         assert "still works" in refusal(old, "recover", "--yes")
         old.cut_power()
-        assert f"ADDRESS such as {address(new.number)}" in refusal(new, "restore", backup, "--yes")
+        advice = refusal(new, "restore", backup, "--yes", "--grants-after", "0s")
+        assert f"ADDRESS such as {address(new.number)}" in advice
 
-        restore = "restore", backup, address(new.number), "--yes", "--grants-after", "0s"
+        restore = advice.split('"')[1].replace("ADDRESS", address(new.number)).split()[1:]
         assert " ago." in new.tool(*restore).stdout
         later, cluster = acquire(new, "later"), cluster_of(new)
         assert token_of(new, "held") == token < later

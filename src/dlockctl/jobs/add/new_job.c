@@ -11,6 +11,7 @@
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/suggest.h"
 #include "typed_command.h"
+#include "dlockctl/retype.h"
 
 /* --timeout limits the wait for the cluster. A value this large was probably meant to limit the job's command. */
 #define SUSPICIOUS_TIMEOUT_MS 30000
@@ -99,6 +100,15 @@ static struct job_options get_service_options(const struct tool *tool)
         return options;
 }
 
+/* Advice that repeats the command has the options of the job, and also those that concern only this call. */
+static const char *format_options_for_advice(const struct tool *tool, const struct job_options *options)
+{
+        const char *timeout = tool->timeout_ms < SUSPICIOUS_TIMEOUT_MS ? retype_options_named("timeout") : "";
+
+        return phrase("%s%s%s%s%s", job_format_options(options, words_quote), retype_options_named("print"),
+                      retype_options_named("json"), retype_options_named("client"), timeout);
+}
+
 /* --- the job --- */
 
 /* Collects what the checks of the job's command must know. */
@@ -121,7 +131,7 @@ static struct typed_command describe_command(const struct tool *tool, const stru
                 .variables = variables,
                 .job_name = operands->name,
                 .schedule = operands->schedule.text,
-                .options = job_format_options(&options, words_quote),
+                .options = format_options_for_advice(tool, &options),
         };
 }
 
