@@ -15,11 +15,13 @@ python_build = $(WHEEL_PYTHON) -W ignore -c 'from setuptools import build_meta; 
 
 # It works on a copy, so that the tree stays clean. The wheel is built from the sdist, which shows that the sdist is complete.
 # pip may fall back on a wheel without the library, but here that is an error.
+# src/python/LICENSE is a symbolic link. In a checkout on Windows, it is a file that has only the link's target.
 .PHONY: wheel
 wheel:
 	$(call stop_without,$(MISSING_FOR_WHEEL))
 	$(Q)rm -rf $(BUILD)/wheel $(WHEEL_WORK) && mkdir -p $(WHEEL_WORK)/tree
 	$(Q)cp -a Makefile LICENSE include src $(WHEEL_WORK)/tree
+	$(Q)cp --remove-destination LICENSE $(WHEEL_WORK)/tree/src/python
 	$(Q)cd $(WHEEL_WORK)/tree/src/python && rm -rf dist *.egg-info && $(call python_build,sdist)
 	$(Q)mv $(WHEEL_WORK)/tree/src/python/dist $(WHEEL_WORK)
 	$(call say,WHEEL,$(BUILD)/wheel)
