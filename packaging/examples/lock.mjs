@@ -17,6 +17,20 @@ function send(method, path, body, signal) {
   });
 }
 
+// Repeats a request for up to this time after status 503 or a lost connection, as when dlock-web restarts.
+async function repeat(patience_ms, attempt) {
+  const end = performance.now() + patience_ms;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const isRefused = error.cause < 500;
+      if (isRefused || performance.now() >= end) throw error;
+    }
+    await sleep(250);
+  }
+}
+
 async function withLock(name, work, ttl_ms = 30000, wait_ms = 60000) {
   const path = `/v1/locks/${encodeURIComponent(name)}`;
   async function ask(method, body, query = "") {
@@ -28,7 +42,11 @@ async function withLock(name, work, ttl_ms = 30000, wait_ms = 60000) {
     return fields;
   }
 
-  const { token } = await ask("PUT", { holder: randomUUID(), ttl_ms, wait_ms });
+  // Each attempt has the same holder, so it finds the lock that an earlier one has acquired.
+  const holder = randomUUID();
+  const waitEnds = performance.now() + wait_ms;
+  const waitLeft = () => Math.max(0, Math.floor(waitEnds - performance.now()));
+  const { token } = await repeat(wait_ms + ttl_ms / 3, () => ask("PUT", { holder, ttl_ms, wait_ms: waitLeft() }));
   const held = new AbortController();
   const lose = () => held.abort(new Error(`${name} is lost`));
   let deadline, renewals;
@@ -41,8 +59,8 @@ async function withLock(name, work, ttl_ms = 30000, wait_ms = 60000) {
   }
 
   try {
-    await renew();
-    renewals = setInterval(() => renew().catch((error) => {
+    await repeat(ttl_ms, renew);
+    renewals = setInterval(() => repeat(ttl_ms / 3, renew).catch((error) => {
       if (error.cause === 404) lose();
     }), ttl_ms / 3);
     const result = await work(token, held.signal);
@@ -51,8 +69,8 @@ async function withLock(name, work, ttl_ms = 30000, wait_ms = 60000) {
   } finally {
     clearInterval(renewals);
     clearTimeout(deadline);
-    // If this fails, the lease expires.
-    await ask("DELETE", undefined, `?token=${token}`).catch(() => {});
+    // A repeated DELETE gets 404 if the first one was carried out. If all of them fail, the lease expires.
+    await repeat(ttl_ms, () => ask("DELETE", undefined, `?token=${token}`)).catch(() => {});
   }
 }
 

@@ -1,14 +1,18 @@
 """Docker or podman on a host of the layer "app-containers", with bridges and published ports, but without a registry."""
+import subprocess
 import sys
 
-from dlock import BUILD, ROOT
+from dlock import ROOT
 from image_stock import ADDRESS, ARCHIVE, FOR_APPLICATIONS, PORT, TARBALL
 from lab import Host, wait_until
 
 sys.path.append(str(ROOT / "tests"))
+from checkouts import windows_checkout
 from guides import ENGINE, examples
 
 BASE = "localhost/base"
+SOURCE = "/srv/dlock"
+MAKE_IMAGE = f"make image BASE={BASE} CFLAGS=-O0"
 # It stands in for the public image of this name, and also has curl and redis-py.
 PYTHON = "python:3-slim"
 PYTHON_FILE = f"""FROM {BASE}
@@ -57,6 +61,20 @@ def start_small(host: Host, engine: str) -> None:
     host.run(f"cd / && tar -c bin lib* | {engine} import -c 'ENV PATH=/usr/bin' - localhost/empty", bound=180)
 
 
+def push_source(host: Host) -> None:
+    """Fills SOURCE as git does on Windows, and with a strict umask."""
+    with windows_checkout(".dockerignore", "LICENSE", "Makefile", "include", "packaging", "src") as checkout:
+        source = subprocess.check_output(["tar", "-c", "--exclude=.git", "."], cwd=checkout)
+    host.run(f"umask 077 && mkdir {SOURCE} && tar -x --no-same-owner --no-same-permissions -C {SOURCE}", stdin=source)
+
+
+def check_notices(host: Host, run: str) -> None:
+    """The image that this command starts has the notices for dlockctl."""
+    text = host.out(f"{run} sh -c 'cat /usr/local/share/doc/dlock/*'")
+    for words in ("The dlock authors", "inih: Copyright", "json-c: Copyright", "libmd: Copyright", "libunistring: Copyright", "GNU LESSER"):
+        assert words in text, words
+
+
 def build(host: Host, engine: str, image: str, directory: str) -> None:
     host.run([engine, "build", "-t", image, directory], bound=BUILD_SECONDS)
 
@@ -65,7 +83,5 @@ def write_application(host: Host, engine: str, dockerfile: str, program: str) ->
     """Fills /srv/shop, and builds the image on which its Dockerfile stands."""
     host.write("/srv/python/Dockerfile", PYTHON_FILE)
     build(host, engine, PYTHON, "/srv/python")
-    (wheel,) = BUILD.glob("wheel/*.whl")
-    host.push(wheel, f"/srv/shop/{wheel.name}")
     host.write("/srv/shop/Dockerfile", dockerfile)
     host.write("/srv/shop/app.py", program, mode=0o644)

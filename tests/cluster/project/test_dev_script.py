@@ -182,5 +182,5 @@ def test_all_examples_publish_their_ports_on_loopback() -> None:
 
 def test_no_page_sends_a_fixed_holder() -> None:
     """All who copy such an example are told that they have the lock."""
-    for page in ROOT / "README.md", *(ROOT / "packaging/man").glob("*.md"):
-        assert not re.findall(r'"holder": *"\w.*', page.read_text(encoding="utf-8")), page
+    for page in ROOT / "README.md", *ROOT.glob("packaging/man/*"), *ROOT.glob("packaging/examples/*"), ROOT / "src/web/openapi.json":
+        assert not re.findall(r"""(?:\bholder["']?: *["']|[?&]holder=)\w.*""", page.read_text(encoding="utf-8")), page

@@ -1,5 +1,5 @@
 """An application in Docker or podman on a member, by PRODUCTION in dlock-programming(7)."""
-import re
+import json
 import shlex
 
 import engines
@@ -14,6 +14,26 @@ OVER_TCP = "import redis; assert redis.from_url('redis://127.0.0.1:7479').lock('
 
 def with_options(run: str, options: str) -> str:
     return run.replace("--rm", f"--rm {options}")
+
+
+def two_containers_take_turns_through_a_restart(host: Host, run: str, program: str) -> None:
+    def has_waiter() -> bool:
+        return json.loads(host.out("dlockctl show --json shop/deploy"))["waiting"] == 1
+
+    # The work under the lock of HTTP lasts until a line of input comes.
+    program = program.replace('HTTP:", grant)', 'HTTP:", grant); input()').replace("30000", "600000")
+    command = f"{with_options(run, '-i')} python3 -c {shlex.quote(program)}"
+    with host.start(command, bound=300) as first:
+        holder = wait_until(lambda: owner(host, "shop/deploy"), "the first container to hold the lock")
+        with host.start(command, bound=300) as second:
+            wait_until(has_waiter, "the second container to wait")
+            host.run("systemctl restart dlock-web")
+            wait_until(has_waiter, "the second container to wait again")
+            assert owner(host, "shop/deploy") == holder
+            for container in first, second:
+                output = container.communicate("\n")
+                assert container.returncode == 0, output
+    assert not owner(host, "shop/deploy")
 
 
 def the_uid_decides(host: Host, run: str) -> None:
@@ -45,9 +65,9 @@ def follow_the_recipe(labs: Labs, engine: str) -> None:
     prepare, run, program = (text.strip() for text in engines.examples_for(engine, "PRODUCTION"))
     (host,) = labs.boot("a").hosts
     engines.start(host, engine)
-    # This host has no image for development, from which the Dockerfile could copy dlockctl.
-    dockerfile = re.sub(r"COPY --from.*\n", "", engines.examples_for(engine, "COMPOSE")[1])
-    engines.write_application(host, engine, dockerfile, program)
+    engines.push_source(host)
+    host.run(f"cd {engines.SOURCE} && {engines.MAKE_IMAGE}", bound=engines.BUILD_SECONDS)
+    engines.write_application(host, engine, engines.examples_for(engine, "COMPOSE")[1], program)
     engines.build(host, engine, "localhost/shop", "/srv/shop")
     install(host)
     host.run(["systemctl", "start", *NODES])
@@ -59,6 +79,8 @@ def follow_the_recipe(labs: Labs, engine: str) -> None:
     output = host.out(run)
     assert "locked with Python" in output and "locked with Redis" in output and '"token"' in output, output
     host.run(f"{with_options(run, '--network host')} python3 -c {shlex.quote(OVER_TCP)}")
+    engines.check_notices(host, run)
+    two_containers_take_turns_through_a_restart(host, run, program)
     the_uid_decides(host, run)
     a_container_outlives_the_sockets_and_its_death_frees_its_lock(host, engine, run)
 

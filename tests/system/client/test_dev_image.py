@@ -1,17 +1,16 @@
 """The container for development with both engines and in Compose, as dlock-programming(7) describes it."""
 import json
 import os
-import subprocess
 import time
 
 import engines
 import layer
 from dlock import ROOT
+from engines import SOURCE
 from lab import Host, wait_until
 from runner import Labs
 
 IMAGE = "localhost/dlock-dev"
-SOURCE = "/srv/dlock"
 ROUNDS = 20
 # Ten times what a start or a stop takes. After that time, an engine would kill the container.
 HANG_SECONDS = 10 + float(os.environ.get("SLACK", "0"))
@@ -32,12 +31,16 @@ for line in sys.stdin:
 def follow_the_quick_start(labs: Labs, engine: str) -> Host:
     (host,) = labs.boot("laptop").hosts
     engines.start(host, engine)
-    source = subprocess.check_output(["tar", "-c", ".dockerignore", "LICENSE", "Makefile", "include", "packaging", "src"], cwd=ROOT)
-    host.run(f"umask 077 && mkdir {SOURCE} && tar -x --no-same-owner --no-same-permissions -C {SOURCE}", stdin=source)
+    engines.push_source(host)
     start, lock = engines.examples_for(engine, "QUICK START")
-    start = start.replace("make image", f"make image BASE={engines.BASE} CFLAGS=-O0")
+    start = start.replace("make image", engines.MAKE_IMAGE)
     output = host.out(f"set -e; cd {SOURCE}\n{start}{lock}", bound=engines.BUILD_SECONDS)
     assert output.splitlines()[-1].startswith("hello: owner"), output[-500:]
+    assert '"status":409' in host.out(lock)
+    engines.check_notices(host, f"{engine} exec dlock")
+    host.run(f"{engine} cp dlock:/usr/local/share/dlock /srv/wheel && python3 -m zipfile -e /srv/wheel/*.whl /srv/modules")
+    notices = host.out("find /srv/modules -name LICENSE -o -name '*.copyright' | xargs cat")
+    assert all(author in notices for author in ("the dlock authors", "Ben Hoyt", "Aaron D. Gifford")), notices
     return host
 
 
@@ -105,7 +108,7 @@ def a_program_outlives_the_project(host: Host) -> None:
         return program.stdout.readline().strip() or program.stderr.read()
 
     compose = f"docker-compose -f {SOURCE}/packaging/container/compose.yaml"
-    host.run(f"{compose} up -d && python3 -m zipfile -e /srv/shop/*.whl /srv/modules", bound=300)
+    host.run(f"{compose} up -d", bound=300)
     with host.start(["env", "DLOCK_SERVER=127.0.0.1", "PYTHONPATH=/srv/modules", "python3", "-c", SURVIVOR], bound=900) as program:
         assert ask() == "held True"
         for down, expected in (("down", "held True"), ("down --volumes", "lost False")):
