@@ -238,6 +238,17 @@ def test_a_narrowed_or_weakened_run_does_not_count_as_the_whole_step():
 
 
 @takes_long
+def test_the_real_makefile_adds_no_setting_of_its_own():
+    """The recipe of "long" really runs. In the make of the step, "true" stands in for the shell."""
+    with tempfile.TemporaryDirectory() as build:
+        stand_in = pathlib.Path(build, "stand_in.mk")
+        stand_in.write_text("ifneq ($(MAKECMDGOALS),long)\nSHELL := true\nendif\n", encoding="utf-8")
+        said = subprocess.check_output(["make", "-j2", "long", "STEPS=link-time", f"BUILD={build}"], cwd=ROOT, text=True, timeout=2 * PATIENCE,
+                                       env={"PATH": os.environ["PATH"], "HOME": os.environ["HOME"], "MAKEFILES": str(stand_in)})
+        assert f"\n1 of {STEPS} steps have passed" in said, said
+
+
+@takes_long
 def test_a_part_does_not_count_as_the_whole_step():
     with scratch_tree() as tree:
         assert tree.run(PART="3/8") == [f"{target} 3/8" for target in HOSTS]
