@@ -133,6 +133,7 @@ int channel_init(struct channel *channel, struct loop *loop, const char *client)
         /* If a wait for a lock fails, do not let the library try again. The gateway's client should get the error, so
          * that it can go to another host. */
         dlock_ask_once(channel->dlock);
+        dlock_renew_late_grants(channel->dlock);
 
         r = dlock_set_client(channel->dlock, client);
         if (r < 0) {

@@ -15,6 +15,11 @@ void dlock_ask_once(struct dlock *dlock)
         dlock->asks_once = true;
 }
 
+void dlock_renew_late_grants(struct dlock *dlock)
+{
+        dlock->renews_late_grants = true;
+}
+
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
 {
         const struct request *request = dlock->current;

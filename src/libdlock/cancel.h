@@ -34,6 +34,9 @@ int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dl
  * lease expires. By default, the library then sends the preempt again. This function turns that off for all requests of
  * the struct dlock, so the caller gets the failure as its answer. */
 void dlock_ask_once(struct dlock *dlock);
+/* An election may delay a grant for most of its lease, or longer. If the preempt wants to wait, the library then renews
+ * the lease before it answers. This function turns that on for the other preempts too, except for fixed leases. */
+void dlock_renew_late_grants(struct dlock *dlock);
 /* Gets the doubt for the answer that dlock_next has just returned. Returns false unless that answer belongs to a
  * preempt and is DLOCK_UNKNOWN. */
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);

@@ -323,6 +323,8 @@ static bool has_place(const struct waiting *waiting)
 static void look_at_place(struct waiting *waiting, uint64_t now)
 {
         enum dlock_hold_state lease = waiting->hold ? dlock_hold_get_state(waiting->hold) : DLOCK_HELD;
+        /* A request that does not wait has one timeout for its grant and the renewal of that. */
+        uint64_t until = waiting->asked->wait_ms > 0 ? waiting->asked->wait_until : waiting->asked->deadline;
 
         if (lease == DLOCK_LOST) {
                 explain(waiting, "the wait ended: %s", dlock_hold_get_reason(waiting->hold));
@@ -330,11 +332,11 @@ static void look_at_place(struct waiting *waiting, uint64_t now)
                         go_on(waiting, LEAVING, now);
         } else if (waiting->state == RENEWING && lease == DLOCK_HELD) {
                 tell_grant(waiting);
-        } else if (now >= waiting->asked->wait_until) {
+        } else if (now >= until) {
                 waiting->timed_out = true;
                 leave(waiting, now, "not granted in time");
         } else {
-                plan(waiting, waiting->asked->wait_until);
+                plan(waiting, until);
         }
 }
 
