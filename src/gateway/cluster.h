@@ -39,6 +39,9 @@ typedef void (*cluster_undo_handler)(bool is_undone, void *context);
 void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
                   cluster_undo_handler handler, void *context);
 
+/* True while a request of the user with this client id is still to be undone. */
+bool cluster_has_undos(const struct cluster *cluster, const char *client);
+
 /* --- for the program --- */
 
 struct cluster_settings {

@@ -5,7 +5,7 @@ import uuid
 
 from asking import shown, tokens_of, wait_for_leader, wait_for_queue
 from commands import tool
-from exchanges import NOBODY, begin, kind
+from exchanges import NOBODY, begin, info, kind
 from hosts import Hosts
 from kinds import needs_root
 from network import CUT
@@ -42,6 +42,44 @@ def test_a_free_lock_costs_two_rounds_and_a_refusal_one():
             refusal = web.acquire("db", holder=str(uuid.uuid4()))
             assert (refusal.status, refusal.json()["token"], tap.take_rounds()) == (409, token, ["preempt"])
             assert (web.release("db", token).status, tap.take_rounds()) == (204, ["release"])
+
+
+def test_a_remembered_grant_saves_the_read_and_changes_no_answer():
+    with tapped() as (cluster, tap, web):
+        token = web.take("db", **LONG)
+        assert (web.ask("POST", "/v1/locks/db", {"token": token}).status, web.release("db", token).status) == (200, 204)
+        assert tap.requests == ["preempt", "renew", "release"]
+        again, pair = web.take("db", **LONG), web.take("left", also=["right"], **LONG)
+        assert web.release("left", pair).status == 204
+        for lock, wrong in ("db", token), ("other", again), ("left", pair):
+            assert (web.ask("POST", f"/v1/locks/{lock}", {"token": wrong}).status, web.release(lock, wrong).status) == (404, 404)
+        assert (tokens_of(cluster, "db"), tokens_of(cluster, "right")) == ([again], [pair])
+
+
+def test_waiters_do_not_try_a_lock_that_was_just_taken():
+    with tapped() as (_, tap, web):
+        def first_round():
+            tap.take_rounds()
+            answer = web.acquire("db", holder=str(uuid.uuid4()), wait_ms=1)
+            assert answer.status == 409 or web.release("db", answer.json()["token"]).status == 204
+            return tap.take_rounds()[0]
+
+        token = web.take("db", **LONG)
+        assert [first_round() for _ in range(3)] == ["preempt", "check", "check"]
+        assert web.release("db", token).status == 204
+        assert [first_round() for _ in range(3)] == ["check", "preempt", "preempt"]
+
+
+def test_a_late_grant_has_a_fresh_lease():
+    with tapped() as (cluster, tap, web):
+        def outlast_the_lease():
+            with cluster.leader.client("clock") as clock:
+                assert clock.preempt("clock", ttl_ms=2000).token
+            wait_until(lambda: not tokens_of(cluster, "clock"), "a lease of the same length ends")
+
+        tap.before["preempt"] = outlast_the_lease
+        assert web.take("db", holder="ann", ttl_ms=2000)
+        assert tap.take_rounds()[:2] == ["preempt", "renew"]
 
 
 def test_random_holders_leave_no_rows():
@@ -149,6 +187,17 @@ def test_a_release_is_answered_rightly_if_another_user_takes_its_id_at_once():
         with cluster.leader.client(grant["owner"]) as root:
             tap.before["release"] = lambda: (root.release("db"), take_id(cluster, grant["owner"], "second"))
             assert kind(web.release("db", grant["token"])) == (404, "not-held")
+        grant = web.acquire("db", holder="cy", **LONG).json()
+        with cluster.leader.client(grant["owner"]) as root:
+            tap.before["renew"] = lambda: (root.release("db"), take_id(cluster, grant["owner"], "third"))
+            assert kind(web.ask("POST", "/v1/locks/db", {"token": grant["token"]})) == (404, "not-held")
+        assert web.ask("LOCK", "/terraform/shop", info()).status == 200
+        owner = shown(cluster, "terraform/shop")["holders"][0]["owner"]
+        with cluster.leader.client(owner) as root:
+            tap.before["release"] = lambda: (root.release("terraform/shop"), take_id(cluster, owner, "terraform/taken"))
+            assert web.ask("UNLOCK", "/terraform/shop", info()).status == 200
+
+        assert kind(web.ask("UNLOCK", "/terraform/taken")) == (403, "refused")
         for lock in "first", "second":
             token, = tokens_of(cluster, lock)
             assert kind(web.release(lock, token)) == (403, "refused")
@@ -167,3 +216,5 @@ def test_a_holder_whose_id_was_taken_gets_one_hold():
             assert [(each.status, each.json()["token"]) for each in answers] == [(200, token) for token in tokens]
             assert len(tokens_of(cluster, "pool")) == holds
             tool(cluster, f"--client={grant['owner']}", "release", "pool", user=NOBODY)
+        take_id(cluster, grant["owner"].replace("-ann", "~AAAAbob"), "--slots=4", "pool")
+        assert web.take("pool", holder="bob", slots=4)

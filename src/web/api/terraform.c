@@ -90,10 +90,26 @@ static void find_holder(struct holding *holding, cluster_handler handler)
  * terraform_unlock() reads the hold, and unlock() releases it if it is of this run and this user. A lock that is free
  * already counts as a success. "terraform force-unlock" releases the hold of any run of this user. */
 
+/* Another user has acquired the lock under our client id, or has taken that id after our hold ended. */
+static void on_hold_of_foreign_id(const struct dlock_answer *found, void *context)
+{
+        struct holding *holding = context;
+        const struct dlock_row *hold = get_hold(found);
+
+        if (hold && hold->token == holding->token)
+                holding_refuse_foreign(holding);
+        else if (hold || found->outcome == DLOCK_NO)
+                finish_ok(holding);
+        else
+                holding_fail(holding, found);
+}
+
 static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 {
         if (unlocked->outcome == DLOCK_YES || unlocked->outcome == DLOCK_NO)
                 finish_ok(context);
+        else if (unlocked->cause == DLOCK_CAUSE_FOREIGN_CLIENT)
+                find_holder(context, on_hold_of_foreign_id);
         else
                 holding_fail(context, unlocked);
 }
@@ -107,6 +123,7 @@ static void unlock(struct holding *holding, const struct dlock_row *hold)
         /* "terraform force-unlock" sends no lock info, and means any lock of its user. */
         const bool is_forced = holding->note[0] == '\0';
 
+        holding->token = hold->token;
         if (!is_forced && !is_of_same_run(holding, hold))
                 finish_locked_by(holding, 409, hold);
         else if (!is_of_same_user(holding, hold))

@@ -1,0 +1,17 @@
+/* hints.h - what dlock-web remembers of recent requests, to save questions to the cluster.
+ *
+ * A hint may be missing or outdated. That only costs time, because the leader decides each change (SAFETY.md Z15). */
+#pragma once
+
+#include "web/api/holding.h"
+
+/* Remembers the cluster's yes to a PUT. It may push out an earlier one. */
+void hints_note_grant(const struct holding *holding, const struct dlock_answer *grant);
+
+/* Finds the remembered hold with the lock, the token and the user of this request. It may have ended. It is always the
+ * only lock of its lease, so the lease has then ended too. The row is valid until the next grant is noted. */
+bool hints_find_grant(const struct holding *holding, struct dlock_row *ret_hold);
+
+/* Whether this lock was taken when a PUT last looked at it. */
+void hints_note_taken(const char *lock, bool is_taken);
+bool hints_was_taken(const char *lock);
