@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "format/principal.h"
-#include "report/jobs/job_words.h"
+#include "report/job_words.h"
 
 /* The holds of a guest have the name of its node. */
 static const char *name_in_holds(const struct member *member)

@@ -6,8 +6,8 @@
  * The history is the same on all nodes, and goes on through restarts and moves. So no host has to keep a count. */
 #pragma once
 
+#include "report/downtime.h"
 #include "report/services.h"
-#include "report/services/downtime.h"
 
 /* This number of crashes is a "crash loop". */
 #define OUTAGE_LOOP_CRASHES 3
@@ -24,7 +24,7 @@ struct outage_entry {
         enum service_phase phase; /* not set with AVAILABILITY_UNKNOWN */
 };
 
-/* Sums up the entries that were replayed so far, and begins as all zero. problems/problems_service.c judges the result.
+/* Sums up the entries that were replayed so far, and begins as all zero. problems_service.c judges the result.
  * A "run" lasts while the service is up, and an "outage" from one run to the next. */
 struct service_outage {
         struct outage_entry last;

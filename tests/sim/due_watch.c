@@ -2,9 +2,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "lock/jobs/job_table.h"
 #include "due.h"
 #include "history.h"
+#include "lock/job_table.h"
 
 static unsigned true_time(const struct sim *sim, uint64_t wall_ms)
 {

@@ -7,7 +7,7 @@
 
 #include "base/diag.h"
 #include "dlockctl/hold/move_rules.h"
-#include "report/problems/problems_internal.h"
+#include "report/problems_internal.h"
 #include "service/supervisor/supervisor.h"
 
 #define APP "app.service"

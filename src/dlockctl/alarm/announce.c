@@ -6,8 +6,8 @@
 #include "base/os/clock.h"
 #include "format/note.h"
 #include "news.h"
-#include "report/jobs/job_state.h"
-#include "report/jobs/job_yield.h"
+#include "report/job_state.h"
+#include "report/job_yield.h"
 #include "report/requests.h"
 
 #define LEASE_MS 15000

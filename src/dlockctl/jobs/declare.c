@@ -11,8 +11,8 @@
 
 #include <pwd.h>
 
-#include "report/jobs/job_tables.h"
 #include "hosts.h"
+#include "report/job_tables.h"
 
 struct schedule declare_get_schedule(const struct job_setup *setup)
 {

@@ -6,7 +6,7 @@
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/host/units.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_tables.h"
 #include "report/services.h"
 #include "schedule.h"
 #include "variables.h"

@@ -9,8 +9,8 @@
 #include "base/fields.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
-#include "report/jobs/job_hosts.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_hosts.h"
+#include "report/job_tables.h"
 #include "units.h"
 
 static bool has_schedule(const struct job *job)

@@ -7,9 +7,9 @@
 
 #include "base/alloc.h"
 #include "dlockctl/table.h"
-#include "report/jobs/job_hosts.h"
-#include "report/jobs/job_tables.h"
 #include "list_one.h"
+#include "report/job_hosts.h"
+#include "report/job_tables.h"
 
 /* A longer list is shown as a number. */
 #define HOSTS_COLUMN_BYTES 20

@@ -3,7 +3,7 @@
 #include <poll.h>
 
 #include "base/text.h"
-#include "job/period_reset.h"
+#include "period_reset.h"
 
 /* The pause before the release of a job is repeated, if no node has answered. */
 #define RELEASE_RETRY_MS 200

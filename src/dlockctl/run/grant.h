@@ -14,7 +14,7 @@
  * the release. So the token, the session, the ending and the phase of the run are in shared memory (plan->shared). */
 #pragma once
 
-#include "job/job.h"
+#include "job.h"
 #include "supervise.h"
 
 /* The caller lends the first four fields, and grant.c sets the others. */

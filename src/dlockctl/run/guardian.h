@@ -6,7 +6,7 @@
  *
  * guardian.c owns the parts of this process, and calls them in order:
  *
- * 1. job/job.h acquires the lock. A job is a command that starts on several hosts, of which only one is to run it. So
+ * 1. job.h acquires the lock. A job is a command that starts on several hosts, of which only one is to run it. So
  *    this part also decides whether the command is skipped. Each of its steps returns STEP_GO, or a conclusion, which
  *    is an exit status and a message.
  * 2. supervise.h runs the command, and stops it if the lock is lost.

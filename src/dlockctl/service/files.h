@@ -7,7 +7,7 @@
  * All returned strings are phrases (base/phrase.h): the caller does not free them. Only setup_find() can exit. */
 #pragma once
 
-#include "report/services/service_words.h"
+#include "report/service_words.h"
 #include "service/group.h"
 
 #define SERVICE_HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"

@@ -7,7 +7,7 @@
 
 #include "format/line.h"
 #include "format/rule.h"
-#include "report/jobs/job_state.h"
+#include "report/job_state.h"
 #include "report/json.h"
 #include "web/api/merge.h"
 #include "web/api/outcome.h"

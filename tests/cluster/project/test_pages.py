@@ -97,7 +97,7 @@ def test_the_manual_and_the_readme_stay_short():
 
 
 def test_each_kind_of_problem_has_its_entry():
-    kinds = re.findall(r'^ +\[PROBLEM_\w+\] = \{ "([\w-]+)"', (ROOT / "src/report/problems/problems_list.c").read_text(encoding="utf-8"), re.M)
+    kinds = re.findall(r'^ +\[PROBLEM_\w+\] = \{ "([\w-]+)"', (ROOT / "src/report/problems_list.c").read_text(encoding="utf-8"), re.M)
     page = (MAN / "dlock-troubleshooting.7.md").read_text(encoding="utf-8").partition("\n## LOCKS\n")[2]
     assert len(kinds) > 20 and not [kind for kind in kinds if f"`{kind}`" not in page], kinds
 

@@ -7,7 +7,7 @@
 #include "dlockctl/alarm/told_state.h"
 #include "format/trouble.h"
 #include "report/maps.h"
-#include "report/problems/problems_internal.h"
+#include "report/problems_internal.h"
 #include "unit/suite.h"
 
 static struct problems *problems;

@@ -7,10 +7,10 @@
 #include "base/alloc.h"
 #include "base/level.h"
 #include "base/os/clock.h"
-#include "report/jobs/job_hosts.h"
-#include "report/jobs/job_state.h"
+#include "report/job_hosts.h"
+#include "report/job_state.h"
 #include "report/json.h"
-#include "report/problems/problems_internal.h"
+#include "report/problems_internal.h"
 #include "unit/suite.h"
 
 TEST(a_reading_that_fails_is_a_problem_and_ends_no_other)

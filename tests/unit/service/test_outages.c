@@ -12,7 +12,7 @@
 #include "base/os/clock.h"
 #include "base/phrase.h"
 #include "dlockctl/alarm/changes.h"
-#include "report/jobs/job_words.h"
+#include "report/job_words.h"
 #include "unit/outages_kit.h"
 #include "unit/suite.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-#include "report/problems/problems_internal.h"
+#include "report/problems_internal.h"
 #include "trouble/look.h"
 #include "trouble/report.h"
 #include "unit/scratch.h"

@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "dlockctl/jobs/env_file.h"
 #include "convert.h"
 #include "dlockctl/jobs/cron.h"
+#include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/exec_words.h"
 #include "dlockctl/jobs/units.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_tables.h"
 
 /* Patterns for the files that an administrator may have added to a job. */
 #define VARIABLE_FILES "/etc/default/" JOB_UNIT_PREFIX "*"

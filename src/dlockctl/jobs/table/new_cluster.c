@@ -6,7 +6,7 @@
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/units.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_tables.h"
 
 /* "dlockctl leave" keeps the units, and only disables the timers. */
 static bool read_enabled_job_of_table(const char *path, struct job_setup *ret_setup)

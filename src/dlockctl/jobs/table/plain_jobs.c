@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "dlockctl/jobs/apply_check.h"
-#include "report/jobs/job_hosts.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_hosts.h"
+#include "report/job_tables.h"
 #include "same_work.h"
 
 struct check {

@@ -3,8 +3,8 @@
 #include "base/alloc.h"
 #include "base/text.h"
 #include "format/job_table.h"
-#include "report/jobs/job_hosts.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_hosts.h"
+#include "report/job_tables.h"
 
 void table_records_append(struct table_records *records, const struct job *job, uint32_t hash)
 {

@@ -5,7 +5,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "dlockctl/jobs/units.h"
-#include "report/jobs/job_tables.h"
+#include "report/job_tables.h"
 #include "same_work.h"
 
 /* Any start brings a removed plain job back, but only a deploy one of a table. */

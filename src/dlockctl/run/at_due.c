@@ -1,0 +1,164 @@
+#include "at_due.h"
+
+#include "at_skip.h"
+#include "dlockctl/jobs/hosts.h"
+#include "dlockctl/jobs/units.h"
+#include "report/job_tables.h"
+
+const char *at_format_time(const struct run_plan *plan, uint64_t wall_ms)
+{
+        char text[48];
+
+        return phrase("%s", calendar_format(&plan->schedule.calendar, (int64_t)(wall_ms / 1000), text));
+}
+
+/* In a named table, only the command and the schedule of the newest file may run (SAFETY.md L24). */
+static bool is_outdated(const struct run_plan *plan, const struct job *job)
+{
+        const uint32_t hash = plan->options->table_hash;
+
+        if (hash == 0 && !job_is_in_table(job))
+                return false;
+        return !job_table_wants(job, hash, plan->schedule.calendar.text);
+}
+
+/* --- what a check tells the cluster --- */
+
+/* A deploy may have overtaken this start, which must not record the old command for its host again. */
+static bool has_newer_units(const struct run_plan *plan)
+{
+        struct job_setup installed;
+
+        if (!job_has_units(plan->lock) ||
+            units_try_read(job_unit_path(plan->lock, "service"), &installed) != UNITS_READ)
+                return false;
+        return installed.table_hash != plan->options->table_hash;
+}
+
+/* Tells the cluster that this host starts the job, and by which schedule. A start does this only once. Otherwise one
+ * that waits could bring back a schedule that "dlockctl job add" has replaced meanwhile. */
+static void register_host_once(struct due_checker *checker, const struct job *job)
+{
+        if (checker->has_registered_host || !at_has_schedule(job))
+                return;
+        checker->has_registered_host = true;
+
+        const struct run_plan *plan = checker->start->plan;
+        if (plan->options->table_hash != 0 && is_outdated(plan, job) && has_newer_units(plan))
+                return;
+        hosts_record(checker->start->lease->dlock, job, &plan->schedule.calendar, plan->options->table_hash);
+}
+
+void at_register_host_if_missing(struct due_checker *checker, const struct due_check *last_check)
+{
+        const struct lease *lease = checker->start->lease;
+        struct job job;
+
+        if (checker->has_registered_host || !jobs_look(lease->dlock, lease->lock, &job))
+                return;
+        if (!last_check->lacks_leader)
+                register_host_once(checker, &job);
+}
+
+/* Somebody has removed the job, but this host still starts it. So the cluster must monitor it again. A failure does no
+ * harm, because the next start finds the same. */
+static void revive_job(const struct start *start, const struct due_check *check)
+{
+        const struct dlock_due due = schedule_describe(&start->plan->schedule, DLOCK_DUE_REVIVE, &check->times);
+        const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = start->plan->lock, .due = &due };
+        struct dlock_answer ignored;
+
+        (void)lease_ask(start->lease, &request, &ignored);
+}
+
+/* --- the check --- */
+
+/* Returns a message if some nodes are too old for this schedule or its time zone, and otherwise NULL. */
+static const char *find_version_problem(const struct start *start, const struct job_reading *reading)
+{
+        struct dlock *dlock = start->lease->dlock;
+
+        /* An old cluster either rejects the read, or stores no schedules. */
+        if (reading->outcome == DLOCK_REJECTED)
+                return schedule_find_old_members(dlock);
+        if (reading->outcome != DLOCK_YES)
+                return NULL;
+        if (!at_has_schedule(&reading->job)) {
+                const char *problem = schedule_find_old_members(dlock);
+
+                if (problem)
+                        return problem;
+        }
+        return schedule_refuse_zone(dlock, &reading->job, &start->plan->schedule.calendar);
+}
+
+/* Suppose that the record still waits for Monday's run, and this host has Tuesday. Either a run was missed, or a host's
+ * clock is wrong. due_judge() settles that by the cluster's own clock, which only a leader can confirm. */
+static bool does_skip_need_leader(const struct due_check *check)
+{
+        const bool is_record_behind = check->job.due.next_wall_ms < check->times.due_wall_ms;
+
+        return is_record_behind && !check->job.due.is_paused;
+}
+
+static struct step skip_job(const struct start *start, const struct due_check *check)
+{
+        if (check->lacks_leader && does_skip_need_leader(check))
+                return step_again(start_conclude_not_run(start, LEASE_EXIT_UNKNOWN, "the cluster has no leader"));
+        if (check->job.removed)
+                revive_job(start, check);
+        return step_end(at_explain_skip(start->plan, check));
+}
+
+static struct step skip_outdated_job(const struct start *start, const struct job *job)
+{
+        const char *label = start->plan->label;
+
+        /* The cluster cannot report a job that it does not know, so the start fails, and this host reports that. */
+        if (!job_is_in_table(job))
+                return step_end(conclusion_make(
+                        LEASE_EXIT_FAILED,
+                        "%s: the cluster has no such job in its table; apply the newest file on this host", label));
+        return step_end(conclusion_make(EXIT_SUCCESS,
+                                        "%s: skipped: its table has %s it; apply the newest file on this host", label,
+                                        job->removed ? "deleted" : "changed"));
+}
+
+/* A node that lags may not know the newest deploy yet, so only the leader can confirm that this host is outdated. */
+static struct job_reading read_job(const struct start *start)
+{
+        const struct job_reading local = start_read_job(start, READ_LOCAL, LEASE_USUAL_TIMEOUT);
+
+        if (local.outcome == DLOCK_YES && is_outdated(start->plan, &local.job))
+                return start_read_job(start, READ_CONSISTENT, LEASE_USUAL_TIMEOUT);
+        return local;
+}
+
+struct step at_check_due(struct due_checker *checker, struct due_check *ret_check)
+{
+        const struct start *start = checker->start;
+        const struct job_reading reading = read_job(start);
+        const char *version_problem = find_version_problem(start, &reading);
+
+        if (version_problem)
+                return step_end(conclusion_make(LEASE_EXIT_FAILED, "%s", version_problem));
+        if (reading.outcome != DLOCK_YES)
+                return step_again_unless_fatal(reading.failure);
+        /* Without a leader, the cluster cannot store anything. */
+        if (!reading.lacks_leader)
+                register_host_once(checker, &reading.job);
+        if (is_outdated(start->plan, &reading.job))
+                return skip_outdated_job(start, &reading.job);
+
+        struct due_check check = { .job = reading.job, .lacks_leader = reading.lacks_leader };
+
+        if (!schedule_find_start(&start->plan->schedule, &check.times))
+                return step_end(conclusion_make(LEASE_EXIT_FAILED, "%s: no due time is near this host's clock",
+                                                start->plan->label));
+
+        check.verdict = due_judge(&check.job.due, &check.times, check.job.age_ms);
+        if (check.verdict == DUE_SKIP)
+                return skip_job(start, &check);
+        *ret_check = check;
+        return step_go();
+}
