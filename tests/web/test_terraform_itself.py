@@ -171,7 +171,8 @@ def nginx_with_password(web, port):
 @needs_terraform
 def test_they_lock_through_nginx_with_tls_and_a_password():
     port = Port()
-    exports = section("dlock-remote", "HTTPS")[-1].partition("\n")[2].replace("web1:7443", f"127.0.0.1:{port.number}")
+    example = section("dlock-remote", "HTTPS")[-1]
+    exports = example[example.index("export"):].replace("web1:7443", f"127.0.0.1:{port.number}")
 
     def follow_guide(project, password):
         names = subprocess.run(["sh", "-c", f"{exports}env"], env={"PASSWORD": password}, capture_output=True, text=True, check=True)

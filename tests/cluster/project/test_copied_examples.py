@@ -115,14 +115,14 @@ class Unsteady(http.server.BaseHTTPRequestHandler):
 @takes_long
 def test_each_example_of_http_repeats_its_requests_until_it_has_an_answer() -> None:
     for example in all_blocks():
-        if "/v1/locks/" not in example.text or example.place.startswith("dlock-remote"):
+        if "/v1/locks/" not in example.text:
             continue
         with Laptop() as laptop, http.server.HTTPServer(("127.0.0.1", 0), Unsteady) as server:
             laptop.start_dlock()
             server.methods = []
             threading.Thread(target=server.serve_forever, daemon=True).start()
             laptop.callback(server.shutdown)
-            text = example.text.replace(":7480", f":{server.server_port}")
+            text = example.text.replace("https://web1:7443", "http://127.0.0.1:7480").replace(":7480", f":{server.server_port}")
             text = text.replace('"--unix-socket", "/run/dlock-web/http.sock"', f'"--connect-to", "::127.0.0.1:{server.server_port}"')
             copy = Copy(laptop, "only", laptop.command_for(example._replace(text=text)), HTTP_LOCK)
             copy.go_on()

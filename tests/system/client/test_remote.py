@@ -125,7 +125,7 @@ def use_https(web1, runner):
     for user, status in ("www-data", "204"), ("alice", "403"):
         held = json.loads(web1.out(f"curl -s -X PUT http://127.0.0.1:7480/v1/locks/ci/{user}", user=user))["token"]
         assert runner.out(curl(f"-X DELETE {get}/v1/locks/ci/{user}?token={held}")) == status, user
-    terraform = f"PASSWORD={password}\n" + HTTP_CLIENT.partition("\n")[2]
+    terraform = f"PASSWORD={password}\n" + HTTP_CLIENT[HTTP_CLIENT.index("export"):]
     for method, address, name, status in ("LOCK", "LOCK", "a", "200"), ("LOCK", "LOCK", "b", "423"), ("UNLOCK", "UNLOCK", "a", "200"):
         assert runner.out(terraform + curl(f"""-X {method} --json '{{"ID": "{name}"}}' $TF_HTTP_{address}_ADDRESS""")) == status
     # Without the setting, nginx ends a wait after a minute.
