@@ -345,7 +345,8 @@ static const struct kind *find_kind(const char *word)
                 if (strcmp(kinds[i].word, word) == 0)
                         return &kinds[i];
         load_fail(
-                "invalid kind %s: expected own, unleased, long, random, reconnect, fill, contended, plain or consistent",
+                "invalid kind %s: expected own, unleased, long, random, reconnect, fill, "
+                "contended, plain or consistent",
                 word);
 }
 
