@@ -14,6 +14,9 @@
 #include "libdlock/cancel.h"
 
 #define NEVER UINT64_MAX
+/* If all answers were delivered at once, many busy clients would move in step, and the nodes would be idle while the
+ * gateway works. With this limit, the next requests of the first clients reach the nodes meanwhile. */
+#define ANSWERS_PER_ITERATION 32
 
 /* --- calls --- */
 
@@ -94,10 +97,13 @@ static void on_event(void *context, _unused_ uint32_t events)
         struct channel *channel = context;
         struct dlock_answer answer;
         uint64_t due_ms = NEVER;
+        unsigned count = 0;
 
         (void)dlock_process(channel->dlock);
-        while (dlock_next(channel->dlock, &answer) > 0)
+        for (; count < ANSWERS_PER_ITERATION && dlock_next(channel->dlock, &answer) > 0; count++)
                 deliver_answer(channel, &answer);
+        if (count == ANSWERS_PER_ITERATION)
+                channel_wake(channel);
 
         if (channel->observe)
                 due_ms = deadline_after(channel->observe(channel->observe_context));
