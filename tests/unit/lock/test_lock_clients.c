@@ -36,6 +36,7 @@ FIXTURE(lock_setup, lock_teardown)
 TEST(id_from_tcp_passes_to_the_first_local_user_and_stays_there)
 {
         (void)make(preempt_as("tcp", "a"));
+        ck_assert_int_eq(decide(preempt_as("uid:5@guest.g0000001", "b")).outcome, LOCK_FOREIGN_CLIENT);
         (void)make(preempt_as("uid:5", "b"));
         ck_assert_str_eq(user_of_id(), "uid:5");
         ck_assert_int_eq(decide(preempt_as("uid:6", "c")).outcome, LOCK_FOREIGN_CLIENT);

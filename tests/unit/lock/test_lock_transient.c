@@ -139,4 +139,8 @@ TEST(own_slot_is_found_beside_that_of_a_user_who_took_the_id)
         const uint64_t token = make(as(WEB, with_slots(3, lease_of(RANDOMIZED, "pool", TTL_MS))));
         ck_assert(lock_table_find_of_holder(table, &name, HOLDER, &web, &view));
         ck_assert_uint_eq(view.token, token);
+
+        /* A principal without a host stands for that user on each host. */
+        const struct principal with_host = principal_of(WEB "@web1.00000001");
+        ck_assert(lock_table_find_of_holder(table, &name, HOLDER, &with_host, &view));
 }
