@@ -7,9 +7,9 @@ from asking import shown, tokens_of, wait_for_leader, wait_for_queue
 from commands import tool
 from exchanges import NOBODY, begin, info, kind
 from hosts import Hosts
-from kinds import needs_root
+from kinds import needs_root, takes_long
 from network import CUT
-from nodes import Cluster, ms, wait_until
+from nodes import Cluster, go_on, ms, pause, wait_until
 from serving import Web
 from tap import Tap
 
@@ -80,6 +80,18 @@ def test_a_late_grant_has_a_fresh_lease():
         tap.before["preempt"] = outlast_the_lease
         assert web.take("db", holder="ann", ttl_ms=2000)
         assert tap.take_rounds()[:2] == ["preempt", "renew"]
+
+
+@takes_long
+def test_puts_leave_nothing_more_to_undo_while_an_outage_lasts():
+    with Cluster(followers=1) as cluster, Tap(cluster, cluster.leader) as tap, web_behind(cluster, tap) as web:
+        tap.before["preempt"] = lambda: pause(cluster.followers)
+        assert kind(web.acquire("first", holder="ann", **LONG)) == (503, "unknown")
+        tap.take_rounds()
+        assert web.acquire("second", holder="bob", **LONG).status == 503
+        assert set(tap.take_rounds()) - {"cancel"} == {"check"}
+        go_on(cluster.followers)
+        wait_until(lambda: web.acquire("first", holder="cy").status == 201, "the first PUT is undone")
 
 
 def test_random_holders_leave_no_rows():
