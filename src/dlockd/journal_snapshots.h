@@ -12,7 +12,7 @@
 struct daemon;
 struct raft_message;
 
-/* What has been logged. Zero it before its first use. */
+/* The snapshots that this node has already logged. The daemon owns this struct, and all its fields begin as 0. */
 struct journal_snapshots {
         uint64_t sent_index;               /* the last entry in the snapshot that this node has sent last */
         uint64_t receivers[LIMIT_MEMBERS]; /* the nodes to which it has sent that snapshot */
