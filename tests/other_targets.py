@@ -48,7 +48,7 @@ def run_target(target, variables):
     environment = {key: value for key, value in os.environ.items() if key not in ("MAKEFLAGS", "MFLAGS", "WORDS")}
     with tempfile.TemporaryDirectory() as copy:
         place = shutil.copytree(".", f"{copy}/tree", ignore=shutil.ignore_patterns(".git", BUILD.name)) if target == "format" else "."
-        command = plans.make("--output-sync=none", target, DEB_BUILD_OPTIONS="nocheck", **variables)
+        command = plans.make("--output-sync=none", target, **variables)
         return subprocess.run(command, cwd=place, env=environment, stdin=subprocess.DEVNULL, check=False).returncode == 0
 
 

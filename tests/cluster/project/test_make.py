@@ -125,6 +125,32 @@ def test_each_release_of_the_table_has_its_targets():
     assert done.returncode == 0 and done.stdout.count("git archive") == len(versions) >= 7, done
 
 
+def test_the_packages_for_tests_are_built_again_only_after_a_change():
+    with scratch() as directory:
+        source, tools, built = directory / "source", directory / "tools", directory / "built"
+        (source / "__pycache__").mkdir(parents=True)
+        tools.mkdir()
+        (source / "file").write_text("first")
+        for name, script in ("cp", ""), ("dpkg-buildpackage", f"touch {built}"), ("lintian", "exit ${LINTIAN:-0}"):
+            (tools / name).write_text(f"#!/bin/sh\n{script}\n")
+            (tools / name).chmod(0o755)
+
+        def builds(target="current-deb", **variables):
+            built.unlink(missing_ok=True)
+            done = make(directory, target, f"PACKAGED={source}", PATH=f"{tools}:{PLAIN['PATH']}", **variables)
+            assert bool(done.returncode) == ("LINTIAN" in variables), done
+            return built.exists()
+
+        assert builds(LINTIAN="1") and builds(), "a failed build does not count"
+        os.utime(source / "file", (0, 0))
+        (source / "__pycache__/file.pyc").touch()
+        assert not builds()
+        (source / "file").write_text("second")
+        assert builds()
+        assert builds("deb") and builds(), "nobody knows the flags of a plain make deb"
+        assert builds(DEB_BUILD_OPTIONS="noopt")
+
+
 def test_a_failed_measurement_of_the_benchmarks_is_repeated_once():
     program = """import pathlib, sys, peers, services
 peers.LOAD_PROGRAMS = pathlib.Path(sys.argv[1])
