@@ -11,6 +11,7 @@ WALK='join:0 reboot:1' runs only these steps. A failure prints such a line, whic
 import concurrent.futures
 import contextlib
 import hashlib
+import json
 import os
 import subprocess
 import sys
@@ -25,6 +26,7 @@ import walk_plan
 import walk_problems
 import walk_steps
 from dlock import ROOT
+from lab import wait_until
 from shared_disk import shared_disk
 from walk_model import MEMBER, REFUSED, UNPLANNED, Model, Step
 from walk_site import WalkSite, install
@@ -64,6 +66,16 @@ def watch_advice(turn, name):
     return walk_problems.forbidding_risky_advice(turn.site, next(iter(turn.hosts(staying)), None))
 
 
+def wait_for_dropped_hosts(turn):
+    """The cluster learns of their timers only at the next due time. Until then, the result of a command for the job would depend on the clock."""
+    def is_in_job(host):
+        job = json.loads(host.out("dlockctl --json jobs backup", check=False) or "{}")
+        return host.name in [each["host"].partition(".")[0] for each in job.get("hosts", ())]
+
+    for host in turn.hosts(turn.before.find(turn.after.working, is_dropped=True)):
+        wait_until(lambda host=host: is_in_job(host), f"the job to list {host.name} again")
+
+
 def take(site, model, step):
     """Takes one step, and makes the six checks. Returns the model after it."""
     site.renumber(model)
@@ -85,6 +97,7 @@ def take(site, model, step):
     for holder in holders:
         assert may_restart_service(turn, step.name, holder) or site.processes() == processes, "the service was restarted or moved"
     site.applications.check(turn, step.name)
+    wait_for_dropped_hosts(turn)
     site.lab.each(sync)
     print(f"      {time.strftime('%T')} {os.environ.get('WALK_TITLE', '')}: {step} on {turn.host.name}{', refused' * turn.is_refused}: "
           f"{typed_s:.0f} s, work after {working_s:.0f} s, settled after {settled_s:.0f} s, {len(site.alarm.sent)} sent in {alarm_s:.0f} s", flush=True)

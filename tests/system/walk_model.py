@@ -22,6 +22,7 @@ class Host(NamedTuple):
     is_in_stop: bool = False  # "service stop" knows that the host has the service
     has_crashing: bool = False  # a second service, which crashes after each start
     has_job: bool = False
+    is_dropped: bool = False  # it still has the job's timer, but "remove" has dropped it from the job's hosts
     is_drained: bool = False
     is_admitted: bool = False  # the rule names alice on this host
     has_restored: bool = False  # only the node that a restore has made looks for rivals
@@ -31,6 +32,7 @@ class Model(NamedTuple):
     hosts: tuple[Host, ...] = (Host(MEMBER), Host(), Host())
     is_stopped: bool = False
     is_paused: bool = False
+    has_job_ended: bool = False  # all hosts that the cluster knew have removed the job
     has_failed_job: bool = False  # a second job, whose last run has failed
 
     def find(self, among=NUMBERS, **values):
@@ -138,12 +140,13 @@ def repair_job(model, _):
 
 
 def add_job(model, _):
-    return model.change(model.working, has_job=True)
+    """A job that has ended begins anew, without its pause."""
+    return model.change(model.working, has_job=True)._replace(has_job_ended=False, is_paused=model.is_paused and not model.has_job_ended)
 
 
-def apply_jobs(model, _):
+def apply_jobs(model, number):
     """The file has the same job, so it adopts that of "job add"."""
-    return model.change(model.working, has_job=True)
+    return add_job(model, number)
 
 
 def pause_job(model, number):
@@ -155,9 +158,12 @@ def resume_job(model, number):
 
 
 def remove_job(model, number):
-    """The last host ends the job, and its pause."""
+    """The last host ends the job. Its pause still matters if a dropped host can bring the job back."""
+    if not model.hosts[number].has_job:
+        return None
     after = model.change(model.working, has_job=False)
-    return after._replace(is_paused=model.is_paused and bool(after.find(has_job=True))) if model.hosts[number].has_job else None
+    with_timer = after.find(has_job=True)
+    return after._replace(has_job_ended=not after.find(with_timer, is_dropped=False), is_paused=model.is_paused and bool(with_timer))
 
 
 def add_rule(model, number):
@@ -191,15 +197,21 @@ def leave(model, number):
     return model.change([number], **Host()._asdict())
 
 
+def make_members(model, numbers):
+    """The next start of a host's timer enters that host in the job again. It also brings back a job that has ended, with its pause."""
+    after = model.change(numbers, node=MEMBER, is_dropped=False)
+    return after._replace(has_job_ended=False) if model.find(numbers, has_job=True) else after
+
+
 def join(model, _):
     """All other hosts that run."""
     joining = [each for each in model.find(has_lost="") if model.hosts[each].node != MEMBER]
-    return model.change(joining, node=MEMBER, has_restored=False) if joining else None
+    return make_members(model, joining).change(joining, has_restored=False) if joining else None
 
 
 def remove_node(model, number):
     """A member that is away goes first. The next node of that host gets another name, which the rule lacks."""
-    after = model.change([number], node=OLD, is_admitted=False)
+    after = model.change([number], node=OLD, is_admitted=False, is_dropped=model.hosts[number].has_job)
     return after if number in (model.away or model.working) and model.working and after.working else None
 
 
@@ -217,7 +229,7 @@ def restore(model, number):
     if number not in model.present or len(lost) > 1:
         return None
     joining = [each for each in model.find(has_lost="") if model.hosts[each].node]
-    after = model.change(lost, node=OLD).change(model.away, node=RIVAL).change(joining, node=MEMBER)
+    after = make_members(model.change(lost, node=OLD).change(model.away, node=RIVAL), joining)
     return after.change(NUMBERS, has_restored=False).change([number], has_restored=True)
 
 

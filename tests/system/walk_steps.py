@@ -164,7 +164,7 @@ def repair_job(turn):
 
 
 def set_up_job(turn, is_from_file):
-    if not turn.before.find(has_job=True):
+    if turn.before.has_job_ended or not turn.before.find(has_job=True):
         turn.site.new_jobs.append(time.time())
     for host in turn.hosts(turn.after.working):
         add = f"dlockctl job add --user bob backup '* * * * *' -- 'date +%s.%N >>{RUNS}'"
