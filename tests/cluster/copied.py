@@ -22,6 +22,9 @@ PAUSE = '#!/bin/sh\ntouch $COPY.holds\nuntil [ -e $COPY.go ]; do sleep 0.02; don
 PYTHON = """
 import os, subprocess, dlock
 
+# Only Python needs the library of the sanitizer. curl hangs at its start if it inherits that.
+os.environ.pop("LD_PRELOAD", None)
+
 def after(owner, method, is_wanted):
     real = getattr(owner, method)
     def wrapper(*words, **options):
