@@ -103,6 +103,10 @@ class Machine:
         wait_until(lambda: voters() == dict.fromkeys(names, True),
                    lambda: f"{names} vote, not {voters()}\n{self.logs()}")
 
+    def wait_for_host_names(self, count):
+        """A node announces the name of its host only after it has joined. Until then, messages show its address."""
+        wait_until(lambda: sum(bool(member["host_name"]) for member in self.members().values()) == count, self.members)
+
     def wait_for_leader(self):
         wait_until(lambda: any((member["role"], member["state"]) == ("leader", "connected")
                                for member in self.members().values()), "a node leads")
@@ -123,6 +127,8 @@ def make_cluster(first, *others):
     first.lead()
     for host in others:
         host.tool(*first.invite())
+    for host in (first, *others):
+        host.wait_for_host_names(1 + len(others))
 
 
 def open_trial(host):
