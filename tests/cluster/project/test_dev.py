@@ -5,11 +5,13 @@ import shutil
 import signal
 import sys
 import time
+import unittest.mock
 import uuid
 
 from dev_nodes import Programmer, finish, stop
+from disk import Disk
 from kinds import needs_idle_machine, needs_root
-from nodes import Cluster, open_files, wait_until
+from nodes import DISK, Cluster, open_files, wait_until
 from programs import FOR_PYTHON
 
 
@@ -133,6 +135,20 @@ def test_under_nohup_a_node_outlives_its_terminal():
     with Programmer() as ann:
         ann.use(ann.start("nohup", "dlockd", "--dev")).send_signal(signal.SIGHUP)
         ann.run("dlockctl", "run", "db", "true")
+
+
+def test_a_node_on_a_slow_disk_gives_no_advice_about_elections():
+    with Programmer() as ann:
+        disk = Disk(DISK, ann.home / "disk", ann.home / "kept/dlock.state")
+        with unittest.mock.patch.dict(ann.variables, disk.environment, ASAN_OPTIONS="verify_asan_link_order=0"):
+            node = ann.start("dlockd", "--dev", "kept")
+        ann.use(node)
+        disk.set("sync_ns", 400_000_000)
+        begin = time.monotonic()
+        ann.run("dlockctl", "preempt", "db")
+        assert time.monotonic() - begin >= 0.4
+        node.kill()
+        assert finish(node, -signal.SIGKILL) == ""
 
 
 def test_wrong_arguments_get_one_line():
