@@ -552,3 +552,49 @@ TEST_LOOP(repeat_by_root_changes_no_owner, 0, 2)
         host.user = WWW;
         ck_assert_int_eq(remove_job(), LOCK_ACCEPTED);
 }
+
+/* Removes a job of WWW. Then a host on which that user has another uid starts it, and so records itself. */
+static void remove_and_start_as_stranger(void)
+{
+        ck_assert_int_eq(remove_job(), LOCK_ACCEPTED);
+        host.user = "uid:1000";
+        host.grace_ms = YEAR_MS;
+        ck_assert_int_eq(ask_due(LOCK_DUE_SET_HOST, 0), LOCK_ACCEPTED);
+}
+
+/* Members of version 1.8.0 apply the same entries, so below level 10 the table must do what they do. */
+TEST_LOOP(start_with_another_uid_revives_a_job_as_it_was, 2 * LEVEL_JOB_HOSTS, 2 * LEVEL_NEXT)
+{
+        const unsigned level = (unsigned)_i / 2;
+        const bool is_paused = _i % 2;
+
+        lock_table_set_level(table, level);
+        host.user = WWW;
+        ck_assert(start(OK));
+        if (is_paused)
+                ck_assert_int_eq(ask_due(LOCK_DUE_PAUSE, 0), LOCK_ACCEPTED);
+        const uint64_t pause_id = job()->pause_id;
+        remove_and_start_as_stranger();
+
+        ck_assert_int_eq(ask_due(LOCK_DUE_REVIVE, 0), LOCK_ACCEPTED);
+        ck_assert(job()->state.is_removed == (level < LEVEL_1_9));
+        ck_assert_uint_eq(job()->pause_id, pause_id);
+        ck_assert_uint_eq(job()->run_count, 1);
+        ck_assert_uint_eq(job()->state.schedule.grace_ms, HOUR_MS);
+        ck_assert_int_eq(ask_due(LOCK_DUE_PAUSE, 0), LOCK_FOREIGN_JOB);
+}
+
+TEST(another_user_cannot_start_a_removed_job_over)
+{
+        lock_table_set_level(table, LEVEL_1_9);
+        host.user = WWW;
+        ck_assert(start(OK));
+        remove_and_start_as_stranger();
+
+        host.grace_ms = HOUR_MS;
+        ck_assert_int_eq(add(), LOCK_ACCEPTED);
+        ck_assert_uint_eq(job()->run_count, 1);
+        host.schedule = "@yearly";
+        ck_assert_int_eq(ask_due(LOCK_DUE_REVIVE, 0), LOCK_FOREIGN_JOB);
+        ck_assert(job()->state.is_removed);
+}
