@@ -152,12 +152,22 @@ def test_an_upgrade_does_not_wait_for_the_repair_of_a_node(labs):
 def test_debug_symbols_are_packages_of_their_own_and_fit(labs):
     (a,) = labs.boot("a").hosts
     install(a)
-    for package, file in (("dlock-server", "/usr/sbin/dlockd"), ("dlockctl", "/usr/bin/dlockctl"), ("libdlock0", "/usr/lib/*/libdlock.so.0")):
+    for package, file in (("dlock-server", "/usr/sbin/dlockd"), ("dlock-server", "/usr/libexec/dlock/dlock-shutdown"),
+                          ("dlockctl", "/usr/bin/dlockctl"), ("libdlock0", "/usr/lib/*/libdlock.so.0")):
         (symbols,) = (BUILD / "deb").glob(f"{package}-dbgsym_*.deb")
         a.push(symbols, f"/var/tmp/{symbols.name}")
         # The build id is the 20 bytes after the note's head.
         build_id = a.out(f"python3 -c 'import sys; d = open(sys.argv[1], \"rb\").read(); i = d.index(b\"\\3\\0\\0\\0GNU\\0\") + 8; print(d[i:i + 20].hex())' {file}")
         assert f"/usr/lib/debug/.build-id/{build_id[:2]}/{build_id[2:]}.debug" in a.out(f"dpkg -c /var/tmp/{symbols.name}"), (package, build_id)
+
+
+def test_no_two_packages_have_the_same_file(_):
+    owners = {}
+    for package in (BUILD / "deb").glob("*.deb"):
+        for row in subprocess.check_output(["dpkg-deb", "--contents", package], text=True).splitlines():
+            if not row.startswith("d"):
+                assert owners.setdefault(row.split()[5], package.name) == package.name, row
+    assert owners["./usr/sbin/dlockd"].startswith("dlock-server_")
 
 
 def field(package, name):
