@@ -131,7 +131,9 @@ class WalkSite:
     def collect_runs(self):
         for host in self.up():
             with contextlib.suppress(FileNotFoundError):
-                self.runs |= {(float(line), host.name) for line in inside(host, RUNS).read_text().split()}
+                # A power cut can turn the last line into zero bytes. The runs are collected just before each cut.
+                lines = inside(host, RUNS).read_text().replace("\0", "").split()
+                self.runs |= {(float(line), host.name) for line in lines}
 
     def check_single(self):
         assert not self.observer.doubled, f"on two hosts: { {part.name: seen for part, seen in self.observer.doubled.items()} }"
