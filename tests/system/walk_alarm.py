@@ -2,6 +2,7 @@
 
 The timer stays off. After each step, all members look at once, with the hasty dlockctl.
 """
+import json
 import re
 import time
 from typing import NamedTuple
@@ -124,13 +125,20 @@ class Alarm:
         told = self.told.get(key_of(problem, host))
         return told is not None and (problem.kind in told.kinds or told.may_be_forgotten or not problem.kind.startswith("service"))
 
+    def may_end_later(self, model, problem):
+        """A service must run steadily before its problem ends. So silence does not show that the cluster has forgotten it."""
+        if not problem.kind.startswith("service"):
+            return False
+        said = self.site.hosts[model.working[0]].out(f"dlockctl --json check dlock/alarm/record/service/{problem.subject}", check=False)
+        return json.loads(said)["holders"] > 0
+
     def find_missing(self, model, expected):
         keys = {key_of(problem, host) for host, problems in expected.items() for problem in problems}
         for key, told in list(self.told.items()):
             if key not in keys and self.can_see_end(model, told):
                 if not told.may_be_forgotten:
                     yield f"the end of {told.problem}"
-                else:
+                elif not self.may_end_later(model, told.problem):
                     del self.told[key]
         for host, problems in expected.items():
             yield from (problem for problem in problems if problem.is_certain and not self.has_told(problem, host))
