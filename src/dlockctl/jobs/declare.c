@@ -152,11 +152,7 @@ struct dlock_due declare_make_body(const struct job_setup *setup, const struct s
         body.uid = user->pw_uid;
         /* The cluster counts this time as done, so the first run is at the next due time. */
         body.due_wall_ms = times.now_wall_ms;
-
-        /* The nodes compare schedules as texts, and would take "0 0 * * *" after "@daily" for a change. So the job's
-         * own spelling is sent, which keeps its due times. */
-        if (calendar_same_schedule(current, body.schedule))
-                body.schedule = current;
+        body.schedule = schedule_choose_spelling(schedule, current);
 
         return body;
 }

@@ -64,7 +64,10 @@ void at_register_host_if_missing(struct due_checker *checker, const struct due_c
  * harm, because the next start finds the same. */
 static void revive_job(const struct start *start, const struct due_check *check)
 {
-        const struct dlock_due due = schedule_describe(&start->plan->schedule, DLOCK_DUE_REVIVE, &check->times);
+        struct dlock_due due = schedule_describe(&start->plan->schedule, DLOCK_DUE_REVIVE, &check->times);
+
+        due.schedule = schedule_choose_spelling(&start->plan->schedule, check->job.schedule);
+
         const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = start->plan->lock, .due = &due };
         struct dlock_answer ignored;
 

@@ -90,6 +90,7 @@ void at_declare_job(const struct run_plan *plan)
         struct dlock_answer ignored_answer;
         char ignored_error[ERROR_BYTES];
         struct due_start times;
+        struct job job;
 
         if (plan->options->table_hash != 0)
                 return; /* only a deploy declares such a job */
@@ -99,6 +100,10 @@ void at_declare_job(const struct run_plan *plan)
                 return;
 
         struct dlock_due due = schedule_describe(&plan->schedule, DLOCK_DUE_REVIVE, &times);
+
+        /* A removed job keeps its runs only if the request spells its schedule in the same way. */
+        if (jobs_look(dlock, plan->lock, &job))
+                due.schedule = schedule_choose_spelling(&plan->schedule, job.schedule);
 
         /* The cluster takes the due time of this request as done, and expects a run at the next one. But the run for
          * the latest due time is missing already, so the request is dated back. For a daily job that fails on Tuesday

@@ -280,6 +280,24 @@ def test_a_start_that_skips_revives_a_removed_job():
         assert days.start() == SKIPPED and days.job()["schedule"] == NIGHTLY
 
 
+def test_another_spelling_of_its_schedule_revives_a_job_with_its_runs_and_its_pause():
+    with Days() as days:
+        assert days.start() == RAN and days.ctl("job", "pause", "backup")[0] == 0
+        for spelling in "30 02 * * *", "30 2-2 * * *", "30,30 2 * * *":
+            assert days.ctl("job", "remove", "backup")[0] == 0 and not days.job()
+            assert days.start(at=spelling) == SKIPPED
+            job = days.job()
+            assert job["schedule"] == NIGHTLY and job["paused"] and len(job["runs"]) == 1, (spelling, job)
+
+
+def test_a_missing_command_with_another_spelling_revives_a_job_with_its_runs():
+    with Days() as days:
+        assert days.start() == RAN and days.ctl("job", "remove", "backup")[0] == 0
+        days.go_to("01-02 02:30")
+        assert days.start(at="30 02 * * *", command=("/nonexistent",))[0] == NOT_FOUND
+        assert [each["result"] for each in days.job()["runs"]] == ["ok"]
+
+
 def test_job_run_for_a_line_of_a_crontab_allows_one_repeat():
     with Days() as days:
         assert days.ctl("job", "run", "backup")[0] == 1
