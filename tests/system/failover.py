@@ -21,7 +21,8 @@ from outages import App, Observer, add, cut_off, dropping, paused, settle
 from services import UNITS
 from watcher import SLACK_S
 
-TAKEOVERS = int(os.environ.get("TAKEOVERS") or 12)
+# The time of a take-over varies by half a second, and with a lease of 4 s its median is close to the goal. So few trials cannot judge it.
+TAKEOVERS = int(os.environ.get("TAKEOVERS") or 36)
 # So many of the take-overs wait for the lease of a minute.
 LONG_TAKEOVERS = 2
 CUTS_S, PAUSES_S, LOSS_S, AFTER_S = (1, 1, 1, 3.5, 5, 5, 5, 6, 37), (1, 1, 1, 5, 5, 5, 37), 40, 3
