@@ -21,7 +21,7 @@ from outages import App, Observer, add, cut_off, dropping, paused, settle
 from services import UNITS
 from watcher import SLACK_S
 
-# The time of a take-over varies by half a second, and with a lease of 4 s its median is close to the goal. So few trials cannot judge it.
+# The time of a take-over varies by half a second, and with a lease of 4 s its median is close to the goal. So it needs many trials.
 TAKEOVERS = int(os.environ.get("TAKEOVERS") or 36)
 # So many of the take-overs wait for the lease of a minute.
 LONG_TAKEOVERS = 2
