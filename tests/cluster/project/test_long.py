@@ -6,6 +6,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -17,7 +18,8 @@ from nodes import PATIENCE, ROOT, wait_until
 sys.path.append(str(ROOT / "tests"))
 import plans
 
-RUNNER = "differences.py", "kept_logs.py", "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "selection.py", "steps.py", "time_limit.py"
+RUNNER = ("differences.py", "kept_logs.py", "outcomes.py", "parts.py", "passed_tests.py", "passes.py", "plans.py", "saved_passes.py",
+          "selection.py", "steps.py", "time_limit.py")
 # Each target notes that it ran. Then it runs the script of its name in build, if there is one.
 MAKEFILE = """
 VERSION := 1.0
@@ -318,6 +320,59 @@ def test_a_run_that_is_killed_keeps_its_passed_tests_and_their_commit():
         tree.write("build/third.py", "")
         after = tree.commit()
         assert runner.run() == {"third"} and tree.summary(runner.step).startswith(f"passed at {before} and {after};"), tree.said
+
+
+def carry(tree, action, status=0):
+    """What saved_passes.py prints. An error is one line."""
+    done = subprocess.run([sys.executable, "tests/saved_passes.py", action], cwd=tree.root, env=tree.environment,
+                          capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert (done.returncode, done.stderr.count("\n")) == (status, status), done
+    return done.stdout + done.stderr
+
+
+@takes_long
+def test_a_saved_record_lets_a_run_resume_without_its_build_directory():
+    for tree, runner in runners():
+        before = tree.commit()
+        tree.run(STEPS=LTO)
+        tree.write("build/first.py", "assert False")
+        runner.run(status=1)
+        carry(tree, "save")
+        tree.write("build/first.py", "")
+        tree.write("src/a.c")
+        after = tree.commit()
+        shutil.rmtree(tree.root / "build/passed")
+        assert tree.run(RESUME=LTO) == ["lto"], "only a record that was loaded counts"
+
+        shutil.rmtree(tree.root / "build/passed")
+        assert carry(tree, "load").startswith(f"1 of {STEPS} steps have passed")
+        assert tree.run(RESUME=LTO) == [] and runner.run() == {"first"}
+        assert tree.summary(LTO) == f"passed at {before}; files changed since: 1 in src, 1 elsewhere"
+        assert tree.summary(runner.step).startswith(f"passed at {before} and {after};"), tree.said
+
+
+@takes_long
+def test_a_saved_pass_does_not_hide_a_failure_or_count_for_another_version_or_command():
+    with scratch_tree() as tree:
+        assert "cannot read" in carry(tree, "load", status=1) and "nothing to save" in carry(tree, "save", status=1)
+        tree.run(STEPS=f"coverage,{LTO}")
+        carry(tree, "save")
+        tree.write("build/lto.sh", "false")
+        tree.run(STEPS=LTO, status=1)
+        assert "a record of its own" in carry(tree, "load", status=1)
+
+        shutil.rmtree(tree.root / "build/passed")
+        saved = (tree.root / "tests/saved_passes.json").read_text()
+        for text in saved[:-9], "[]", "{}", saved.replace('"tests": []', '"tests": ["../passed"]'), saved.replace("true", '"no"'):
+            tree.write("tests/saved_passes.json", text)
+            assert "is damaged" in carry(tree, "load", status=1), text
+        tree.write("tests/saved_passes.json", saved.replace('"1.0"', '"0.9"'))
+        assert "is for version 0.9" in carry(tree, "load", status=1)
+
+        tree.write("tests/saved_passes.json", saved)
+        tree.write("tests/plans.py", (ROOT / "tests/plans.py").read_text().replace('make("lto")', 'make("lto", "more")'))
+        assert "with another command" in carry(tree, "load")
+        assert tree.run(RESUME="coverage") == [] and tree.summary(LTO) == "NOT PASSED"
 
 
 @takes_long
