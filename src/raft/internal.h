@@ -87,6 +87,7 @@ struct raft {
         uint64_t leader_contact_ms;
         bool leader_link_lost;               /* E1: its link ended by EOF or reset */
         uint64_t election_deadline;
+        uint64_t next_comeback_ms;           /* before this time, raft_hear_late_reply starts no campaign */
 
         struct raft_log log;
         uint64_t base_index, base_term, base_cluster_ms, log_first;
@@ -203,6 +204,8 @@ void raft_election_tick(struct raft *raft);
 void raft_election_arm(struct raft *raft);
 void raft_election_hurry(struct raft *raft);
 void raft_hear_higher_term(struct raft *raft, const struct raft_message *message);
+/* The reply is to an append or a snapshot, and this node does not lead the reply's term any more. */
+void raft_hear_late_reply(struct raft *raft, const struct raft_message *reply);
 /* The first entry of a leader. */
 void raft_open_term(struct raft *raft);
 void raft_vote_request(struct raft *raft, const struct raft_message *message);

@@ -236,8 +236,8 @@ void raft_receive(struct raft *raft, const struct raft_message *message)
                         raft_hear_higher_term(raft, message);
                 /* P2: what was said in another term says nothing in this one. */
                 if (raft->role != RAFT_LEADER || message->term != raft->hard.term)
-                        return;
-                if (message->kind == RAFT_APPEND_REPLY)
+                        raft_hear_late_reply(raft, message);
+                else if (message->kind == RAFT_APPEND_REPLY)
                         raft_append_reply(raft, message);
                 else
                         raft_snapshot_reply(raft, message);
