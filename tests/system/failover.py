@@ -99,8 +99,9 @@ class Measurement:
         for column, apps in COLUMNS.items():
             stops = [observer.was_disturbed(app) for app in apps if host in (None, holders[app]) or observer.was_disturbed(app)]
             self.stops[what][column] += stops
-            if column in must_stay and any(stops):
-                self.faults.append(f"{what}: a service with a lease of {column} stopped")
+            if column in must_stay:
+                self.faults += [f"{what}: a service with a lease of {column} was disturbed: {observer.describe(app)}"
+                                for app in apps if observer.was_disturbed(app)]
         # A paused host keeps its processes, but they do not run.
         if not host:
             self.faults += [f"{what}: {app.name} was on two hosts" for app in observer.doubled if app.unit]

@@ -89,6 +89,11 @@ class Observer:
     def was_disturbed(self, app):
         return len(self.history[app]) > 1
 
+    def describe(self, app):
+        """What each host had of it, with the seconds since the first look."""
+        begin = self.history[app][0][0]
+        return "; ".join(f"{when - begin:.2f} s: {[(host.name, place) for host, place in places.items()]}" for when, places in self.history[app])
+
     def replaced_at(self, app, lost):
         """When another host first had its process and its address. None: none has yet."""
         return next((when for when, places in self.history[app] for host, place in places.items()
