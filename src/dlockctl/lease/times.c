@@ -105,7 +105,8 @@ static uint64_t round_up_to_seconds(uint64_t time_ms)
 static uint64_t get_stop_ms(const struct lease_times *times)
 {
         /* A service loses its floating address a little more than an eighth of the ttl before the deadline. A seventh
-         * covers that. */
+         * covers that. But it is always 1.05 s or more, so with a ttl below 7 s, the address has less time for the
+         * retry than the processes have. */
         const uint64_t address_ms = times->ttl_ms / 7;
         const uint64_t processes_ms = (uint64_t)times->grace_ms + times->margin_ms;
 
