@@ -172,7 +172,8 @@ def test_sockets_for_clients_that_a_witness_is_passed_are_closed_with_a_warning(
         )
 
         def is_listened_on():
-            return str(path) in subprocess.run(["ss", "-Hlx"], capture_output=True, text=True, check=True).stdout
+            """With -l, ss would also list a socket that is only bound, and still refuses connections."""
+            return str(path) in subprocess.run(["ss", "-Hx", "state", "listening"], capture_output=True, text=True, check=True).stdout
 
         try:
             wait_until(is_listened_on, "the socket is there")
