@@ -160,7 +160,7 @@ static bool may_need_grace(const struct service *service, const struct service_h
 
 /* dlock cannot tell a slow start from one that hangs, as while a database is away. The two need opposite cures, so a
  * person gets both (SAFETY.md V26). */
-static const char *advise_on_start(const struct service *service, const struct service_host *holder)
+const char *problems_advise_on_start(const struct service *service, const struct service_host *holder)
 {
         char *text = "";
 
@@ -197,7 +197,7 @@ static struct service_judgement judge_bad_holder(const struct service *service, 
         const char *condition = may_run ? "is unhealthy" : "runs nowhere";
 
         return problems_make_judgement(problem, phrase("The service %s %s: it is %s%s", service->name, condition,
-                                                       detail, advise_on_start(service, host)));
+                                                       detail, problems_advise_on_start(service, host)));
 }
 
 /* The service runs despite "dlockctl service stop". A hold unit needs a moment to see that stop, and one of an older

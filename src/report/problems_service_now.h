@@ -23,6 +23,9 @@ struct service_judgement problems_make_judgement(struct problem problem, const c
 const struct service_host *problems_worst_holder(const struct service *service);
 /* Returns true if the service has a holder, and each holder serves. */
 bool problems_service_is_well(const struct service *service);
+/* Returns what to do about a start that is slow or hangs, as a text to append to a sentence. It is "" if the holder
+ * has no such start. */
+const char *problems_advise_on_start(const struct service *service, const struct service_host *holder);
 /* Finds the problem that the service has at this moment. If it has none, a verdict tells the alarm how an earlier
  * problem has ended: the service is well, or it is gone because a person has stopped or removed it. */
 struct service_judgement problems_judge_service_now(const struct problems *problems, const struct service *service,

@@ -53,6 +53,7 @@ struct trial {
         bool has_record, is_told;
         unsigned mails;
         bool has_told_only_restarts; /* so one more mail may tell of a worse fault */
+        bool has_told_next_try;      /* a mail has said when dlock starts the service again, and how to do that now */
 };
 
 static void note_broken(struct trial *trial, const char *promise)
@@ -92,6 +93,8 @@ static void record_change(struct trial *trial, const struct change *change)
                 trial->is_told = true;
                 trial->mails++;
                 trial->has_told_only_restarts |= (change->harms & HARM_DEGREES) == HARM_RESTARTED;
+                trial->has_told_next_try |= strstr(change->problem->sentence, "dlock will try again by") &&
+                                            strstr(change->problem->sentence, "try now with");
                 trial->mailed_ms = trial->mailed_ms ?: trial->passed_ms;
         }
 }
@@ -463,6 +466,30 @@ TEST_LOOP(a_healthy_standby_that_comes_late_need_not_wait_for_a_prolonged_start,
         trial.behaviour.last_host_is_ok = true;
         pass_until_look(&trial);
         EXPECT(&trial, trial.worked_ms > 0);
+}
+
+/* With the earlier outage, five minutes are reached before the start alone has taken so long. */
+TEST_LOOP(a_mail_names_the_next_try_of_a_start_that_hangs_after_an_earlier_outage, 0, WORLD_HOSTS_MAX)
+{
+        for (uint64_t earlier_ms = 1000; earlier_ms < 4 * MINUTE_MS; earlier_ms += 13000) {
+                PHRASE_SCOPE;
+                const struct behaviour given = { .ending = ENDS_BY_RESTART,
+                                                 .run_ms = earlier_ms + MINUTE_MS,
+                                                 .ready_ms = earlier_ms,
+                                                 .has_check = true,
+                                                 .hosts = 1 + (size_t)_i,
+                                                 .grace_ms = 35 * MINUTE_MS };
+                struct trial trial;
+
+                begin_trial(&trial, given, WITH_CHECK);
+                while (!world_step())
+                        continue;
+                while (world_step())
+                        continue;
+                trial.behaviour.run_ms = trial.behaviour.ready_ms = NEVER;
+                pass_time(&trial, 7 * MINUTE_MS);
+                EXPECT(&trial, trial.has_told_next_try);
+        }
 }
 
 /* The time that the problem names is rounded up, and a move comes a little before a restart would. */
