@@ -79,7 +79,9 @@ def add(hosts, service, options=""):
 
 @contextlib.contextmanager
 def watching(watcher, *services):
+    """The first look at a service that runs counts as its start. So that look must be over before a test notes the time."""
     before, watcher.services = watcher.services, services
+    wait_until(lambda: watcher.has_looked_at is services, "the watcher's first look")
     yield
     watcher.services = before
 

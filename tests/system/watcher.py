@@ -201,6 +201,7 @@ class Watcher:
         self.hosts, self.services, self.slack_s = hosts, services, slack_s
         self.lab = hosts[0].lab
         self.starts, self.said, self.faults = [], set(), {}
+        self.has_looked_at = ()         # the services of the last complete look
         self.compares = True            # False: the hosts' programs are too old to know states
         self.paused = None              # a host whose processes stand still
         self.unwatched = None           # a host whose holds are too old to tell a state
@@ -231,14 +232,15 @@ class Watcher:
             if shape != self.reachable():
                 shape, self.disturbed = self.reachable(), time.monotonic()
             hosts, now = [host for host in self.hosts if host is not self.paused], []
-            for service in self.services:
+            services = self.services
+            for service in services:
                 users = [host for host in hosts if uses(host, service)]
                 # The first one may have stopped while the others were read.
                 if len(users) > 1 and uses(users[0], service) and self.paused not in users:
                     self.fault(f"{service.name} was on {' and '.join(host.name for host in users)}")
                 now += [(host, service.name) for host in users if runs(host, service)]
             self.starts += [(time.time(), *each) for each in now if before is not None and each not in before]
-            before = now
+            before, self.has_looked_at = now, services
 
     def facts(self):
         ports = {host: ports_of(host) for host in self.hosts}

@@ -317,7 +317,8 @@ def a_stopped_service_stays_off_while_all_hosts_restart(watcher, hosts):
         all_is_well(hosts)
         watcher.compares = True
         b.run("systemctl start squid")
-        assert not started(watcher, SQUID, begin) and listed(b, SQUID)["stopped_by"]["since_wall_ms"] == since
+        assert started(watcher, SQUID, begin) == []
+        assert listed(b, SQUID)["stopped_by"]["since_wall_ms"] == since
         said = a.out("dlockctl service", user="alice")
         assert "squid was stopped by root@c at " in said and "power work" in said, said
         assert a.out(quoted(said, "was stopped by")[0]) == "squid runs on b."
