@@ -345,7 +345,9 @@ WORK = (
     Fault("TIGRLab/admin#817: the files of a job have a wrong mode",
           "chmod 666 /etc/systemd/system/dlock-job-backup.*; systemctl daemon-reload; " + prove_job("backup"),
           "chmod 644 /etc/systemd/system/dlock-job-backup.*", heals=True),
-    Fault("the script of a job was repaired after a failed start", BREAK_LEDGER + "chmod +x /usr/local/bin/ledger",
+    # The timer would start the job a minute after the boot and at each full hour, and that start would end the problem.
+    Fault("the script of a job was repaired after a failed start",
+          BREAK_LEDGER + "drop_in dlock-job-ledger.timer [Timer] OnBootSec= OnCalendar=yearly; chmod +x /usr/local/bin/ledger",
           says="could not start its job"),
     Fault("a user fails a unit with the name of root's job", hide_behind_a_user, "dlockctl job remove ledger; dlockctl job remove decoy",
           "Permission denied", says="could not start its job"),
