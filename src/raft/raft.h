@@ -151,6 +151,8 @@ void raft_chunk_read(struct raft *raft, uint64_t node, uint64_t snapshot, uint64
 void raft_end_rest(struct raft *raft);
 /* A member has forwarded a request. For one election timeout, the leader tells it each commit at once (C8). */
 void raft_member_asks(struct raft *raft, uint64_t node);
+/* A new leader has restarted all leases (T4). It will not hurry into term after term before the longest has had its time (E8). */
+void raft_leases_restarted(struct raft *raft, uint32_t longest_ms);
 /* A member at last: the id the leader gave. */
 void raft_joined(struct raft *raft, uint64_t id);
 
