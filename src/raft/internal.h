@@ -87,8 +87,8 @@ struct raft {
         uint64_t leader_contact_ms;
         bool leader_link_lost;               /* E1: its link ended by EOF or reset */
         uint64_t election_deadline;
-        uint64_t last_comeback_ms;           /* when raft_hear_late_reply last started a campaign; 0: never */
-        uint32_t longest_lease_ms;           /* of the leases that this node restarted when it last began to lead */
+        bool has_come_back;                  /* raft_hear_late_reply has started a campaign before */
+        uint64_t next_comeback_ms;           /* it starts no further one before this time */
 
         struct raft_log log;
         uint64_t base_index, base_term, base_cluster_ms, log_first;
