@@ -265,9 +265,19 @@ def compare_output(host, text, *, typed=None, may_lag=False):
     return shown
 
 
+def make_it_noon(hosts):
+    """The job of the guides is due at 02:30. In the hour before that, its failure is told in other words, because the next run may
+    repair it. So the hosts get a time zone in which that hour is far away."""
+    zone = f"Etc/GMT{time.gmtime().tm_hour - 12:+d}"  # Etc/GMT+3 is three hours behind UTC
+    for host in hosts:
+        host.run(["ln", "-sf", f"/usr/share/zoneinfo/{zone}", "/etc/localtime"])
+        assert host.out("date +%H") in ("12", "13")
+
+
 def test_the_guides_show_what_the_commands_print(labs):
     lab = labs.boot("web1", "web2", "web3")
     web1, web2, web3 = lab.hosts
+    make_it_noon(lab.hosts)
     lab.each(install)
     (status,) = section("dlock-operations", "LOOK AT THE CLUSTER")
     (problems,) = section("dlock-troubleshooting", "BEGIN HERE")
@@ -301,10 +311,6 @@ def test_the_guides_show_what_the_commands_print(labs):
     compare_output(web1, *section("dlock-jobs-reference", "PLAIN FILES"))
     compare_output(web1, *section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION"))
 
-    # If this test runs at 02:30, no other host may repair the failure by a good run.
-    for host in lab.hosts:
-        host.write("/etc/systemd/system/dlock-job-backup.timer.d/never.conf", "[Timer]\nOnCalendar=\nOnCalendar=2099-01-01\n")
-        host.run("systemctl daemon-reload")
     web2.write("/usr/local/sbin/backup.sh", "#!/bin/sh\nexit 3\n", 0o755)
     assert not web2.ok("dlockctl job run backup")
     compare_output(web1, problems, may_lag=True)
