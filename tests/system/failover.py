@@ -1,6 +1,7 @@
 """make failover, on booted hosts: what a service survives, and how soon another host takes it over.
 
 Three hosts run services with three leases, and Debian's keepalived with its default times. Each has a floating address.
+It also measures how soon a waiter gets the lock that "dlockctl run" held on a lost host.
 A service has survived if its process and its address stayed, and no other host had either.
 The sleeps are the lengths of the disturbances, and the time to see their effects.
 """
@@ -25,6 +26,8 @@ from watcher import SLACK_S
 TAKEOVERS = int(os.environ.get("TAKEOVERS") or 36)
 # So many of the take-overs wait for the lease of a minute.
 LONG_TAKEOVERS = 2
+# Each takes 40 s, and timers decide nearly all of that time. So a few are enough.
+LOST_RUNS = max(1, TAKEOVERS // 6)
 CUTS_S, PAUSES_S, LOSS_S, AFTER_S = (1, 1, 1, 3.5, 5, 5, 5, 6, 37), (1, 1, 1, 5, 5, 5, 37), 40, 3
 OPTIONS = {"4s": ("--ttl", "4s"), "10s": (), "1min": ("--ttl", "1min")}
 KEEPALIVED = App("keepalived", "10.77.0.99", unit="")
@@ -172,6 +175,20 @@ class Measurement:
             if judge(self.takeovers[column]) > goal + SLACK_S:
                 self.faults.append(f"the {judge.__name__} of the take-overs with a lease of {column} is above {goal} s")
 
+    def measure_lost_run(self, trial):
+        """The holder has the default lease and lock-delay."""
+        lost, other, _ = self.hosts
+        lock = f"lost-run-{trial}"
+        self.choose_leader(lost, trial)
+        lost.run(["systemd-run", "dlockctl", "run", lock, "--", "sh", "-c", f"touch /run/{lock} && exec sleep infinity"])
+        wait_until(lambda: lost.ok(["test", "-e", f"/run/{lock}"]), "the command to run")
+        time.sleep(1 + 5 * random.random())
+        role = wait_until(lambda: is_led(lost), "a leader")["role"]
+        with cut_off(lost):
+            begin = time.monotonic()
+            other.run(["dlockctl", "run", "--wait", lock, "--", "true"], bound=400)
+            say(f"the host of a {role} is lost: the lock of its dlockctl run is free after {time.monotonic() - begin:.1f} s")
+
     def print_table(self):
         say(f"| | {' | '.join(COLUMNS)} |")
         for what, stops in self.stops.items():
@@ -187,6 +204,8 @@ def measure(labs):
     measurement.measure_survival()
     measurement.measure_takeovers()
     measurement.print_table()
+    for trial in range(LOST_RUNS):
+        measurement.measure_lost_run(trial)
     assert not measurement.faults, "\n".join(measurement.faults)
 
 
