@@ -257,8 +257,10 @@ static void end_due(struct replica *replica)
                 replica->expiry_round = 0;
 }
 
-/* Looked at as often, and so many of them at a time: they wait for a time that passes, and for who leaves. */
-#define HELD_UP_MS 100
+/* A queue is "held up" if its lock has room, but its waiters must wait for a time, such as the end of a lock-delay. No entry
+ * marks that time, so the leader looks at these queues this often, and at so many of them in one look. Each take-over of a
+ * service waits for such a look. */
+#define HELD_UP_MS 20
 #define HELD_UP_PER_LOOK 1024
 /* So many of those who may hold a lock together are let in at once: each by an entry of its own, for its token. */
 #define GRANTS_AT_ONCE 64

@@ -243,3 +243,22 @@ TEST(lock_of_a_reset_period_is_given_to_one_alone)
         ck_assert_str_eq(owner_at(1, "a"), "carol");
         ck_assert_int_eq(answer_of(1, 52)->outcome, LOCK_HELD);
 }
+
+/* The lock-delays differ by 10 ms each, so they end at every point between two looks of the leader. */
+TEST_LOOP(waiter_gets_a_lost_lock_within_20_ms_after_its_lock_delay, 0, 12)
+{
+        struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
+        const struct lock_request wait = wait_of(2, "bob", "a");
+
+        start_anew_at_level_2();
+        lease.ttl_ms = 1000;
+        lease.delay_ms = 800 + 10 * (uint32_t)_i;
+        submit(1, 7, &lease);
+        submit(2, 8, &wait);
+        for (const uint64_t end = now + 2000; owner_at(1, "a"); run(10))
+                ck_assert_uint_lt(now, end);
+        run(lease.delay_ms - 10);
+        ck_assert_ptr_null(owner_at(1, "a"));
+        run(10 + 20);
+        ck_assert_pstr_eq(owner_at(1, "a"), "bob");
+}
