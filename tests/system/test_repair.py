@@ -11,8 +11,9 @@ WHILE = 8
 
 def lines_since(host, unit, cursor):
     """What the unit and systemd about it have said since."""
-    entries = host.journal(options=f"--after-cursor='{cursor}' -u {unit}")
-    return [str(entry["MESSAGE"]) for entry in entries]
+    # On Debian 12, --after-cursor drops the unit's first line if the cursor is at a line of another unit (systemd's issue 30288).
+    entries = host.journal(options=f"--cursor='{cursor}' -u {unit}")
+    return [str(entry["MESSAGE"]) for entry in entries if entry["__CURSOR"] != cursor]
 
 
 def cursor(host):
