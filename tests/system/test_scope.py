@@ -31,9 +31,11 @@ def prepare(host):
     host.run("rm -rf /run/alive; install -d -m 1777 /run/alive")
 
 
-def in_session(words, name="login-1", more=""):
-    """A shell line: as if from a login session, whose scope systemd keeps."""
-    return f"exec systemd-run -q --scope --unit={name} {more} -- {words}"
+def in_session(words, more=""):
+    """A shell line that runs the words in a scope, as a login session does.
+
+    systemd removes a scope only some time after its last process has ended, so each session gets a name of its own."""
+    return f"exec systemd-run -q --scope --unit=login-$$ {more} -- {words}"
 
 
 def alive(host):
@@ -83,7 +85,7 @@ def test_what_has_got_away_is_gone_before_another_host_has_the_lock(labs):
 def test_sigkill_of_both_kills_the_tree_in_its_scope_and_frees_the_lock_at_once(labs):
     a = one_host(labs)
     prepare(a)
-    for kill in ("kill -9 {}", "pkill -9 -x 'dlockctl|dlock-guardian'", "systemctl kill -s KILL login-1.scope"):
+    for kill in ("kill -9 {}", "pkill -9 -x 'dlockctl|dlock-guardian'", "systemctl kill -s KILL 'login-*.scope'"):
         job = a.start(in_session("dlockctl run --ttl 1h job getaway"))
         tree = wait_for_tree(a)
         assert all("/run-dlock-" in cgroup_of(a, pid) for pid in tree)
@@ -136,7 +138,7 @@ def test_a_bus_that_hangs_delays_a_run_by_a_second_and_nothing_else(labs):
     out = a.out(in_session("dlockctl run job cat /proc/self/cgroup"))
     took = time.monotonic() - begin
     a.run("systemctl kill -s CONT dbus.service")
-    assert "/login-1.scope" in out and 1 <= took < PATIENCE_OF_LIBSYSTEMD_S, (took, out)
+    assert "/login-" in out and 1 <= took < PATIENCE_OF_LIBSYSTEMD_S, (took, out)
     assert "/run-dlock-" in a.out(in_session("dlockctl run job cat /proc/self/cgroup"))
 
 
@@ -164,7 +166,7 @@ def test_the_scope_of_a_user_is_from_the_manager_of_that_user(labs):
     assert other.wait(60) in (-9, 137)
     # Without that manager all is as it was before there were scopes.
     out = a.out(in_session("dlockctl run job cat /proc/self/cgroup", more="--uid=bob"))
-    assert "/login-1.scope" in out and "/run-dlock-" not in out, out
+    assert "/login-" in out and "/run-dlock-" not in out, out
 
 
 def start_service(host, more=""):
