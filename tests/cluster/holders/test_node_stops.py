@@ -3,9 +3,9 @@ import signal
 import time
 
 import wire
-from builds import last_dlockd
+from builds import programs_of
 from commands import tool
-from kinds import needs_history, takes_long
+from kinds import takes_long
 from nodes import DLOCKD, STEADY, Cluster, LeaseMissed, for_seconds, go_on, pause, wait_until
 from programs import Program
 
@@ -57,11 +57,11 @@ def test_nobody_counts_on_a_host_that_shuts_down():
         wait_until(lambda: "1 more may fail" in tool(cluster, "status", server=cluster.leader.address)[1], "the voter counts again")
 
 
-@needs_history
+@takes_long
 def test_beside_an_older_leader_only_one_of_three_voters_may_serve_on():
     cluster = Cluster(settings=STEADY)
     old, new, third = cluster.nodes
-    old.program = last_dlockd()
+    old.program = programs_of("1.8.0") / "dlockd"
     file = serves_on_file(new)
     with cluster, new.client() as client:
         wait_until(file.exists, "one of three may serve on")
