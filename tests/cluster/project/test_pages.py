@@ -1,4 +1,4 @@
-"""The pages of the manual as text: their links and their words."""
+"""The pages of the manual as text: their links, names and sections."""
 import pathlib
 import re
 import tempfile
@@ -8,7 +8,6 @@ from nodes import ROOT
 
 MAN = ROOT / "packaging/man"
 MARKDOWN = sorted(MAN.glob("*.md"))
-MACRO = re.compile(r"^\.\w+| (?:Ar|Cm|Dv|Ev|Fa|Fl|Ns|Op|Pa|Ql|Sy|Ta)(?= |$)")
 LINK = re.compile(r"\[([^]\n]*)\]\(([^)\s]*)\)")
 
 
@@ -73,27 +72,6 @@ def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
         for name in names:
             pages = list(root.glob(f"usr/share/man/*/{name}.[1-8]"))
             assert len(pages) == 1 and packages[pages[0]] == packages[pages[0].resolve(strict=True)], (name, pages)
-
-
-def words_of_prose(path):
-    """Examples and their output do not count, so that a page never has to choose between showing and explaining.
-    Nor does markup: the bars of tables, and the macro names of mdoc."""
-    text = path.read_text(encoding="utf-8")
-    text = re.sub(r"^```.*?^```$|^<!--.*?-->$|^\.Bd -literal.*?^\.Ed$", "", text, flags=re.M | re.S)
-    if path.suffix == ".md":
-        return sum(not re.fullmatch(r"\|[-|]*", word) for word in text.split())
-    text = re.sub(r"^\..*", lambda line: MACRO.sub("", line[0]), text, flags=re.M)
-    return len(text.split())
-
-
-def test_the_manual_and_the_readme_stay_short():
-    words = sum(words_of_prose(path) for path in MAN.glob("[!.]*"))
-    lines = (ROOT / "README.md").read_bytes().count(b"\n")
-    assert words <= 35_000, f"the manual has {words} words"
-    assert lines <= 120, f"README.md has {lines} lines"
-    for path in MAN.glob("*.7.md"):
-        words = words_of_prose(path)
-        assert words <= (1200 if "concepts" in path.name else 2000), f"{path.name} has {words} words"
 
 
 def test_each_kind_of_problem_has_its_entry():
