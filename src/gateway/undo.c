@@ -33,7 +33,7 @@ struct undo {
 
         enum undo_stage stage;
         struct dlock_doubt doubt; /* identifies the preempt to cancel */
-        uint64_t token;           /* identifies the grant to release */
+        uint64_t token;           /* identifies the grant or the waiter to release */
         size_t locks_left;        /* they are released from the last to the first */
         char locks[][DLOCK_NAME_MAX + 1];
 };
@@ -83,6 +83,15 @@ static void finish_and_free(struct undo *undo)
         handler(/* is_undone= */ true, context);
 }
 
+/* A preempt that has got a place in the queue is not cancelled, but released by the id of its waiter. */
+static void release_if_waiter(struct undo *undo, const struct dlock_doubt *doubt)
+{
+        if (doubt->waiter != 0) {
+                undo->stage = UNDO_RELEASING;
+                undo->token = doubt->waiter;
+        }
+}
+
 /* --- answers --- */
 
 static bool is_uncertain(const struct dlock_answer *answer)
@@ -109,8 +118,12 @@ static void retry_or_give_up(struct undo *undo)
 static void on_cancel_answered(const struct dlock_answer *answer, void *context)
 {
         struct undo *undo = context;
+        struct dlock_doubt doubt;
 
         if (is_uncertain(answer)) {
+                /* The cancel may have found a waiter, and failed to remove it. */
+                if (dlock_get_doubt(undo->channel->dlock, &doubt))
+                        release_if_waiter(undo, &doubt);
                 retry_or_give_up(undo);
         } else if (answer->outcome == DLOCK_YES) {
                 /* This is the yes to the preempt: the cancel came too late. */
@@ -190,6 +203,8 @@ void undo_start(struct undo_list *undos, struct loop *loop, const struct undo_pr
                 finish_and_free(undo);
                 return;
         }
+
+        release_if_waiter(undo, &undo->doubt);
 
         if (loop_add_timer(loop, on_retry_timer, undo, &undo->retry_timer) < 0) {
                 finish_and_free(undo);

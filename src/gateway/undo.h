@@ -1,10 +1,12 @@
 /* undo.h - frees the locks that a gateway has asked for, if its client will never learn of the grant.
  *
- * A "preempt" is the request that acquires locks. A gateway must take one back in two cases:
+ * A "preempt" is the request that acquires locks. A gateway must take one back in three cases:
  *
  * - It was granted, but the client has left. The locks are released by their "token", the number of the grant.
  * - It has ended as "unknown", so it may still be granted. It is cancelled. If the grant was faster, the answer to the
  *   cancel has the token, and the locks are released. Either way they are not held afterwards (SAFETY.md A5).
+ * - Its wait has ended, but the cluster has not confirmed that. The locks are released by the id of the waiter. That
+ *   takes the waiter out of the queue, or frees what it has got meanwhile (SAFETY.md Z17).
  *
  * Gateways use this through cluster_undo(). */
 #pragma once

@@ -29,6 +29,7 @@ bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
         *ret_doubt = (struct dlock_doubt){ .client = request->client,
                                            .handle = request->handle,
                                            .seq = request->seq,
+                                           .waiter = request->waiter,
                                            .lock = request->name,
                                            .wait_ms = request->wait_ms,
                                            .ttl_ms = request->fixed ? 0 : request->ttl_ms };

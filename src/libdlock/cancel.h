@@ -20,6 +20,9 @@ struct dlock_doubt {
         /* The fields "handle" and "seq" together are the request id of the preempt. */
         struct id128 handle;
         uint64_t seq;
+        /* If this is not 0, the cluster has accepted the preempt, and its request id may be in use again. Do not cancel
+         * it then, but release its locks with this number as the token. That works before and after a grant. */
+        uint64_t waiter;
         struct lock_name lock;
         /* How long the preempt wanted to wait, and the time to live of its lease. ttl_ms is 0 for a fixed lease. */
         uint64_t wait_ms;
@@ -32,7 +35,8 @@ struct dlock_doubt {
 int64_t dlock_submit_as(struct dlock *dlock, const char *client, const struct dlock_request *request, size_t size);
 /* A preempt that wants to wait may time out before it gets a place in the lock's queue, or lose its place because its
  * lease expires. By default, the library then sends the preempt again. This function turns that off for all requests of
- * the struct dlock, so the caller gets the failure as its answer. */
+ * the struct dlock, so the caller gets the failure as its answer. A wait then ends with DLOCK_UNKNOWN unless the
+ * cluster has refused the lock, and has confirmed that the waiter is gone. */
 void dlock_ask_once(struct dlock *dlock);
 /* An election may delay a grant for most of its lease, or longer. If the preempt wants to wait, the library then renews
  * the lease before it answers. This function turns that on for the other preempts too, except for fixed leases. */
@@ -45,5 +49,5 @@ bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);
  *   DLOCK_NO                           The preempt was not granted, and never will be.
  *   DLOCK_YES                          It was granted, so release the token.
  *   DLOCK_UNKNOWN, DLOCK_UNREACHABLE   The doubt remains.
- * In the last case, cancel again. */
+ * In the last case, cancel again, unless the doubt of that answer names a waiter. */
 int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt);

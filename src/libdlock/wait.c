@@ -106,6 +106,7 @@ static void end(struct waiting *waiting, enum dlock_outcome outcome)
                 answer->cause = (int)find_cause(waiting);
         }
         answer->timed_out = waiting->timed_out;
+        waiting->asked->waiter = waiting->waiter;
         request_answer(waiting->dlock, waiting->asked, outcome);
         /* Whoever ends it may be going through what is sent, of which its renewal is: the turn frees it. */
         waiting->asked = NULL;
@@ -124,6 +125,32 @@ static bool goes_on(const struct dlock *dlock, const struct request *asked, uint
 static bool may_have_expired(const struct waiting *waiting, uint64_t now)
 {
         return waiting->hold && now >= dlock_hold_get_deadline(waiting->hold);
+}
+
+/* The library could not take a waiter out of the queue. If the waiter has a lease of its own, the library stops renewing
+ * it, and the caller need not care. But a gateway gets the doubt and keeps trying, because its clients choose leases of
+ * up to a day (SAFETY.md Z17). */
+static bool is_left_to_its_lease(const struct waiting *waiting)
+{
+        return waiting->hold && !waiting->dlock->asks_once;
+}
+
+/* Ends a wait that certainly does not have the lock. In two cases the cluster has not refused it either: the lease of the
+ * waiter has expired before the wait was over, or the lock was granted and could not be renewed in time. A gateway
+ * must not call that a refusal, so that its client asks again. */
+static void end_without_lock(struct waiting *waiting, uint64_t now)
+{
+        const bool has_expired = find_cause(waiting) == DLOCK_CAUSE_ENDED && may_have_expired(waiting, now);
+        const bool was_granted = waiting->asked->answer.token != 0 && !waiting->in_vain;
+
+        if (waiting->dlock->asks_once && (has_expired || was_granted)) {
+                explain(waiting, "the lease of this request could not be renewed in time");
+                waiting->asked->answer.owner = NULL;
+                waiting->asked->answer.token = 0;
+                end(waiting, DLOCK_UNKNOWN);
+        } else {
+                end(waiting, DLOCK_NO);
+        }
 }
 
 /* --- asking --- */
@@ -219,7 +246,7 @@ static void be_refused(struct waiting *waiting, const struct request *told, uint
         (void)strcpy(waiting->asked->server, told->server);
         if (told->answer.token == 0) {
                 if (!queue_again(waiting, now))
-                        end(waiting, DLOCK_NO);
+                        end_without_lock(waiting, now);
                 return;
         }
         waiting->in_vain = true;
@@ -242,7 +269,7 @@ static void take_ask(struct waiting *waiting, const struct request *told, uint64
         case DLOCK_REENTERED:
                 if (servers_are_wrong(waiting->dlock)) {
                         explain(waiting, "%s", told->reason);
-                        end(waiting, waiting->hold ? DLOCK_UNREACHABLE : DLOCK_UNKNOWN);
+                        end(waiting, is_left_to_its_lease(waiting) ? DLOCK_UNREACHABLE : DLOCK_UNKNOWN);
                         return;
                 }
                 /* A node that has no news says so at the end of the patience that it was given. One that says so at once is not asked all the time. */
@@ -251,14 +278,17 @@ static void take_ask(struct waiting *waiting, const struct request *told, uint64
         }
 }
 
-/* What is not known to be given up goes with its own lease. In a session of the user's it may be granted. */
-static void take_leave(struct waiting *waiting, const struct request *told)
+/* Gets the answer to the release of the waiter. Without a yes or no, the waiter may still get the lock. */
+static void take_leave(struct waiting *waiting, const struct request *told, uint64_t now)
 {
-        bool certain = told->answer.outcome == DLOCK_YES || told->answer.outcome == DLOCK_NO || waiting->hold;
+        const bool has_left = told->answer.outcome == DLOCK_YES || told->answer.outcome == DLOCK_NO;
 
-        if (!certain)
-                explain(waiting, "the wait was given up, but the lock may still be granted: %s", told->reason);
-        end(waiting, certain ? DLOCK_NO : DLOCK_UNKNOWN);
+        if (has_left || is_left_to_its_lease(waiting)) {
+                end_without_lock(waiting, now);
+                return;
+        }
+        explain(waiting, "the wait was given up, but the lock may still be granted: %s", told->reason);
+        end(waiting, DLOCK_UNKNOWN);
 }
 
 /* A keep can be repeated, also after it has taken effect. */
@@ -295,7 +325,7 @@ void wait_take_answer(struct request *told)
                 take_ask(waiting, told, now);
                 return;
         case LEAVING:
-                take_leave(waiting, told);
+                take_leave(waiting, told, now);
                 return;
         case KEEPING:
                 take_keep(waiting, told, now);

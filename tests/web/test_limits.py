@@ -62,7 +62,7 @@ def test_holders_share_a_connection_and_their_waits_outlast_their_leases(seconds
         web.take("clock", **WAIT)
         assert web.release("db", token).status == 204
         answer = json.load(waiter.getresponse())
-        with missed_if(lambda: answer.get("cause") == "ended"):
+        with missed_if(lambda: answer.get("status") == 503):
             assert (answer.get("owner") or "").endswith("-second"), answer
 
 

@@ -142,8 +142,10 @@ static void on_found_without_query(const struct dlock_answer *found, void *conte
 
         if (hold && is_of_same_run(holding, hold))
                 unlock(holding, hold);
-        else
+        else if (hold || found->outcome == DLOCK_NO)
                 finish_ok(holding);
+        else
+                holding_fail(holding, found);
 }
 
 static void on_hold_to_unlock(const struct dlock_answer *found, void *context)
