@@ -92,6 +92,27 @@ TEST(leader_says_where_it_is_as_soon_as_it_may)
         ck_assert_str_eq(replica_address(nodes[3].replica, 2), "127.0.0.1:8002");
 }
 
+/* /health, /here/ and "check --max-age" depend on this. */
+TEST(leader_admits_after_one_timeout_that_it_hears_no_majority)
+{
+        const uint64_t cut_at = now;
+        const struct raft *leader = replica_raft(nodes[1].replica);
+
+        cut[1] = true;
+        run(800);
+        ck_assert(raft_has_quorum(leader));
+        ck_assert_int_eq(replica_leader_age_ms(nodes[1].replica), 0);
+        for (run(200); now < cut_at + 1800; run(50)) {
+                ck_assert_int_eq(raft_role(leader), RAFT_LEADER);
+                ck_assert(!raft_has_quorum(leader));
+                ck_assert_int_ge(replica_leader_age_ms(nodes[1].replica), now - cut_at);
+        }
+        cut[1] = false;
+        run(150);
+        ck_assert(raft_has_quorum(leader));
+        ck_assert_int_eq(replica_leader_age_ms(nodes[1].replica), 0);
+}
+
 static void want(uint64_t id, uint64_t tag, enum admin_kind kind, const char *name, uint64_t patience)
 {
         struct admin_request request = { .kind = kind };
