@@ -276,16 +276,18 @@ static const struct raft_member *next_voter(struct raft *raft)
         return next;
 }
 
-/* A node that steps aside counts as gone already (SAFETY.md M13). */
-static bool is_there(const struct raft *raft, uint64_t node)
+/* A node that is paused, or whose disk hangs, keeps its link. So it counts only if it has written the entry at this index
+ * (SAFETY.md M15). A node that steps aside counts as gone already (SAFETY.md M13). */
+static bool is_there(const struct raft *raft, uint64_t node, uint64_t index)
 {
-        for (size_t i = 0; i < raft->progress_count; i++)
-                if (raft->progress[i]->node == node && raft->progress[i]->steps_aside)
-                        return false;
-        return node == raft->id || raft_is_linked(raft, node);
+        const struct progress *progress = raft_progress_of(raft, node);
+
+        if (progress && progress->steps_aside)
+                return false;
+        return (node == raft->id || raft_is_linked(raft, node)) && raft_match(raft, node) >= index;
 }
 
-bool raft_can_do_without(const struct raft *raft, uint64_t id)
+bool raft_can_do_without(const struct raft *raft, uint64_t id, uint64_t index)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
         size_t voters = 0, there = 0;
@@ -296,7 +298,7 @@ bool raft_can_do_without(const struct raft *raft, uint64_t id)
                 if (member->standing != RAFT_VOTER || member->id == id)
                         continue;
                 voters++;
-                there += is_there(raft, member->id);
+                there += is_there(raft, member->id, index);
         }
         return there > voters / 2;
 }
@@ -307,13 +309,14 @@ static uint64_t dispensable_voter(const struct raft *raft)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
         const struct raft_member *found = NULL;
+        const uint64_t index = configuration->index;         /* usually the entry that has just admitted the preferred leader */
 
         for (size_t i = configuration->count; i-- > 0;) {
                 const struct raft_member *member = &configuration->members[i];
 
-                if (member->standing != RAFT_VOTER || member->witness || member->id == raft->id || !raft_can_do_without(raft, member->id))
+                if (member->standing != RAFT_VOTER || member->witness || member->id == raft->id || !raft_can_do_without(raft, member->id, index))
                         continue;
-                if (!found || (is_there(raft, found->id) && !is_there(raft, member->id)))
+                if (!found || (is_there(raft, found->id, index) && !is_there(raft, member->id, index)))
                         found = member;
         }
         return found ? found->id : 0;

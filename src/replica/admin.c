@@ -2,11 +2,16 @@
  * --once-per no longer counts.
  *
  * A wish names a state and is done when a leader sees that state, so it may be asked of any node and of one
- * leader after another; asking twice does no harm. */
+ * leader after another; asking twice does no harm.
+ *
+ * A transfer stops all grants until its target leads, and after a removal the cluster depends on the remaining voters. A voter
+ * that is paused, or whose disk hangs, looks well in an idle cluster. So the leader first appends an empty "test entry", and
+ * relies only on voters that write it within an election timeout (SAFETY.md M15). Clients are served meanwhile. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "format/rule.h"
 #include "lock/job.h"
 #include "replica/internal.h"
@@ -15,6 +20,8 @@
 /* So long a leader waits for voters that are not connected before it says so: after a change of leadership or a start, links
  * between those who did not need one are only being made. */
 #define LINKS_PATIENCE_MS 2000
+/* A forwarded wish and its answer need less time than this for their way. */
+#define ROUND_TRIP_MS 500
 
 struct waiting_admin {
         struct question question;
@@ -23,7 +30,9 @@ struct waiting_admin {
         /* what this node has done for it as the leader of this term */
         uint64_t term;
         enum admin_outcome in_vain;          /* what is said at the deadline */
-        uint64_t lacking_since;              /* too few voters have been connected for so long; 0: they were not, last time */
+        uint64_t lacking_since;              /* REMOVE: since when too few voters work; 0: enough did, last time */
+        uint64_t test_index;                 /* TRANSFER, REMOVE: the latest test entry */
+        uint64_t test_until;                 /* it proves nothing from this time on; 0: there is none */
         uint64_t applied;                    /* RESET_PERIOD: it looks when this entry is applied; 0: not begun */
         uint64_t served;                     /* EVICT: replica->number_next at its last step; 0: it has made none */
         struct eviction eviction[];          /* EVICT: one */
@@ -48,12 +57,33 @@ static void answer(struct replica *replica, struct waiting_admin *admin, enum ad
 
 /* --- the leader's part: 0: not yet --- */
 
-static enum admin_outcome wait_for_links(const struct replica *replica, struct waiting_admin *admin)
+/* Appends a test entry, unless the last one is still valid. Returns false while a transfer or a change of members prevents that. */
+static bool test_voters(struct replica *replica, struct waiting_admin *admin)
 {
+        if (!raft_may_change(replica->raft))
+                return false;
+        if (replica->now >= admin->test_until) {
+                admin->test_index = raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
+                admin->test_until = replica->now + replica->settings.raft.election_timeout_ms;
+        }
+        return true;
+}
+
+/* The transfer may fail. The next one then needs a new test entry, so clients are served between the two. */
+static void note_transfer(struct waiting_admin *admin)
+{
+        admin->in_vain = ADMIN_LATER;
+        admin->test_until = 0;
+}
+
+static enum admin_outcome wait_for_voters(const struct replica *replica, struct waiting_admin *admin)
+{
+        const uint64_t patience_ms = MAX((uint64_t)LINKS_PATIENCE_MS, replica->settings.raft.election_timeout_ms);
+
         if (admin->lacking_since == 0)
                 admin->lacking_since = replica->now;
         admin->in_vain = ADMIN_NO_MAJORITY_LEFT;
-        return replica->now - admin->lacking_since >= LINKS_PATIENCE_MS ? ADMIN_NO_MAJORITY_LEFT : 0;
+        return replica->now - admin->lacking_since >= patience_ms ? ADMIN_NO_MAJORITY_LEFT : 0;
 }
 
 static enum admin_outcome transfer(struct replica *replica, struct waiting_admin *admin, const struct raft_member *member)
@@ -68,8 +98,11 @@ static enum admin_outcome transfer(struct replica *replica, struct waiting_admin
                 raft_hold(replica->raft);
                 return ADMIN_DONE;
         }
-        if (raft_transfer_target(replica->raft) == 0 && !raft_transfer(replica->raft, member->id, true))
-                admin->in_vain = ADMIN_NOT_CAUGHT_UP;
+        if (!test_voters(replica, admin))
+                return 0;
+        admin->in_vain = ADMIN_NOT_CAUGHT_UP;
+        if (raft_match(replica->raft, member->id) >= admin->test_index && raft_transfer(replica->raft, member->id, true))
+                note_transfer(admin);
         return 0;
 }
 
@@ -97,25 +130,43 @@ static bool is_last_server(const struct raft_configuration *configuration, const
         return !member->witness && !member->guest;
 }
 
+/* The next leader takes this one out (SAFETY.md M4). */
+static void hand_over_for_removal(struct replica *replica, struct waiting_admin *admin)
+{
+        admin->in_vain = ADMIN_NOT_CAUGHT_UP;
+        if (raft_transfer_to_best(replica->raft, RAFT_MOTIVE_REMOVAL, NULL, 0))
+                note_transfer(admin);
+}
+
 static enum admin_outcome remove_member(struct replica *replica, struct waiting_admin *admin, const struct raft_member *member)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         char cause[RAFT_CAUSE_BYTES + 1];
 
+        /* An earlier copy of this wish may have removed it, by an entry that is not committed yet. */
+        if (!member && configuration->index > replica->applied)
+                return 0;
         if (!member)
-                return admin->request.node == 0 ? ADMIN_NO_SUCH_NODE : configuration->index <= replica->applied ? ADMIN_DONE : 0;
+                return admin->request.node == 0 ? ADMIN_NO_SUCH_NODE : ADMIN_DONE;
         admin->request.node = member->id;
         if ((member->standing == RAFT_VOTER && raft_configuration_voters(configuration) == 1) ||
             is_last_server(configuration, member))
                 return ADMIN_LAST_VOTER;
-        if (member->standing == RAFT_VOTER && !raft_can_do_without(replica->raft, member->id))
-                return wait_for_links(replica, admin);
+        if (member->standing == RAFT_VOTER) {
+                /* While no test is possible, nothing is removed either. Missing links are then still a reason to refuse. */
+                const uint64_t test_index = test_voters(replica, admin) ? admin->test_index : 0;
+
+                if (!raft_can_do_without(replica->raft, member->id, test_index))
+                        return wait_for_voters(replica, admin);
+        }
         admin->in_vain = ADMIN_LATER;
         admin->lacking_since = 0;
+        if (!raft_may_change(replica->raft))
+                return 0;
         if (member->id == raft_id(replica->raft))
-                (void)raft_transfer_to_best(replica->raft, RAFT_MOTIVE_REMOVAL, NULL, 0);     /* M4: the next leader takes it out */
+                hand_over_for_removal(replica, admin);
         else
-                (void)raft_remove(replica->raft, member->id, cause_of(&admin->request, "removed ", member->name, cause));    /* not now: tried again */
+                (void)raft_remove(replica->raft, member->id, cause_of(&admin->request, "removed ", member->name, cause));
         return 0;
 }
 
@@ -350,7 +401,7 @@ static void decide(struct replica *replica, struct question *question)
                 admin->term = raft_term(replica->raft);
                 admin->leaders_asked++;
                 admin->in_vain = ADMIN_LATER;
-                admin->lacking_since = admin->applied = 0;
+                admin->lacking_since = admin->test_until = admin->applied = 0;
         }
         outcome = carry_out(replica, admin);
         if (outcome == ADMIN_NO_SUCH_RULE && admin->leaders_asked > 1)
@@ -409,10 +460,32 @@ void replica_admin(struct replica *replica, const struct replica_origin *origin,
         add(replica, 0, origin, request, deadline);
 }
 
+static bool changes_roles(const struct admin_request *request)
+{
+        return request->kind == ADMIN_TRANSFER || request->kind == ADMIN_REMOVE;
+}
+
+/* The leader does not learn when the command behind a forwarded wish ends. So it works on a transfer or a removal only for one short
+ * try, and the node that was asked asks again while its client has the time for another (SAFETY.md M17). */
+static uint64_t get_try_ms(const struct replica *replica)
+{
+        return LINKS_PATIENCE_MS + replica->settings.raft.election_timeout_ms;
+}
+
+static bool should_try_again(const struct replica *replica, const struct waiting_admin *admin, enum admin_outcome outcome)
+{
+        const bool was_too_short = outcome == ADMIN_NOT_CAUGHT_UP || outcome == ADMIN_LATER;
+
+        return changes_roles(&admin->request) && was_too_short &&
+               replica->now + get_try_ms(replica) + ROUND_TRIP_MS <= admin->question.deadline;
+}
+
 void replica_admin_forwarded(struct replica *replica, uint64_t node, const struct node_message *message)
 {
+        const uint64_t patience_ms = changes_roles(&message->admin) ? get_try_ms(replica) : LIMIT_RESEND_MS;
+
         if (raft_role(replica->raft) == RAFT_LEADER)
-                add(replica, node, &(struct replica_origin){ .tag = message->id }, &message->admin, replica->now + LIMIT_RESEND_MS);
+                add(replica, node, &(struct replica_origin){ .tag = message->id }, &message->admin, replica->now + patience_ms);
         else
                 question_send_back(replica, node, message);
 }
@@ -452,10 +525,11 @@ void replica_admin_reply(struct replica *replica, const struct node_message *mes
 
         if (!question)
                 return;
-        if (message->admin_outcome != ADMIN_NOT_LEADER) {
+        if (message->admin_outcome == ADMIN_NOT_LEADER) {
+                admin->leaders_asked--;      /* it has done nothing */
+        } else if (!should_try_again(replica, admin, message->admin_outcome)) {
                 answer(replica, admin, true_of_all(admin, message->admin_outcome));
                 return;
         }
-        admin->leaders_asked--;              /* it has done nothing */
         question_retry(replica, question);
 }

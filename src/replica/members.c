@@ -220,7 +220,7 @@ static void take_votes_of_trial(struct replica *replica)
                 uint64_t node = directory->items[i].change.node;
 
                 if (is_on_loopback(directory->items[i].change.address) && node != raft_id(replica->raft) &&
-                    raft_can_do_without(replica->raft, node))
+                    raft_can_do_without(replica->raft, node, raft_configuration(replica->raft)->index))
                         (void)raft_demote(replica->raft, node);
         }
 }

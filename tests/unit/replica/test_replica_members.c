@@ -105,7 +105,7 @@ TEST(leader_admits_after_one_timeout_that_it_hears_no_majority)
         for (run(200); now < cut_at + 1800; run(50)) {
                 ck_assert_int_eq(raft_role(leader), RAFT_LEADER);
                 ck_assert(!raft_has_quorum(leader));
-                ck_assert_int_ge(replica_leader_age_ms(nodes[1].replica), now - cut_at);
+                ck_assert_int_ge(replica_leader_age_ms(nodes[1].replica), (int64_t)(now - cut_at));
         }
         cut[1] = false;
         run(150);
@@ -149,14 +149,19 @@ TEST(member_is_removed_through_any_node_the_leader_too)
         ck_assert_int_eq(answer_of(2, 51)->admin, ADMIN_NO_SUCH_NODE);
 }
 
+static void run_until_removal_is_proposed(uint64_t asked)
+{
+        turn(asked);
+        while (raft_configuration(replica_raft(nodes[1].replica))->count == 3)
+                deliver();
+}
+
 TEST(node_that_is_cut_off_by_its_own_removal_says_that_it_is_done)
 {
-        hold_disks(1, 2, true);
         want(3, 50, ADMIN_REMOVE, "c", 5000);
         want(3, 51, ADMIN_REMOVE, "b", 5000);
-        run(10);
+        run_until_removal_is_proposed(3);
         cut[3] = true;
-        hold_disks(1, 2, false);
         run(100);
         ck_assert_ptr_null(raft_configuration_find(raft_configuration(replica_raft(nodes[1].replica)), 3));
         ck_assert_ptr_null(answer_of(3, 50));
@@ -181,6 +186,119 @@ TEST(member_is_not_removed_when_the_rest_could_not_go_on)
         want(1, 51, ADMIN_REMOVE, "c", 1000);
         run(500);
         ck_assert_int_eq(answer_of(1, 51)->admin, ADMIN_DONE);
+}
+
+/* --- a voter that keeps its link, but does not work --- */
+
+enum fault { FAULT_PAUSE, FAULT_HUNG_DISK, FAULT_SLOW_DISK, FAULT_NONE };
+
+#define SLOW_WRITE_MS 1200
+
+static void set_fault(enum fault fault, bool is_on)
+{
+        if (fault == FAULT_PAUSE)
+                cut[3] = is_on;
+        else
+                hold_disks(3, 3, is_on);
+}
+
+/* A write takes all that waits when it begins. */
+static void drive_slow_disk(void)
+{
+        static uint64_t writing, done_at;
+
+        if (writing != 0 && now >= done_at) {
+                raft_persisted(replica_raft(nodes[3].replica), writing);
+                if (nodes[3].held_persist == writing)
+                        nodes[3].held_persist = 0;
+                writing = 0;
+        }
+        if (writing == 0) {
+                writing = nodes[3].held_persist;
+                done_at = now + SLOW_WRITE_MS;
+        }
+}
+
+/* Lets time pass while node 3 has this fault. Node 1 must be able to grant all the time. */
+static void run_with_grants(enum fault fault, uint64_t time_ms)
+{
+        for (const uint64_t end = now + time_ms; now < end; run(10)) {
+                ck_assert(raft_may_propose(replica_raft(nodes[1].replica)));
+                ck_assert_uint_eq(raft_configuration_voters(raft_configuration(replica_raft(nodes[1].replica))), 3);
+                if (fault == FAULT_SLOW_DISK)
+                        drive_slow_disk();
+        }
+}
+
+static const struct {
+        enum admin_kind kind;
+        const char *name;
+        enum admin_outcome outcome;
+} needs_node_3[] = {
+        { ADMIN_TRANSFER, "c", ADMIN_NOT_CAUGHT_UP },
+        { ADMIN_REMOVE, "a", ADMIN_NO_MAJORITY_LEFT },
+        { ADMIN_REMOVE, "b", ADMIN_NO_MAJORITY_LEFT },
+};
+
+/* Each fault and each wish, at the leader and at a follower. */
+TEST_LOOP(wish_that_needs_a_faulty_voter_stops_no_grant_and_ends_with_its_answer, 0, FAULT_NONE * 3 * 2)
+{
+        const enum fault fault = (enum fault)(_i / 6);
+        const int wish = _i / 2 % 3;
+        const uint64_t asked = 1 + (uint64_t)(_i % 2);
+        const uint64_t term = raft_term(replica_raft(nodes[1].replica));
+
+        run(1500); /* addresses are announced, and then the cluster is idle */
+        set_fault(fault, true);
+        want(asked, 50, needs_node_3[wish].kind, needs_node_3[wish].name, 10000);
+        for (const uint64_t end = now + 10100; now < end && !answer_of(asked, 50);)
+                run_with_grants(fault, 10);
+        ck_assert_ptr_nonnull(answer_of(asked, 50));
+        ck_assert_int_eq(answer_of(asked, 50)->admin, needs_node_3[wish].outcome);
+
+        set_fault(fault, false);
+        run_with_grants(FAULT_NONE, 15000);
+        ck_assert_uint_eq(raft_term(replica_raft(nodes[1].replica)), term);
+}
+
+TEST_LOOP(faulty_voter_is_removed, 0, FAULT_NONE)
+{
+        set_fault((enum fault)_i, true);
+        want(2, 50, ADMIN_REMOVE, "c", 10000);
+        run(100);
+        ck_assert_int_eq(answer_of(2, 50)->admin, ADMIN_DONE);
+}
+
+TEST_LOOP(transfer_waits_for_its_target_as_long_as_the_client_does, 1, 3)
+{
+        hold_disks(3, 3, true);
+        want((uint64_t)_i, 50, ADMIN_TRANSFER, "c", 30000);
+        run_with_grants(FAULT_HUNG_DISK, 20500);
+        hold_disks(3, 3, false);
+        run(1500);
+        ck_assert_ptr_nonnull(answer_of((uint64_t)_i, 50));
+        ck_assert_int_eq(answer_of((uint64_t)_i, 50)->admin, ADMIN_DONE);
+}
+
+TEST(leader_soon_drops_a_forwarded_transfer_whose_client_has_given_up)
+{
+        hold_disks(3, 3, true);
+        want(2, 50, ADMIN_TRANSFER, "c", 500);
+        run_with_grants(FAULT_HUNG_DISK, 3100);
+        hold_disks(3, 3, false);
+        run_with_grants(FAULT_NONE, 15000);
+}
+
+TEST(second_try_of_a_removal_waits_for_the_commit_of_the_first)
+{
+        want(2, 50, ADMIN_REMOVE, "c", 10000);
+        run_until_removal_is_proposed(2);
+        hold_disks(2, 2, true);
+        run(5000);
+        ck_assert_ptr_null(answer_of(2, 50));
+        hold_disks(2, 2, false);
+        run(100);
+        ck_assert_int_eq(answer_of(2, 50)->admin, ADMIN_DONE);
 }
 
 /* What one leader has not done yet, the next one may do. */
