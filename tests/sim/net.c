@@ -422,7 +422,7 @@ void net_node_gone(struct sim *sim, unsigned number)
         for (unsigned other = 0; other < sim->node_count; other++) {
                 if (other == number)
                         continue;
-                net_break(sim, number, other, sim_chance(sim, 500) ? 5 * MS : 2000 * MS);
+                net_break(sim, number, other, sim_chance(sim, 500) ? 5 * MS : NET_NOTICE_MAX);
                 sim->nodes[number].told[other] = 0;
         }
 }

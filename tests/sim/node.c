@@ -14,6 +14,10 @@ uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
 
 void node_start(struct sim *sim, struct sim_node *node)
 {
+        if (sim->now < node->down_until) {
+                sim_at(sim, node->down_until, EVENT_START, node->number, 0, node->life, NULL);
+                return;
+        }
         node->life++;
         /* A program is never replaced by an older one, and who joins knows what the others know. */
         if (node->level < RAFT_FEATURE_LEVEL && sim_chance(sim, sim->upgrade_per_1000))

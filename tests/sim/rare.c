@@ -129,8 +129,9 @@ static void set_back(struct sim *sim, struct sim_node *node)
                 sim_trace(sim, "node %u is set back to entry %" PRIu64, node->number + 1, copy->log_last);
                 /* The leader forgets what a node had when their link ends (SAFETY.md C2). It makes a new process wait
                  * for that, but the hello of the very first release does not show that the process is new. */
-                const uint64_t until_noticed_ms = sim->tells_process ? 0 : 2000;
-                stop_for(sim, node, until_noticed_ms + sim_between(sim, 1, 500));
+                if (!sim->tells_process)
+                        node->down_until = sim->now + NET_NOTICE_MAX;
+                stop_for(sim, node, sim_between(sim, 1, 500));
                 disk_set_back(sim, node, TAKE_POINTER(sim->rare.copy));
                 rare_count(PATH_SET_BACK);
                 sim->rare.kind = RARE_NONE;

@@ -97,6 +97,7 @@ struct sim_node {
         uint64_t clock_rate;
         uint64_t wall_ahead_ms;              /* its wall clock is wrong by so much */
         uint64_t paused_until;
+        uint64_t down_until;                 /* it does not start before, whoever asks for that */
         bool turn_wanted, leaving, stopped;
         bool shuts_down;                     /* its host does, and it serves on (shutdown.h) */
         uint64_t told_aside[SIM_NODES];      /* the term in which that node's last answer said that it steps aside; 0: it did not */
@@ -124,6 +125,9 @@ struct sim_node {
 };
 
 /* --- the network --- */
+
+/* The others notice within this time that a node is gone. */
+#define NET_NOTICE_MAX (2000 * MS)
 
 struct sim_link {                            /* of a pair, from lower to higher number */
         bool alive, doomed;
@@ -399,6 +403,7 @@ size_t net_held(const struct sim *sim, unsigned from, unsigned to);
 
 /* node.c */
 uint64_t node_clock(const struct sim *sim, const struct sim_node *node);
+/* Starts the node now, or at its down_until. */
 void node_start(struct sim *sim, struct sim_node *node);
 enum crash { CRASH_POWER, CRASH_KILL, CRASH_CLEAN };
 void node_crash(struct sim *sim, struct sim_node *node, enum crash crash);
