@@ -156,7 +156,7 @@ static void take_line(struct script *script, char *text)
                 return;
         sim_trace(script->sim, "%s:", text);
         if (!sentence_do(script->sim, after_time(script, text)))
-                sim_fail(script->sim, "nobody understands \"%s\": tests/sim/sentence_*.c have the sentences", text);
+                sim_fail(script->sim, "nobody understands \"%s\": tests/sim/sentences/ has the sentences", text);
 }
 
 unsigned script_play(const char *path, const char *word, bool verbose)
