@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "fixed.h"
+#include "proof.h"
 #include "replica/internal.h"
 
 uint64_t fixed_end_of(const struct sim *sim, uint64_t token)
@@ -182,6 +183,7 @@ void fixed_check_read(struct sim *sim, struct fixed_worker *worker, const struct
         struct lock_view hold;
         uint64_t until;
 
+        proof_watch_answer(sim, "a consistent read", worker->asked_at);
         worker->left_ms = 0;
         if (!lock_table_find(replica_table(node->replica), &worker->request.name, &hold) || !hold.fixed ||
             !lock_table_find_session(replica_table(node->replica), hold.session, &view))

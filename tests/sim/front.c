@@ -9,6 +9,7 @@
 #include "dlockd/clients/page.h"
 #include "dlockd/clients/watch.h"
 #include "program.h"
+#include "proof.h"
 
 /* As in dlockd: a watch waits so long for a node that is behind its client. */
 #define BEHIND_MS 3000
@@ -20,6 +21,7 @@ struct pending {
         struct sim_socket *socket;
         struct wire_request request;
         uint64_t number, deadline;
+        uint64_t asked_at; /* virtual time */
         bool is_parked;
 };
 
@@ -130,6 +132,7 @@ static void handle_request(struct sim *sim, struct sim_socket *socket, const str
         *pending = (struct pending){
                 .socket = socket, .request = *request, .number = origin.tag, .deadline = now + request->deadline_ms
         };
+        pending->asked_at = sim->now;
         pending->request.version = WIRE_VERSION_MAX;
         LIST_INSERT_HEAD(&front->pendings, pending, link);
         if (kinds[request->type] != 0) {
@@ -210,6 +213,10 @@ void front_answer(struct sim *sim, const struct sim_node *node, const struct rep
         request = &pending->request;
         sim_trace(sim, "node %u answers a request of type %u on connection %u: %s", node->number + 1, request->type,
                   pending->socket->number, client_outcomes[answer->outcome]);
+        if (answer->outcome == LOCK_YES && request->type == WIRE_RENEW)
+                proof_watch_answer(sim, "a renewal", pending->asked_at);
+        if (answer->outcome == LOCK_YES && request->consistent)
+                proof_watch_answer(sim, "a consistent read", pending->asked_at);
         if (answer->kind == REPLICA_ANSWER_CHANGE) {
                 outcome_of_change(&front->daemon, request->type, answer, &result);
                 result.tag = request->tag;

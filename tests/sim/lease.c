@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sim.h"
+#include "proof.h"
 
 uint64_t lease_until(const struct sim *sim, const struct sim_client *client, uint64_t asked_at, uint32_t ttl_ms)
 {
@@ -215,6 +215,8 @@ void lease_answer(struct sim *sim, const struct sim_node *node, struct sim_clien
                 sim_fail(sim, "client %u was told that session %" PRIu64 " lives for another time", client->number, client->renewal.session);
         if (answer->outcome == LOCK_YES && client->renewal.was_over)
                 sim_fail(sim, "client %u was told that session %" PRIu64 " is renewed, which had ended before it asked", client->number, client->renewal.session);
+        if (answer->outcome == LOCK_YES)
+                proof_watch_answer(sim, "a renewal", client->renewal.asked_at);
         if (!session)
                 return;
         if (answer->outcome == LOCK_NO_SESSION) {

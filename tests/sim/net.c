@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "proof.h"
 #include "raft/log.h"
 #include "shutdown.h"
 #include "sim.h"
@@ -15,6 +16,7 @@ enum message_kind { MESSAGE_RAFT, MESSAGE_NODE, MESSAGE_JOIN, MESSAGE_JOIN_REPLY
 struct message {
         enum message_kind kind;
         uint64_t from_id, to_id, epoch, life;
+        uint64_t sent_at;                    /* RAFT */
         bool held;                           /* by a scenario: it may come after the end of its link */
         struct raft_message raft;
         struct raft_entry **entries;
@@ -211,7 +213,7 @@ static void transmit(struct sim *sim, struct sim_node *from, uint64_t to_id, str
 
 void net_send_raft(struct sim *sim, struct sim_node *from, const struct raft_message *raft)
 {
-        struct message message = { .kind = MESSAGE_RAFT, .raft = *raft };
+        struct message message = { .kind = MESSAGE_RAFT, .raft = *raft, .sent_at = sim->now };
 
         message.raft.node = id_of(from);
         message.configuration = (struct bytes){ .data = (uint8_t *)raft->configuration, .size = raft->configuration_size };
@@ -295,8 +297,7 @@ static void take(struct sim *sim, struct sim_node *node, const struct sim_event 
                         sim_fail(sim, "node %u has committed an entry that its leader lacks", node->number + 1);
                 if (id_of(node) == message->to_id && (message->epoch == link->epoch || message->held || sim_chance(sim, 50))) {
                         shutdown_watch_message(sim, node, event->other, &message->raft);
-                        if (!replica_raft_message(node->replica, &message->raft))
-                                sim_fail(sim, "node %u does not understand an entry", node->number + 1);
+                        proof_deliver(sim, node, &message->raft, message->sent_at);
                 }
                 return;
         case MESSAGE_NODE:

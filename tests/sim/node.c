@@ -3,6 +3,7 @@
 
 #include "due.h"
 #include "fixed.h"
+#include "proof.h"
 #include "raft/internal.h"
 #include "rare.h"
 #include "shutdown.h"
@@ -147,6 +148,7 @@ void node_turn(struct sim *sim, struct sim_node *node)
                 carry_out(sim, node);
         }
         replica_turn(node->replica);
+        proof_watch_counts(sim, node);
         reasons_watch(sim, node);
         shutdown_watch_duties(sim, node, &duties);
         carry_out(sim, node);

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "due.h"
 #include "fixed.h"
+#include "proof.h"
 #include "raft/internal.h"
 #include "rare.h"
 #include "shutdown.h"
@@ -143,6 +144,7 @@ struct sim *run_new(uint64_t seed, bool verbose)
         sim->chunk_bytes = 600;
         history_init(sim);
         watch_init(sim);
+        proof_begin(sim);
         follower_begin(sim);
         main_watch(sim);
         return sim;
@@ -270,6 +272,7 @@ void run_free(struct sim *sim)
         disk_free_copy(sim->rare.copy);
         history_done(sim);
         watch_done(sim);
+        proof_end(sim);
         follower_end(sim);
         if (sim->fixed)
                 fixed_end(sim);

@@ -311,6 +311,7 @@ struct sim {
         unsigned leader_of_term[SIM_TERMS];  /* number + 1 */
         uint64_t vote_of_term[SIM_NODES][SIM_TERMS];
         struct watch *watch;
+        struct proof *proof;                 /* proof.h */
 
         char (*trace)[160];                  /* a ring */
         size_t trace_next;

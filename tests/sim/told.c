@@ -1,6 +1,7 @@
 /* told.c - whether what clients were told is true of what was committed. */
 #include "history.h"
 #include "lock/decide.h"
+#include "proof.h"
 
 static bool is_asked_by(const struct raft_entry *entry, const struct lock_request *request, struct lock_change *ret_change)
 {
@@ -201,6 +202,9 @@ static void check_no(struct sim *sim, const struct sim_client *client, const str
                          client->acked_before);
         if (answer->index > sim->committed_last)
                 sim_fail(sim, "client %u was refused as of %" PRIu64 ", which is not committed", client->number, answer->index);
+        /* A node refuses a foreign user of a guest without looking at its table. */
+        if (answer->outcome != LOCK_FOREIGN_CLIENT)
+                proof_watch_answer(sim, "a refused request", client->asked_at);
         if (answer->outcome == LOCK_NO_SESSION && !is_of_lease(sim, &client->request))
                 history_has_ended(sim, client, client->request.session);
         if (answer->outcome == LOCK_TOO_SOON)
@@ -380,6 +384,8 @@ void history_read(struct sim *sim, struct sim_node *node, struct sim_client *cli
         if (client->consistent && answer->index < client->acked_before)
                 sim_fail(sim, "client %u reads at %" PRIu64 " for sure, when %" PRIu64 " had been answered before it asked", client->number, answer->index,
                          client->acked_before);
+        if (client->consistent)
+                proof_watch_answer(sim, "a consistent read", client->asked_at);
         sim->acked = MAX(sim->acked, answer->index);
         if (owned != (holder != NULL) || (owned && (strcmp(view.owner, holder->owner) != 0 || view.token != holder->token)))
                 sim_fail(sim, "client %u reads at %" PRIu64 " what is not true there", client->number, answer->index);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "proof.h"
 #include "raft/internal.h"
 #include "rare.h"
 
@@ -170,6 +171,8 @@ void watch_message(struct sim *sim, struct sim_node *node, const struct raft_mes
                 sim_fail(sim, "E3: node %u asks for votes with what is not on its disk", node->number + 1);
         if (message->kind == RAFT_APPEND_REPLY && message->granted)
                 watch_acknowledged(sim, node, message);
+        if (message->kind == RAFT_APPEND_REPLY || message->kind == RAFT_SNAPSHOT_REPLY)
+                proof_watch_reply(sim, node, message);
 }
 
 /* --- after every turn --- */
