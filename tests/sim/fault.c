@@ -69,18 +69,14 @@ static void cut_pair(struct sim *sim, unsigned a, unsigned b, bool both)
         sim_at(sim, sim->now + some_time(sim), EVENT_UNCUT, a, b, 0, NULL);
 }
 
-static void isolate(struct sim *sim)
+static void isolate(struct sim *sim, const struct sim_node *node)
 {
-        const struct sim_node *node = any_node(sim);
-
         for (unsigned other = 0; other < sim->node_count; other++)
                 cut_pair(sim, node->number, other, true);
 }
 
-static void stall_disk(struct sim *sim)
+static void stall_disk(struct sim *sim, struct sim_node *node)
 {
-        struct sim_node *node = any_node(sim);
-
         node->disk.stalled_until = sim->now + some_time(sim);
         sim_trace(sim, "the disk of node %u stalls", node->number + 1);
 }
@@ -175,6 +171,8 @@ void fault_begin(struct sim *sim)
         do
                 sim->fault_kinds = (unsigned)sim_random(sim, 1u << FAULT_COUNT) | (sim_chance(sim, 300) ? (unsigned)sim_random(sim, 1u << FAULT_COUNT) : 0);
         while (sim->fault_kinds == 0);
+        sim->has_echoes = sim_chance(sim, 350);
+        sim->has_strikes = sim_chance(sim, 300);
         sim_at(sim, sim->now + sim_random(sim, 4000) * MS, EVENT_FAULT, 0, 0, 0, NULL);
 }
 
@@ -198,8 +196,8 @@ void fault_next(struct sim *sim)
         case FAULT_KILL: crash(sim, CRASH_KILL); break;
         case FAULT_KILL_AND_POWER: kill_and_cut_power(sim); break;
         case FAULT_CUT: cut_pair(sim, (unsigned)sim_random(sim, sim->node_count), (unsigned)sim_random(sim, sim->node_count), sim_chance(sim, 500)); break;
-        case FAULT_ISOLATE: isolate(sim); break;
-        case FAULT_STALL: stall_disk(sim); break;
+        case FAULT_ISOLATE: isolate(sim, any_node(sim)); break;
+        case FAULT_STALL: stall_disk(sim, any_node(sim)); break;
         case FAULT_STRAND: strand(sim); break;
         case FAULT_PAUSE: pause_node(sim); break;
         case FAULT_CLOCK: change_clock(sim); break;
@@ -214,6 +212,39 @@ void fault_next(struct sim *sim)
         }
         rare_next(sim);
         sim_at(sim, sim->now + sim_between(sim, 5, sim_chance(sim, 300) ? 2000 : 400) * MS, EVENT_FAULT, 0, 0, 0, NULL);
+}
+
+static void strike(struct sim *sim, struct sim_node *node)
+{
+        switch (sim_random(sim, 3)) {
+        case 0:
+                isolate(sim, node);
+                return;
+        case 1:
+                stall_disk(sim, node);
+                return;
+        default:
+                sim_at(sim, sim->now + sim_random(sim, 8 * MS), EVENT_POWER, node->number, 0, node->life, NULL);
+        }
+}
+
+/* A change of term, role or members is under way for milliseconds, so a fault at a random time seldom hits it. */
+void fault_strike(struct sim *sim, struct sim_node *node)
+{
+        const struct raft *raft = replica_raft(node->replica);
+        const bool has_new_role = node->last_turn.term != raft_term(raft) || node->last_turn.role != raft_role(raft);
+        const bool has_new_members = node->last_turn.configuration_index != raft_configuration(raft)->index;
+
+        node->last_turn.term = raft_term(raft);
+        node->last_turn.role = raft_role(raft);
+        node->last_turn.configuration_index = raft_configuration(raft)->index;
+        if (!sim->faults || (!has_new_role && !has_new_members))
+                return;
+        if (sim->has_echoes && has_new_role)
+                net_echo(sim, node);
+        /* All followers change with their leader. To strike them too would seldom leave a majority. */
+        if (sim->has_strikes && raft_role(raft) != RAFT_FOLLOWER && sim_chance(sim, 200))
+                strike(sim, node);
 }
 
 void fault_end(struct sim *sim)

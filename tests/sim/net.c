@@ -18,6 +18,7 @@ struct message {
         uint64_t from_id, to_id, epoch, life;
         uint64_t sent_at;                    /* RAFT */
         bool held;                           /* by a scenario: it may come after the end of its link */
+        bool is_echo;                        /* it has arrived before, and may also come after the end of its link */
         struct raft_message raft;
         struct raft_entry **entries;
         struct bytes configuration, data;    /* DATA: of a snapshot, or of a node message */
@@ -279,6 +280,41 @@ static void take_join_reply(struct sim *sim, struct sim_node *node, uint64_t lif
         replica_joined(node->replica, reply->cluster, reply->node);
 }
 
+/* --- echoes: the network may deliver a message again at any time, but by chance it seldom does so terms later --- */
+
+/* Takes the message. */
+static void keep_echo(struct sim *sim, unsigned from, unsigned to, struct message *message)
+{
+        struct message **place = &sim->echoes[from][to][2 * message->raft.kind + message->raft.pre];
+
+        if (*place)
+                net_message_free(*place);
+        message->is_echo = true;
+        *place = message;
+}
+
+void net_echo(struct sim *sim, const struct sim_node *node)
+{
+        const uint64_t term = raft_term(replica_raft(node->replica));
+
+        for (unsigned from = 0; from < sim->node_count; from++)
+                for (unsigned place = 0; place < NET_ECHO_PLACES; place++) {
+                        const struct message *old = sim->echoes[from][node->number][place];
+
+                        if (old && (old->raft.pre || old->raft.term < term) && sim_chance(sim, 500))
+                                post(sim, from, node->number, copy_message(old));
+                }
+}
+
+void net_forget_echoes(struct sim *sim)
+{
+        for (unsigned from = 0; from < sim->node_count; from++)
+                for (unsigned to = 0; to < sim->node_count; to++)
+                        for (unsigned place = 0; place < NET_ECHO_PLACES; place++)
+                                if (sim->echoes[from][to][place])
+                                        net_message_free(TAKE_POINTER(sim->echoes[from][to][place]));
+}
+
 /* --- arriving --- */
 
 static void take(struct sim *sim, struct sim_node *node, const struct sim_event *event, const struct message *message)
@@ -295,7 +331,7 @@ static void take(struct sim *sim, struct sim_node *node, const struct sim_event 
         case MESSAGE_RAFT:
                 if (raft_contradicts(replica_raft(node->replica), &message->raft))
                         sim_fail(sim, "node %u has committed an entry that its leader lacks", node->number + 1);
-                if (id_of(node) == message->to_id && (message->epoch == link->epoch || message->held || sim_chance(sim, 50))) {
+                if (id_of(node) == message->to_id && (message->epoch == link->epoch || message->held || message->is_echo || sim_chance(sim, 50))) {
                         shutdown_watch_message(sim, node, event->other, &message->raft);
                         proof_deliver(sim, node, &message->raft, message->sent_at);
                 }
@@ -321,12 +357,16 @@ static void take(struct sim *sim, struct sim_node *node, const struct sim_event 
 void net_deliver(struct sim *sim, const struct sim_event *event)
 {
         struct sim_node *node = &sim->nodes[event->node];
+        struct message *message = event->what;
 
         if (node->replica) {
-                take(sim, node, event, event->what);
+                take(sim, node, event, message);
                 node_want_turn(sim, node);
         }
-        net_message_free(event->what);
+        if (sim->has_echoes && message->kind == MESSAGE_RAFT && !message->is_echo)
+                keep_echo(sim, event->other, event->node, message);
+        else
+                net_message_free(message);
 }
 
 /* --- connections --- */

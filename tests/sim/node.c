@@ -151,6 +151,7 @@ void node_turn(struct sim *sim, struct sim_node *node)
         proof_watch_counts(sim, node);
         reasons_watch(sim, node);
         shutdown_watch_duties(sim, node, &duties);
+        fault_strike(sim, node);
         carry_out(sim, node);
         replica_apply(node->replica);
         watch_node(sim, node);

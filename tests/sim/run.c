@@ -256,6 +256,7 @@ void run_free(struct sim *sim)
                 programs_end(sim);
         for (unsigned i = 0; i < sim->node_count * sim->node_count; i++)
                 net_release(sim, i / sim->node_count, i % sim->node_count, NET_LOSE);
+        net_forget_echoes(sim);
         while (sim_next(sim, &event))
                 free_what(&event);
         for (unsigned i = 0; i < sim->node_count; i++) {

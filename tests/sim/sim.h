@@ -119,6 +119,10 @@ struct sim_node {
         bool runs_on_copy;                   /* P11: it doubts its log at each start */
         bool hides_damage;                   /* in a scenario: its table is wrong, and it cannot know */
         bool was_damaged;                    /* after its last turn */
+        struct {
+                uint64_t term, configuration_index;
+                enum raft_role role;
+        } last_turn;                         /* for fault_strike */
         /* watch.c */
         uint64_t commit_seen, commit_before, hashed, lead_term;
         struct sim_reasons reasons;
@@ -128,6 +132,9 @@ struct sim_node {
 
 /* The others notice within this time that a node is gone. */
 #define NET_NOTICE_MAX (2000 * MS)
+
+/* Each kind of raft message has two places: one for pre-votes, and one for the others. */
+#define NET_ECHO_PLACES (2 * (RAFT_TIMEOUT_NOW + 1))
 
 struct sim_link {                            /* of a pair, from lower to higher number */
         bool alive, doomed;
@@ -272,6 +279,8 @@ struct sim {
         uint64_t delay_max;
         unsigned hold[SIM_NODES][SIM_NODES]; /* of enum net_hold, by a scenario */
         struct held *held;
+        struct message *echoes[SIM_NODES][SIM_NODES][NET_ECHO_PLACES];       /* [from][to]: the last raft message of each kind */
+        bool has_echoes, has_strikes;        /* see fault_strike */
         bool faults;                         /* they have not stopped yet */
         uint64_t faults_until;
 
@@ -387,6 +396,9 @@ void net_join(struct sim *sim, struct sim_node *node);
 void net_answer_join(struct sim *sim, struct sim_node *from, const struct replica_answer *answer);
 void net_deliver(struct sim *sim, const struct sim_event *event);
 void net_message_free(void *what);
+/* Some messages of earlier terms, and some pre-votes, reach the node once more. */
+void net_echo(struct sim *sim, const struct sim_node *node);
+void net_forget_echoes(struct sim *sim);
 void net_break(struct sim *sim, unsigned a, unsigned b, uint64_t notice_max);
 /* Only one of two connections, with what is on its way there. */
 void net_break_one(struct sim *sim, unsigned a, unsigned b);
@@ -542,6 +554,9 @@ void fault_begin(struct sim *sim);
 void fault_next(struct sim *sim);
 /* Power is gone for a moment, after what the node is about to do. */
 void fault_blink(struct sim *sim, struct sim_node *node);
+/* Call it in each turn, before the messages leave. If the node has a new term, role or configuration, some seeds replay
+ * old messages to it, and some cut it off, stall its disk or cut its power. */
+void fault_strike(struct sim *sim, struct sim_node *node);
 void fault_heal(struct sim *sim);
 /* The world is well: cuts, stalls, pauses end, and who is down starts. */
 void fault_end(struct sim *sim);
