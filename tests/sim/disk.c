@@ -94,7 +94,7 @@ static void change_record(struct sim *sim, struct disk *disk, const struct disk_
 
 /* --- transactions --- */
 
-static struct raft_entry *copy_entry(const struct raft_entry *entry)
+struct raft_entry *disk_copy_entry(const struct raft_entry *entry)
 {
         return raft_entry_new(entry->index, entry->term, entry->kind, entry->cluster_ms, entry->wall_ms, entry->body, entry->size);
 }
@@ -147,7 +147,7 @@ void disk_queue(struct sim *sim, struct sim_node *node, const struct replica_eff
                 write->entry_count = (size_t)(raft->last - raft->first + 1);
                 write->entries = alloc_zeroed(write->entry_count, sizeof(write->entries[0]));
                 for (size_t i = 0; i < write->entry_count; i++)
-                        write->entries[i] = copy_entry(raft_entry_at(replica_raft(node->replica), raft->first + i));
+                        write->entries[i] = disk_copy_entry(raft_entry_at(replica_raft(node->replica), raft->first + i));
         }
         if (effects->base) {
                 write->has_base = true;
@@ -308,7 +308,7 @@ struct disk *disk_copy(const struct disk *disk)
         copy->log_first = disk->log_first;
         copy->log_last = disk->log_last;
         for (uint64_t index = disk->log_first; index <= disk->log_last; index++)
-                copy->log[index] = copy_entry(disk->log[index]);
+                copy->log[index] = disk_copy_entry(disk->log[index]);
         copy_state(&copy->state, &disk->state);
         return copy;
 }
@@ -396,7 +396,6 @@ void disk_done(struct disk *disk)
         clear_state(&disk->state);
         clear_state(&disk->staged);
         bytes_done(&disk->spool);
-        bytes_done(&disk->spool_configuration);
 }
 
 static void put_configuration(struct sim *sim, unsigned voters, unsigned level, struct bytes *body)
@@ -440,7 +439,7 @@ void disk_grow_cluster(struct sim *sim, unsigned voters)
                 entry = raft_entry_new(index, 1, index > 1 ? RAFT_ENTRY_CONFIGURATION : RAFT_ENTRY_NOOP, 0, 0, body.data, body.size);
                 bytes_done(&body);
                 for (unsigned i = 0; i < voters; i++)
-                        sim->nodes[i].disk.log[++sim->nodes[i].disk.log_last] = copy_entry(entry);
+                        sim->nodes[i].disk.log[++sim->nodes[i].disk.log_last] = disk_copy_entry(entry);
                 history_commit(sim, entry);
                 free(entry);
         }
@@ -606,124 +605,4 @@ void disk_queue_stages(struct sim *sim, struct sim_node *node, const struct raft
         }
         if (write)
                 write->staged = true;
-}
-
-/* --- reads --- */
-
-struct disk_reading {
-        enum { READING_LOG, READING_SNAPSHOT, READING_CHUNK } kind;
-        uint64_t node, from, snapshot;
-};
-
-void disk_read_free(void *what)
-{
-        free(what);
-}
-
-static void read_later(struct sim *sim, struct sim_node *node, const struct disk_reading *reading)
-{
-        struct disk_reading *copy = alloc_zeroed(1, sizeof(*copy));
-
-        *copy = *reading;
-        node->reader_free = MAX(node->reader_free, sim->now) + sim_between(sim, 50, sim_chance(sim, 50) ? 300 * MS : 4 * MS);
-        sim_at(sim, node->reader_free, EVENT_READ, node->number, 0, node->life, copy);
-}
-
-void disk_read(struct sim *sim, struct sim_node *node, const struct raft_effects *effects)
-{
-        for (size_t i = 0; i < effects->log_request_count; i++)
-                read_later(sim, node, &(struct disk_reading){ .kind = READING_LOG, .node = effects->log_requests[i].node,
-                                                              .from = effects->log_requests[i].from });
-        if (effects->make_snapshot)
-                read_later(sim, node, &(struct disk_reading){ .kind = READING_SNAPSHOT });
-        for (size_t i = 0; i < effects->chunk_request_count; i++)
-                read_later(sim, node, &(struct disk_reading){ .kind = READING_CHUNK, .node = effects->chunk_requests[i].node,
-                                                              .from = effects->chunk_requests[i].offset,
-                                                              .snapshot = effects->chunk_requests[i].snapshot });
-        if (effects->drop_snapshot != 0 && effects->drop_snapshot == node->disk.spool_id)
-                node->disk.spool_id = 0;
-}
-
-static void make_spool(struct sim *sim, struct sim_node *node)
-{
-        struct disk *disk = &node->disk;
-        struct raft *raft = replica_raft(node->replica);
-
-        if (sim_chance(sim, 50)) {
-                raft_snapshot_made(raft, 0, NULL, 0);
-                return;
-        }
-        if (!rows_have_their_sum(&disk->state)) {
-                rare_count(PATH_UNSENT_SNAPSHOT);
-                replica_distrust_disk(node->replica);
-                raft_snapshot_made(raft, 0, NULL, 0);
-                return;
-        }
-        bytes_clear(&disk->spool);
-        for (size_t i = 0; i < disk->state.count; i++) {
-                /* Two snapshots of one state may differ in their order. In seeds that happens by itself. */
-                size_t at = sim->script ? (size_t)((i + sim->spool_next) % disk->state.count) : i;
-                const struct disk_record *record = &disk->state.records[at];
-
-                bytes_put_u8(&disk->spool, (uint8_t)record->table);
-                bytes_put_text8(&disk->spool, record->key, strlen(record->key));
-                bytes_put_text16(&disk->spool, record->label, strlen(record->label));
-                bytes_put_u64(&disk->spool, record->number);
-                bytes_put_blob(&disk->spool, record->body.data, record->body.size);
-        }
-        bytes_clear(&disk->spool_configuration);
-        bytes_put(&disk->spool_configuration, disk->state.configuration.data, disk->state.configuration.size);
-        disk->spool_base = disk->state.base;
-        disk->spool_base.configuration = disk->spool_configuration.data;
-        disk->spool_id = ++sim->spool_next;
-        raft_snapshot_made(raft, disk->spool_id, &disk->spool_base, disk->spool.size);
-}
-
-/* Whole records from offset on. */
-static size_t chunk_size(const struct sim *sim, const struct bytes *spool, uint64_t offset)
-{
-        struct bytes_reader reader = bytes_reader_of(spool->data + offset, spool->size - (size_t)offset);
-        size_t size = 0;
-
-        while (reader.left > 0 && size < sim->chunk_bytes) {
-                char key[256], label[600];
-                size_t body;
-
-                (void)bytes_get_u8(&reader);
-                (void)bytes_get_text8(&reader, key, sizeof(key));
-                (void)bytes_get_text16(&reader, label, sizeof(label));
-                (void)bytes_get_u64(&reader);
-                (void)bytes_get_blob(&reader, 65536, &body);
-                /* No record begins at the offset. The receiver will refuse the rest. */
-                if (reader.bad)
-                        return spool->size - (size_t)offset;
-                size = spool->size - (size_t)offset - reader.left;
-        }
-        return size;
-}
-
-void disk_read_done(struct sim *sim, struct sim_node *node, void *what)
-{
-        const struct disk_reading *reading = what;
-        struct disk *disk = &node->disk;
-        struct raft *raft = replica_raft(node->replica);
-        uint64_t count_max = sim_between(sim, 2, 40), count = 0;
-
-        switch (reading->kind) {
-        case READING_LOG:
-                if (sim->rare.kind == RARE_TRANSFER && sim->faults && sim_chance(sim, 200))
-                        rare_count(PATH_UNREAD_LOG);
-                else if (reading->from >= disk->log_first && reading->from <= disk->log_last)
-                        count = (size_t)MIN(count_max, disk->log_last - reading->from + 1);
-                raft_log_read(raft, reading->node, reading->from, &disk->log[reading->from], (size_t)count);
-                return;
-        case READING_SNAPSHOT:
-                make_spool(sim, node);
-                return;
-        case READING_CHUNK:
-                if (reading->snapshot == disk->spool_id && reading->from <= disk->spool.size)
-                        raft_chunk_read(raft, reading->node, reading->snapshot, reading->from, disk->spool.data + reading->from,
-                                        chunk_size(sim, &disk->spool, reading->from));
-                return;
-        }
 }

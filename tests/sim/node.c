@@ -6,6 +6,7 @@
 #include "proof.h"
 #include "raft/internal.h"
 #include "rare.h"
+#include "reader.h"
 #include "shutdown.h"
 
 uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
@@ -30,7 +31,7 @@ void node_start(struct sim *sim, struct sim_node *node)
         wall_jump(sim, node);
         node->paused_until = 0;
         node->shuts_down = node->leaving = node->stopped = node->turn_wanted = false;
-        node->reader_free = node->join_at = 0;
+        node->reader_busy_until = node->join_at = 0;
         node->replica = disk_load(sim, node);
         node->commit_seen = raft_commit(replica_raft(node->replica));
         node->hashed = 0;
@@ -114,7 +115,7 @@ static void carry_out(struct sim *sim, struct sim_node *node)
                 watch_base(sim, node, effects->base);
         disk_queue(sim, node, effects);
         disk_queue_stages(sim, node, effects->raft);
-        disk_read(sim, node, effects->raft);
+        reader_ask(sim, node, effects->raft);
         for (size_t i = 0; i < effects->raft->message_count; i++) {
                 watch_message(sim, node, &effects->raft->messages[i]);
                 net_send_raft(sim, node, &effects->raft->messages[i]);

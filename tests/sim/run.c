@@ -9,6 +9,7 @@
 #include "proof.h"
 #include "raft/internal.h"
 #include "rare.h"
+#include "reader.h"
 #include "shutdown.h"
 
 /* After the faults stop, everything is expected to be well within this time. */
@@ -22,7 +23,7 @@ static void free_what(const struct sim_event *event)
         if (event->kind == EVENT_MESSAGE)
                 net_message_free(event->what);
         else if (event->kind == EVENT_READ)
-                disk_read_free(event->what);
+                reader_free_request(event->what);
 }
 
 /* --- events of one node: only of its present life, and not while it is paused --- */
@@ -58,8 +59,8 @@ static void node_event(struct sim *sim, const struct sim_event *event)
                 }
                 return;
         case EVENT_READ:
-                disk_read_done(sim, node, event->what);
-                disk_read_free(event->what);
+                reader_answer(sim, node, event->what);
+                reader_free_request(event->what);
                 node_want_turn(sim, node);
                 return;
         case EVENT_MESSAGE:

@@ -73,8 +73,6 @@ struct disk {
         struct disk *next;                   /* of those that were lost */
         struct disk *synced;                 /* what a power cut leaves, when a killed process wrote more than it synced; or NULL */
         struct bytes spool;                  /* a snapshot being sent */
-        struct raft_base spool_base;
-        struct bytes spool_configuration;
         uint64_t spool_id;
 };
 
@@ -113,7 +111,8 @@ struct sim_node {
         bool moved;                          /* it is not where the log says */
         unsigned level;                      /* of its program */
         uint64_t keep_entries, sync_max;
-        uint64_t reader_free, join_at;
+        uint64_t reader_busy_until;          /* its disk answers no further read before */
+        uint64_t join_at;
         unsigned join_through;
         uint64_t told[SIM_NODES];            /* what it believes of its links: the other's id, 0: down */
         bool runs_on_copy;                   /* P11: it doubts its log at each start */
@@ -385,9 +384,8 @@ void disk_take_copy(struct sim_node *node, const struct sim_node *other);
 void disk_empty(struct sim *sim, struct sim_node *node);
 /* Entries from..last of the synced log; false: not there. */
 bool disk_has(const struct disk *disk, uint64_t index, uint64_t term);
-void disk_read(struct sim *sim, struct sim_node *node, const struct raft_effects *effects);
-void disk_read_done(struct sim *sim, struct sim_node *node, void *what);
-void disk_read_free(void *what);
+/* The caller frees the copy. */
+struct raft_entry *disk_copy_entry(const struct raft_entry *entry);
 
 /* net.c */
 void net_send_raft(struct sim *sim, struct sim_node *from, const struct raft_message *message);

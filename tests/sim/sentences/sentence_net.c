@@ -128,6 +128,12 @@ static bool disk_has_writes(struct sim *sim, const struct words *words)
         return words->n->disk.writes != NULL;
 }
 
+static bool disk_answers_late(struct sim *sim, const struct words *words)
+{
+        words->n->reader_busy_until = sim->now + words->number * MS;
+        return true;
+}
+
 static bool wait_ms(struct sim *sim, const struct words *words)
 {
         uint64_t until = sim->now + words->number * MS;
@@ -154,6 +160,7 @@ const struct sentence sentences_net[] = {
         { "disk N goes on", DO, disk_goes_on },
         { "disk N writes one", DO, disk_writes_one },
         { "disk N has something to write", UNTIL, disk_has_writes },
+        { "disk N answers no read for # ms", DO, disk_answers_late },
         { "wait # ms", DO, wait_ms },
         { .pattern = NULL },
 };
