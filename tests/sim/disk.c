@@ -596,6 +596,7 @@ void disk_queue_stages(struct sim *sim, struct sim_node *node, const struct raft
                         (void)read_records(stage->data, stage->size, &write->change, stage_on_disk);
                         break;
                 case RAFT_STAGE_INSTALL:
+                        watch_base(sim, node, stage->base);
                         write->install = write->has_base = true;
                         disk_set_base(&write->change, stage->base);
                         sim_trace(sim, "node %u has snapshot %lu, to be installed", node->number + 1, (unsigned long)stage->base->index);

@@ -1,6 +1,7 @@
 /* node.c - one process: the order of its turn is that of dlockd/daemon.c. */
 #include <stdlib.h>
 
+#include "copies.h"
 #include "due.h"
 #include "fixed.h"
 #include "proof.h"
@@ -111,6 +112,7 @@ static void carry_out(struct sim *sim, struct sim_node *node)
         const struct replica_effects *effects = replica_effects(node->replica);
 
         watch_appended(sim, node, effects->raft);
+        copies_watch_effects(sim, node, effects->raft);
         if (effects->base)
                 watch_base(sim, node, effects->base);
         disk_queue(sim, node, effects);
@@ -157,6 +159,7 @@ void node_turn(struct sim *sim, struct sim_node *node)
         replica_apply(node->replica);
         watch_node(sim, node);
         carry_out(sim, node);
+        copies_watch_node(sim, node);
         if (!node_is_damaged(node))
                 lease_check_told(sim, node);
         if (sim->fixed)

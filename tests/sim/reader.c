@@ -51,7 +51,7 @@ static enum result read_log(struct sim *sim, const struct disk *disk, struct rea
         if (request->from < disk->log_first || request->from > disk->log_last)
                 return RESULT_FAILED;
 
-        const uint64_t wanted = sim_between(sim, 2, ENTRIES_MAX);
+        const uint64_t wanted = sim->script ? ENTRIES_MAX : sim_between(sim, 2, ENTRIES_MAX);
 
         request->entry_count = (size_t)MIN(wanted, disk->log_last - request->from + 1);
         for (size_t i = 0; i < request->entry_count; i++)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "copies.h"
 #include "proof.h"
 #include "raft/internal.h"
 #include "rare.h"
@@ -89,6 +90,7 @@ void watch_base(struct sim *sim, const struct sim_node *node, const struct raft_
             (entry && (entry->size != base->configuration_size || memcmp(entry->body, base->configuration, entry->size) != 0)))
                 sim_fail(sim, "S1: node %u writes the configuration of %" PRIu64 " in its base of %" PRIu64 ", where that of %" PRIu64 " is in force",
                          node->number + 1, base->configuration_index, base->index, sim->configuration_at[base->index]);
+        copies_watch_base(sim, node, base);
 }
 
 void watch_joined(struct sim *sim, const struct sim_node *node, uint64_t id)
