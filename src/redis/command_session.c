@@ -8,8 +8,9 @@
 #include "redis/command.h"
 #include "redis/script.h"
 
-/* Clients choose their commands by this version. */
-#define REDIS_VERSION "7.0.0"
+/* Clients choose their commands by this version. Below 8.4, StackExchange.Redis extends and releases a lock in a
+ * transaction, which the gateway refuses. From 8.4 on, it uses SET and DELEX with IFEQ. */
+#define REDIS_VERSION "8.4.0"
 
 static void reply_text(struct reply *reply, const char *text)
 {

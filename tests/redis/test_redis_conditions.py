@@ -51,6 +51,19 @@ def test_a_holder_extends_and_releases_by_its_value():
             assert client("EVAL", "return redis.call('delifeq', KEYS[1], ARGV[1])", 1, "k", "v") == 1
 
 
+def test_the_announced_version_lets_stackexchange_redis_use_ifeq():
+    """Debian lacks that library. These are its LockTake, LockExtend and LockRelease for a server of 8.4 or later."""
+    with Cluster(0, STEADY) as cluster:
+        allow_gateways(cluster)
+        with Gateway(cluster, cluster.nodes) as gateway:
+            client = gateway.client()
+            version = client("HELLO", 3)[b"version"]
+            assert b"redis_version:%s\r\n" % version in client("INFO") and tuple(map(int, version.split(b"."))) >= (8, 4)
+            assert client("SET", "k", "me", "EX", 3600, "NX") == "OK"
+            assert client("SET", "k", "me", "IFEQ", "me", "EX", 7200) == "OK" and client("TTL", "k") > 3600
+            assert client("DELEX", "k", "IFEQ", "me") == 1 and client("EXISTS", "k") == 0
+
+
 def test_a_probe_of_a_client_fails_without_a_warning():
     with Cluster(0) as cluster, Gateway(cluster, cluster.nodes) as gateway:
         client = gateway.client()

@@ -15,7 +15,7 @@ def test_clients_connect_with_both_protocols():
     with two_gateways(followers=0) as (_, gateway, _):
         client = gateway.client()
         assert is_sanitized(gateway) or gateway.memory_mib() < 10
-        assert {b"redis_version:7.0.0", b"role:master", b"loading:0", b"cluster_enabled:0"} <= set(client("INFO").split(b"\r\n"))
+        assert {b"redis_version:8.4.0", b"role:master", b"loading:0", b"cluster_enabled:0"} <= set(client("INFO").split(b"\r\n"))
         assert client("AUTH", "secret") == client("CLIENT", "SETNAME", "me") == client("client", "setinfo", "lib-name", "x") == "OK"
         assert client("HELLO", 4).startswith("NOPROTO") and client("HELLO")[4:6] == [b"proto", 2]
         assert client("HELLO", 3, "AUTH", "default", "secret", "SETNAME", "me")[b"proto"] == 3
