@@ -152,6 +152,19 @@ static bool has_value(const struct key *key, struct word value)
         return key->exists && key->value.size == value.size && memcmp(key->value.data, value.data, value.size) == 0;
 }
 
+/* DLOCK.TOKEN KEY VALUE. Only the holder gets the fencing token: a client whose key has expired must not get that of
+ * the next holder. Scripts lack this command, because a key that a script sets has no token until the script ends. */
+void command_token(struct call *call)
+{
+        const struct key *key = get_key(call, 1);
+
+        /* A lock in its lock-delay looks like a key with an empty value, but it has no holder and no token. */
+        if (has_value(key, call->words->at[2]) && key->read.token != 0)
+                reply_integer(call->reply, (int64_t)key->read.token);
+        else
+                reply_nil(call->reply);
+}
+
 enum set_condition { SET_ALWAYS, SET_IF_FREE, SET_IF_HELD, SET_IF_EQUAL };
 
 struct set_options {

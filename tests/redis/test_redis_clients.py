@@ -28,6 +28,11 @@ def test_libraries_for_php():
         run_clients(["php", CLIENTS / "locks.php"], ["Laravel, phpredis", "Laravel, predis", "malkusch, phpredis", "malkusch, predis"], str(cache))
 
 
+@needs_root
+def test_the_store_for_symfony():
+    run_clients(["php", CLIENTS / "symfony.php"], ["excludes", "extends", "expires", "waits", "fails"])
+
+
 @takes_long
 def test_libraries_for_node():
     names = [f"{library}, {keys}" for library in ("redlock 4", "redlock 5", "sesamecare") for keys in ("one key", "two keys")]

@@ -14,6 +14,7 @@ NOT_HERE = {
     "dlock-programming.7.md: PYTEST": "each copy has its own node",
     "dlock-python.7.md: DATABASE TRANSACTIONS": "test_django.py runs it eight times at once",
     "dlock-python.7.md: ONCE IN A PERIOD": "test_periods.py runs it in two workers",
+    "DlockStore.php": "it is no program, and test_redis_clients.py uses it twice",
     "dlock-web.8.md: TERRAFORM": "test_terraform_itself.py runs it twice at once",
 }
 # Only "make long" has the libraries for these.
@@ -45,7 +46,7 @@ def test_two_copies_of_each_example_exclude_each_other() -> None:
 @takes_long
 def test_two_copies_of_the_examples_for_redlock_and_laravel_exclude_each_other() -> None:
     for example in programs():
-        if example.language in LONG_LANGUAGES:
+        if example.place not in NOT_HERE and example.language in LONG_LANGUAGES:
             run_twice(example)
 
 

@@ -185,6 +185,18 @@ TEST(a_condition_is_compared_again_if_the_holder_changes_after_the_read)
         ck_assert_str_eq(replied, "$-1");
 }
 
+TEST(a_token_is_read_anew_and_told_only_to_its_holder)
+{
+        SEND("SETNX", "a", "me");
+        answer("preempt a ms=-1", DLOCK_YES);
+        SEND("DLOCK.TOKEN", "a", "me");
+        held("show a", "me", 9);
+        ck_assert_str_eq(replied, ":9");
+        SEND("DLOCK.TOKEN", "a", "me");
+        held("show a", "you", 10);
+        ck_assert_str_eq(replied, "$-1");
+}
+
 /* Z11 */
 TEST(only_a_release_of_a_recent_grant_needs_no_read)
 {
