@@ -7,7 +7,8 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- in the background -->  the same, and it goes on while the next examples run
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
     <!-- in a container -->     by root, in namespaces of its own: tests/cluster/project/test_container.py, tests/tarball.sh
-    <!-- by a programmer -->    by any user, without a cluster: tests/cluster/project/test_programming.py
+    <!-- by a programmer -->    by any user, without a cluster: tests/cluster/project/test_programming.py,
+                                tests/cluster/webclients/test_new_projects.py
     <!-- with an engine -->     by root, with Docker and podman: tests/system/client/test_dev_image.py, test_app_containers.py
 
 A "text" block is the whole output of the example before it, as a terminal shows it: see prints().
@@ -81,6 +82,22 @@ def for_programmers(heading):
     """The text of the example under that heading of dlock-programming(7)."""
     (text,) = (example.text for example in examples("dlock-programming", PROGRAMMER) if example.heading == heading)
     return text
+
+
+class Project(NamedTuple):
+    """A new project in one language, as dlock-clients(7) describes it."""
+    install: str
+    file: str
+    program: str
+    run: str
+
+
+def new_project(heading, work_seconds):
+    install, program = (example.text for example in examples("dlock-clients", PROGRAMMER) if example.heading == heading)
+    text = text_of("dlock-clients").partition(f"\n## {heading}\n")[2]
+    file, run = re.search(r"Save this as `(.*?)`, and run `(.*?)`", text).groups()
+    assert program.count("(2 * ") == 1
+    return Project(install, file, program.replace("(2 * ", f"({work_seconds} * "), run)
 
 
 def readme(heading):

@@ -27,6 +27,7 @@ LAYERS = {
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "remote": ("openssh-server nginx curl ca-certificates", "ssh nginx"),
     "redis": ("adduser e2fsprogs liblua5.4-0 openssh-server python3-redis redis-server", "redis-server ssh"),
+    "languages": ("golang-go default-jdk-headless nodejs npm", "fstrim.timer"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
     "old-zones": ("tzdata-legacy" if SUITE == "trixie" else "tzdata", "fstrim.timer"),

@@ -14,6 +14,7 @@ NOT_HERE = {
     "dlock-programming.7.md: PYTEST": "each copy has its own node",
     "dlock-python.7.md: DATABASE TRANSACTIONS": "test_django.py runs it eight times at once",
     "dlock-python.7.md: ONCE IN A PERIOD": "test_periods.py runs it in two workers",
+    **{f"dlock-clients.7.md: {language}": "test_new_projects.py runs it twice at once" for language in ("GO", "JAVA", "NODE.JS")},
     "DlockStore.php": "it is no program, and test_redis_clients.py uses it twice",
     "dlock-web.8.md: TERRAFORM": "test_terraform_itself.py runs it twice at once",
 }
@@ -64,7 +65,7 @@ def web_stopped(laptop: Laptop, number: int = signal.SIGTERM):
 
 
 def take_turns_through_a_restart(number: int) -> None:
-    waiters = [each for each in programs() if "wait_ms" in each.text and "/v1/locks" in each.text]
+    waiters = [each for each in programs() if each.place == "lock.mjs" or ("wait_ms" in each.text and "/v1/locks" in each.text)]
     for example in waiters:
         with Laptop() as laptop:
             laptop.start_dlock()

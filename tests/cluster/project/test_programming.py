@@ -1,4 +1,5 @@
 """The examples of dlock-programming(7). tests/tarball.sh runs those for a container."""
+import shutil
 import signal
 import socket
 import sys
@@ -54,6 +55,7 @@ def start_client(ann, web, *arguments, ttl_ms=30000, work_ms=1):
     text = (ROOT / "packaging/examples/lock.mjs").read_text(encoding="utf-8")
     text = text.replace("= 30000", f"= {ttl_ms}").replace("sleep(1000", f"sleep({work_ms}")
     (ann.home / "lock.mjs").write_text(text.replace(":7480", f":{web.number}"))
+    shutil.copy(ROOT / "packaging/examples/dlock.mjs", ann.home)
     client = ann.start("node", "--no-warnings", "lock.mjs", *arguments)
     assert client.stdout.readline().startswith("working with token "), client.stdout.read()
     return client

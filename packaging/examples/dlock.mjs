@@ -1,0 +1,1 @@
+../../src/webclients/node/dlock.mjs

@@ -1,0 +1,70 @@
+// The program for Node.js that ../languages.py describes.
+import { once } from 'node:events';
+import { readFileSync, readSync, writeFileSync, writeSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Dlock, HeldError, LostError, NoAnswerError, RefusedError } from 'dlock-client';
+
+const settings = Object.fromEntries(process.argv.slice(2).map((word) => /^(\w+)=(.*)$/s.exec(word).slice(1)));
+const dlock = new Dlock(settings.server);
+const say = (...words) => writeSync(1, `${words.join(' ')}\n`);
+
+function number(name) {
+  const text = settings[name];
+  return { forever: Infinity, shared: 'shared' }[text] ?? (text && Number(text));
+}
+
+const options = { waitMs: number('wait'), ttlMs: number('ttl'), lockDelayMs: number('delay'), slots: number('slots'), note: settings.note };
+
+function kindOf(error) {
+  const kinds = { held: HeldError, lost: LostError, 'no-answer': NoAnswerError, refused: RefusedError };
+  const other = error.name === 'AbortError' ? 'cancelled' : 'failed';
+  return Object.keys(kinds).find((kind) => error instanceof kinds[kind]) ?? other;
+}
+
+const works = {
+  none() {},
+  fail() {
+    throw new Error('a bug');
+  },
+  // This blocks the event loop.
+  deaf({ isHeld }) {
+    readSync(0, Buffer.alloc(1));
+    say('held', isHeld());
+  },
+};
+
+async function hold() {
+  const cancel = new AbortController();
+  const lines = settings.work ? undefined : createInterface({ input: process.stdin }).on('line', () => cancel.abort());
+  const finished = lines && once(lines, 'close');
+  async function listen({ signal }) {
+    signal.addEventListener('abort', () => say('stopped', Date.now(), kindOf(signal.reason)));
+    await finished;
+    await sleep(0, undefined, { signal });
+  }
+
+  try {
+    await dlock.withLock(settings.lock, { ...options, signal: cancel.signal }, (lock) => {
+      say('working', lock.token);
+      return (works[settings.work] ?? listen)(lock);
+    });
+  } finally {
+    if (lines) process.stdin.destroy();
+  }
+}
+
+async function increment({ token }) {
+  const [count, last] = readFileSync(settings.file, 'utf8').split(' ').map(Number);
+  if (!(token > last)) throw new Error(`token ${token} after ${last}`);
+  await sleep(1);
+  writeFileSync(settings.file, `${count + 1} ${token}`);
+}
+
+function count() {
+  return Promise.all(Array.from({ length: number('workers') }, async () => {
+    for (let round = 0; round < number('rounds'); round++) await dlock.withLock(settings.lock, options, increment);
+  }));
+}
+
+await (settings.work === 'count' ? count() : hold()).then(() => say('done ok'), (error) => say('done', kindOf(error), error.message));
