@@ -101,7 +101,7 @@ def test_make_cluster_runs_a_part_of_make_test_and_skips_what_needs_root():
     with scratch() as tree:
         recipe = make(tree, "--dry-run", "--old-file=next", "cluster", "WORDS=$$WORDS").stdout.splitlines()[-1]
         (tree / "tests/cluster").mkdir(parents=True)
-        for name in ("cluster/run.py", "cluster/kinds.py", "outcomes.py", "parts.py", "passed_tests.py", "time_limit.py",
+        for name in ("cluster/run.py", "cluster/kinds.py", "outcomes.py", "parts.py", "time_limit.py",
                      "differences.py", "kept_logs.py", "selection.py"):
             shutil.copy(ROOT / "tests" / name, tree / "tests" / name)
         (tree / "tests/cluster/wire.py").write_text(f"PATIENCE = {PATIENCE}")
