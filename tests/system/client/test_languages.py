@@ -24,7 +24,7 @@ LEAD_SECONDS = 3
 
 def begin_project(host: Host, heading: str) -> str:
     """Returns the command that runs it. Its work is longer than in the guide, and each language has its own lock."""
-    project, home = new_project(heading, work_seconds=3600), f"/home/ann/{heading.lower()}"
+    project, home = new_project(heading, work_seconds=3600), f"/home/ann/in-{heading.lower()}"
     # The hosts have no network, and may run nothing from /tmp.
     enter = f"set -e; export GOTMPDIR=/home/ann npm_config_offline=true npm_config_audit=false; mkdir -p {home}; cd {home}\n"
     host.run(enter + project.install, user="ann", bound=300)
@@ -33,7 +33,7 @@ def begin_project(host: Host, heading: str) -> str:
 
 
 def output(host: Host, heading: str) -> str:
-    return host.run(f"cat /home/ann/{heading.lower()}/output", check=False).stdout
+    return host.run(f"cat /home/ann/in-{heading.lower()}/output", check=False).stdout
 
 
 @layer.needs("languages")
