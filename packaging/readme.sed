@@ -12,12 +12,9 @@ s/^From here on, be root .* Then start/As root, start/
 /^    apt-get /d
 /^    cd build/d
 s/ Copy the packages from .*/ Install the packages on each./
-/^!\[/d
-s/^The last column names .*/Each command needs the packages in parentheses./
-# A table would break its commands into several lines.
-/^| for |/,/^|-/d
-s/^| \([A-Za-z]*\) | `\([^`]*\)` | \(.*\) | \(.*\) |$/**\u\1** (\4): \3.\n\n    \2\n/
 /^\[The manual/,$d
 s/: see \[the [a-z]*\]([^)]*)//
+s|\[CHANGELOG\](CHANGELOG)|`/usr/share/doc/dlock-server/NEWS.gz`|
+s/ like the others,/,/
 s/^## More$/## See also/
 /^## /s/.*/\U&/

@@ -12,9 +12,11 @@ from guides import prints, readme, text_of
 
 TEXT = (ROOT / "README.md").read_text(encoding="utf-8")
 ONE_HOST, THREE_HOSTS = readme("One host with systemd"), readme("Three hosts")
-TABLE = dict(re.findall(r"^\| (\w+) \| `([^`]*)` \|", TEXT, re.M))
-PACKAGES = {row: re.findall(r"`(.*?)`", cell) for row, cell in re.findall(r"^\| (\w+) \| `.* \| (`.*`) \|$", TEXT, re.M)}
-(INSTALL_WEB,) = re.findall(r"`(apt-get install .*?)`", TEXT)
+# The commands of the first screen, with their comments, and those that stand in sentences.
+COMMANDS = dict(zip(("locks", "jobs", "services"), re.findall(r"^    (.*)", TEXT.partition("\n## ")[0], re.M), strict=True))
+COMMANDS |= {topic: re.search(f"`({start}.*?)`", TEXT)[1] for topic, start in
+             (("problems", "dlockctl status --problems"), ("alarms", "dlockctl alarm add"), ("monitoring", "systemctl enable --now dlock-web"))}
+MAIL_PACKAGE, WEB_PACKAGE = re.findall(r"the package `(.*?)`", TEXT)
 PROMPT = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", re.M)
 APP = "[Service]\nExecStart=sleep infinity\n"
 WITH_REDIS = 'import redis; db = redis.Redis(port=7479).lock("db", 30); print(db.acquire()); db.release()'
@@ -64,17 +66,11 @@ def follow_one_host(host):
         type_in(host, f"systemctl {verb} dlock-leader && dlockctl status --check")
 
 
-def follow_row(host, row):
-    """With the packages that the row names. The mail goes to a user of this host."""
-    for package in PACKAGES[row]:
-        is_ours = package.startswith("dlock")
-        type_in(host, INSTALL_WEB.replace("dlock-web", package) if is_ours else f"apt-get install -y {package}")
-    return type_in(host, TABLE[row].replace("ops@example.org", "alice@localhost"))
-
-
-def follow_table(host):
+def follow_commands(host):
+    """The mail goes to a user of this host."""
     host.write("/etc/systemd/system/app.service", APP)
-    said = {row: follow_row(host, row) for row in TABLE}
+    type_in(host, f"apt-get install -y {MAIL_PACKAGE} ./build/deb/{WEB_PACKAGE}_*.deb")
+    said = {topic: type_in(host, command.replace("ops@example.org", "alice@localhost")) for topic, command in COMMANDS.items()}
     assert said.pop("locks") == "deploying\n"
     assert "not enabled" not in said.pop("jobs") + said.pop("services")
     assert host.is_active("app.service", "dlock-job-backup.timer") and host.ok("dlockctl check app")
@@ -106,11 +102,9 @@ def follow_three_hosts(lab):
     assert "End it" in printed and join in printed, printed
     for host in others:
         type_in(host, join)
-    for name, command, comment in re.findall(r"^    (web\d)\$ (.*?) +# (.*)", TEXT, re.M):
-        (host,) = (host for host in lab.hosts if host.name == name)
-        type_in(host, command, status=1 if "refused" in comment else 0)
     for host in lab.hosts:
-        type_in(host, TABLE["jobs"])
+        assert type_in(host, COMMANDS["locks"]) == "deploying\n"
+        type_in(host, COMMANDS["jobs"])
     before = count_runs(lab)  # The timer of the trial may have run the job in the new cluster.
     type_in(first, "dlockctl job run backup")
     lab.each(lambda host: host.run("systemctl start dlock-job-backup"))
@@ -119,6 +113,19 @@ def follow_three_hosts(lab):
     if first.out("hostname") != first.name:  # long names are only counted
         table = table.replace("web1,web2,web3", "3 hosts")
     wait_until(lambda: prints(DAY.sub("...", table), type_in(first, f"stty cols 200; {command}")), f"{command} to print\n{table}")
+
+
+def take_over_the_service(lab):
+    """The service runs on the first host. The others get the same line, and one of them takes over."""
+    first, *others = lab.hosts
+    for host in others:
+        host.write("/etc/systemd/system/app.service", APP)
+        type_in(host, COMMANDS["services"])
+    assert [host for host in lab.hosts if host.is_active("app.service")] == [first]
+    first.power_cut()
+    assert wait_until(lambda: sum(host.is_active("app.service") for host in others), "another host to take over") == 1
+    first.boot()
+    wait_until(lambda: all(host.ok("dlockctl status --check") for host in lab.hosts), "a healthy cluster")
 
 
 def lock_as_alice(host):
@@ -149,8 +156,8 @@ def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
         lab.each(lambda host: type_in(host, INSTALL))
         follow_one_host(first)
         lock_as_alice(first)
-        follow_table(first)
-        follow_table(first)
+        follow_commands(first)
+        follow_commands(first)
         follow_redis(first)
         follow_three_hosts(lab)
 
@@ -158,9 +165,11 @@ def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
         lock_as_alice(first)
         type_in(first, "dlockctl job add --user alice her-job '0 3 * * *' -- true && dlockctl job run her-job")
         wait_until(lambda: first.ok("dlockctl check app") and first.is_active("app.service"), "the service")
-        follow_table(first)
+        follow_commands(first)
         follow_redis(first)
         lab.each(lambda host: host.run("dlockctl status --check", user="alice"))
+        first.run("sync --file-system /")
+        take_over_the_service(lab)
         lab.each(lambda host: type_in(host, PURGE))
         assert not first.ok("test -e /etc/dlock || test -e /var/lib/dlock")
 
@@ -171,9 +180,9 @@ def test_adding_a_job_or_service_names_the_nodes_that_are_not_enabled(labs):
     host.run(["systemctl", "start", *NODES])
     wait_for_voters(host, None, 3)
     host.write("/etc/systemd/system/app.service", APP)
-    (advice,) = {re.search(r'not enabled.*"(.*)"', type_in(host, TABLE[row]))[1] for row in ("jobs", "services")}
+    (advice,) = {re.search(r'not enabled.*"(.*)"', type_in(host, COMMANDS[row]))[1] for row in ("jobs", "services")}
     type_in(host, advice)
-    assert "not enabled" not in type_in(host, TABLE["jobs"])
+    assert "not enabled" not in type_in(host, COMMANDS["jobs"])
     host.reboot()
     wait_until(lambda: host.is_active("app.service"), "the service after the reboot")
 

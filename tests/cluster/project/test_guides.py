@@ -123,7 +123,16 @@ def test_the_readme_becomes_a_manual_page():
         with open(f"{scratch}/man/dlock.7", encoding="utf-8") as file:
             page = file.read().replace(r"\-", "-")
     assert re.search(r"^\.SH NAME\n(\.\w+\n)?dlock - \w", page, re.M) and "dlockctl create 10.0.0.1" in page, page
-    assert not any(words in page for words in ("make test", "make deb", "build and", ".md", ".png")), page
+    assert not any(words in page for words in ("make test", "make deb", "uild and", "build/", "column", "CHANGELOG", ".md", ".png")), page
+
+
+def test_each_rule_that_turns_the_readme_into_a_manual_page_still_applies():
+    """If a sentence of the README changes, its rule would miss it in silence."""
+    def convert(rules):
+        return subprocess.check_output(["sed", "-e", "\n".join(rules), ROOT / "README.md"])
+
+    rules = (ROOT / "packaging/readme.sed").read_text(encoding="utf-8").splitlines()
+    assert not [rule for rule in rules if rule.startswith(("s", "/")) and convert(each for each in rules if each != rule) == convert(rules)]
 
 
 def test_no_guide_has_examples_that_are_not_run():

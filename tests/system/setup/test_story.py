@@ -111,7 +111,7 @@ def follow_readme(story):
     first, *others = story.hosts
     type_in(first, readme.INSTALL)
     readme.follow_one_host(first)
-    readme.follow_table(first)
+    readme.follow_commands(first)
     type_in(first, COPY)
     for host in others:
         type_in(host, f"cd /root; {INSTALL_ON_OTHERS}")
@@ -121,7 +121,7 @@ def follow_readme(story):
     story.checks["three hosts vote"] = lambda: all(
         [status.get("voters") for status in rows(host, "status")] == [3] for host in story.hosts)
     story.checks["no host sees a problem"] = lambda: all(host.ok("dlockctl status --problems") for host in story.hosts)
-    story.checks["root can lock"] = lambda: all(host.ok(readme.TABLE["locks"]) for host in story.hosts)
+    story.checks["root can lock"] = lambda: all(host.ok(readme.COMMANDS["locks"]) for host in story.hosts)
     story.checks["Redis clients can lock"] = lambda: first.out(["python3", "-c", readme.WITH_REDIS], check=False) == "True"
     story.checks["the dashboard knows the job"] = lambda: "backup" in first.out("curl -s 127.0.0.1:7480/v1/jobs", check=False)
     story.checks["the alarm sends mail"] = lambda: first.is_active("dlock-alarm.timer") and sends_mail(first)
