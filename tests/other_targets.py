@@ -1,4 +1,4 @@
-"""make other-targets: runs each target of `make help` that no step of plans.py runs, for the shortest time that it allows.
+"""make other-targets: runs each target of `make help` and TARGETS.md that no step of plans.py runs, for the shortest time that it allows.
 
 Otherwise a benchmark could break, and nobody would notice until a release needs its figures. WORDS selects targets by name.
 """
@@ -31,16 +31,17 @@ SHORTEST = {
 }
 # Steps run these through the named target or test.
 INDIRECT = {
-    "clean": "test_make.py", "deb": "smoke", "install": "test_install.py", "long": "itself", "run": "newcomer", "sanitize": "its two parts",
+    "clean": "test_make.py", "deb": "smoke", "install": "test_install.py", "gate": "itself", "long": "itself", "run": "newcomer", "sanitize": "its two parts",
     "image": "test_dev_image.py", "scenarios": "sim", "uninstall": "test_install.py", "wheel": "smoke",
 }
 
 
 def forgotten_targets():
-    """Those of `make help` that nothing runs."""
-    text = subprocess.check_output(["make", "help"], text=True)
-    planned = {word for plan in (plans.test, plans.ci, plans.long) for step in plans.steps_of(plan()) for word in step.command}
-    return set(re.findall(r"(?:^make | (?=bench-))([a-z][\w-]+)", text, re.M)) - planned - set(SHORTEST) - set(INDIRECT)
+    """The documented ones that nothing runs."""
+    documented = set(re.findall(r"^make ([a-z][\w-]+)", subprocess.check_output(["make", "help"], text=True), re.M))
+    documented |= set(re.findall(r"`make ([a-z][\w-]+)", pathlib.Path(__file__).with_name("TARGETS.md").read_text(encoding="utf-8")))
+    planned = {word for plan in plans.PLANS.values() for step in plans.steps_of(plan()) for word in step.command}
+    return documented - planned - set(SHORTEST) - set(INDIRECT)
 
 
 def run_target(target, variables):
@@ -54,7 +55,7 @@ def run_target(target, variables):
 
 def main():
     if forgotten := forgotten_targets():
-        sys.exit(f"error: nothing runs these targets of make help: {' '.join(sorted(forgotten))}: add them to {__file__}")
+        sys.exit(f"error: nothing runs these targets: {' '.join(sorted(forgotten))}: add them to {__file__}")
     results = []
     for target in sys.argv[1:] or SHORTEST:
         begin = time.monotonic()

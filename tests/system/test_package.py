@@ -73,6 +73,9 @@ def test_an_upgrade_keeps_edited_settings_and_asks_nothing(labs):
         assert not a.ok("test -e /etc/dlock")
 
 
+test_an_upgrade_keeps_edited_settings_and_asks_nothing.takes_long = True
+
+
 def test_units_are_as_systemd_wants_them(labs):
     (a,) = labs.boot("a").hosts
     install(a)

@@ -16,7 +16,7 @@ from nodes import PATIENCE, ROOT
 sys.path.append(str(ROOT / "tests"))
 import plans
 
-RUNNER = "outcomes.py", "parts.py", "plans.py", "steps.py", "time_limit.py"
+RUNNER = "outcomes.py", "parts.py", "plans.py", "releases.txt", "steps.py", "time_limit.py"
 # Each target notes that it ran. Then it runs the script of its name in build, if there is one.
 MAKEFILE = """
 Makefile: ;
@@ -114,6 +114,17 @@ def test_ci_and_the_eight_parts_run_each_booted_test_once():
     eighths = [booted_tests(*(f"-{word}" for word in smoke), part=f"{number}/8") for number in range(1, 9)]
     assert sorted(booted_tests(*smoke) + [name for eighth in eighths for name in eighth]) == sorted(booted_tests())
     assert max(map(len, eighths)) - min(map(len, eighths)) <= 1
+
+
+@takes_long
+def test_the_gate_upgrades_from_the_release_before_this_version():
+    """Versions are not compared as texts, because 1.10.0 would then come before 1.9.0."""
+    with scratch_tree() as tree:
+        tree.write("tests/releases.txt", "# version level commit\n1.8.0 9 a\n1.9.0 10 b\n1.10.0 10 c\n")
+        tree.write("build/system.sh", "echo $OLD_RELEASES $SYSTEM >> build/ran")
+        for version, old in ("1.10.0", "released-1.9.0 test_hosts_of_1_9_"), ("1.11.0", "released-1.10.0 test_hosts_of_1_10_"):
+            tree.write("Makefile", f"VERSION := {version}{MAKEFILE}")
+            assert tree.run("gate", STEPS="upgrade") == ["system", f"{old} no_page_breaks"]
 
 
 @takes_long

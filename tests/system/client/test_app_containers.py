@@ -90,6 +90,12 @@ def test_an_application_in_docker_locks_on_a_member(labs: Labs) -> None:
     follow_the_recipe(labs, "docker")
 
 
+test_an_application_in_docker_locks_on_a_member.takes_long = True
+
+
 @layer.needs("app-containers")
 def test_an_application_in_podman_locks_on_a_member(labs: Labs) -> None:
     follow_the_recipe(labs, "podman")
+
+
+test_an_application_in_podman_locks_on_a_member.takes_long = True

@@ -156,6 +156,9 @@ def test_a_reboot_costs_a_half_upgraded_cluster_no_majority(labs):
     keeps_granting(a)
 
 
+test_a_reboot_costs_a_half_upgraded_cluster_no_majority.takes_long = True
+
+
 @layer.needs("redis")
 def test_a_host_with_only_a_gateway_keeps_it_to_the_end(labs):
     """dlock-web reaches its node over TCP. The rule of dlock-redis needs a user, so that goes through a tunnel of ssh."""
@@ -188,6 +191,9 @@ def test_containers_of_docker_and_podman_keep_their_locks(labs):
         for each in running:
             a.run(f"{engine} run -d --network host --stop-timeout 60 {mounts} localhost/empty {each.command}", bound=180)
         reboot_under(wait_until_held(running), a, b)
+
+
+test_containers_of_docker_and_podman_keep_their_locks.takes_long = True
 
 
 @layer.needs("disks")

@@ -172,6 +172,9 @@ def test_units_of_1_2_run_as_under_cron_and_survive_needrestart(labs):
     assert "sent a test message: here" in host.out("dlockctl alarm test")
 
 
+test_units_of_1_2_run_as_under_cron_and_survive_needrestart.takes_long = True
+
+
 @layer.needs("crontab")
 def test_join_names_what_a_new_host_lacks(labs):
     lab = labs.boot("a", "b")

@@ -73,6 +73,9 @@ def test_an_upgrade_brings_the_variables_to_the_jobs_of_1_8_0(labs) -> None:
     wait_until(lambda: not problems(host), "the deploy to end the problem")
 
 
+test_an_upgrade_brings_the_variables_to_the_jobs_of_1_8_0.takes_long = True
+
+
 def test_a_job_whose_variables_cannot_arrive_is_a_problem_and_does_not_run(labs) -> None:
     host = one_host(labs)
     deploy(host)

@@ -186,3 +186,6 @@ def test_only_the_backup_from_before_the_upgrade_leads_back_to_1_8(labs):
     wait_for_no_problem(hosts)
     assert owner(c, "later") is None and preempt(c, "later", client="next") > later_token
     release(b, "held", client="owner")
+
+
+test_only_the_backup_from_before_the_upgrade_leads_back_to_1_8.takes_long = True

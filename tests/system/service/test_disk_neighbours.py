@@ -156,3 +156,6 @@ def test_an_upgrade_lets_a_helper_from_fstab_wait_for_the_guard(labs):
         start_sleeper(a, "visitor-cwd", f"sh -c 'trap \"\" TERM; cd {APP.mount} && exec sleep infinity'")
         a.run("dlockctl service stop app")
         assert a.unit("helper", "ActiveState") == "inactive" and not owner(a, "app")
+
+
+test_an_upgrade_lets_a_helper_from_fstab_wait_for_the_guard.takes_long = True

@@ -56,6 +56,9 @@ def test_a_first_boot_and_an_upgrade_keep_what_was_enabled(labs):
     wait_for_voters(a, None, 1)
 
 
+test_a_first_boot_and_an_upgrade_keep_what_was_enabled.takes_long = True
+
+
 def clone_disk(original: Host, copy: Host, *own_files: str) -> None:
     """The original is off. The copy keeps only its address and these files."""
     for file in ("etc/systemd/network/10-host0.network", *own_files):
