@@ -1,4 +1,4 @@
-/* switch.h - bugs on purpose, of which a run has one (tests/README.md). plant.py puts them into copies of the
+/* switch.h - bugs on purpose, of which a run has one (README.md). plant.py puts them into copies of the
  * source. */
 #pragma once
 

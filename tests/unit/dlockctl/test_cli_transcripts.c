@@ -1,4 +1,4 @@
-/* Plays the transcripts in tests/unit/cli, each as a test of its own. tests/README.md describes their format. */
+/* Plays the transcripts in tests/unit/cli, each as a test of its own. The README.md there describes the format. */
 #include <ctype.h>
 #include <glob.h>
 #include <limits.h>
