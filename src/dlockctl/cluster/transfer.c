@@ -22,8 +22,9 @@ static int command_transfer(struct tool *tool, char **operands)
 const struct command transfer_command = {
         COMMAND("transfer", "NODE", 1, 1, "Make a node the leader", command_transfer, .opens = true, .changes = true,
                 .complete = { complete_nodes }),
-        .about = "Requests wait while the node catches up and takes over. It then leads until it\n"
-                 "stops: leadership does not go back to dlock-leader by itself. Only root\n"
-                 "and the user that a node runs as may do this, through a node on their own host.\n"
+        .about = "The command waits until the node is up to date and writes quickly. Other\n"
+                 "requests wait only while it takes over. It then leads until it stops:\n"
+                 "leadership does not go back to dlock-leader by itself. Only root and the user\n"
+                 "that a node runs as may do this, through a node on their own host.\n"
                  "--json: leader.\n",
 };

@@ -45,6 +45,7 @@ struct waiting {
         uint64_t deadline;           /* set only for reads and watches */
         struct name_wait *name_wait; /* set while it is parked at the name desk; else NULL */
         struct invite_code *code;    /* INVITE */
+        uint64_t member;             /* TRANSFER, REMOVE: the id of the named node; 0: it is not known here */
         unsigned invite_count;       /* REMOVE: the number of open invites that were made on the removed node */
         bool guest;                  /* REMOVE: the removed node is a guest */
 };

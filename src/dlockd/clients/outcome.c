@@ -66,13 +66,12 @@ static const struct reply admins[] = {
         [ADMIN_NO_SUCH_NODE] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_FOUND,
                                  "no member has this name; \"dlockctl members\" lists the members" },
         [ADMIN_NOT_A_VOTER] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID, "this node does not vote, so it cannot lead" },
-        [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
-                                  "this node was not connected to the leader, or not up to date, in time; "
-                                  "the request may still take effect" },
+        [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "this node has not taken over in time" },
         [ADMIN_LAST_VOTER] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                                "this is the only voter that serves clients: let another host join first" },
         [ADMIN_NO_MAJORITY_LEFT] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_READY,
-                                     "too few of the other voters are connected to continue without this one" },
+                                     "too few of the other voters work to continue without this one: "
+                                     "a voter does not answer the leader, writes too slowly, or is shutting down" },
         [ADMIN_LATER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                           "no leader with a majority in time, or another change was in progress; "
                           "the request may still take effect" },
