@@ -20,6 +20,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -41,12 +42,12 @@ var (
 const Forever = time.Duration(math.MaxInt64)
 
 const (
-	patience        = 12 * time.Second // for an answer. After 10 s, dlock-web says why it has none
-	retryPause      = 200 * time.Millisecond
-	longestWait     = time.Hour // that one request may ask for
-	shortestRelease = time.Second
-	longestRelease  = 30 * time.Second
-	longestAnswer   = 64 * 1024
+	patience          = 12 * time.Second // for an answer. After 10 s, dlock-web says why it has none
+	retryPause        = 200 * time.Millisecond
+	longestWait       = time.Hour // that one request may ask for
+	shortestRelease   = time.Second
+	longestWithdrawal = 3 * time.Second // it delays a caller who has cancelled
+	longestAnswer     = 64 * 1024
 )
 
 // Options describe how a lock is acquired. The zero value tries once for an exclusive lock.
@@ -140,11 +141,16 @@ type endpoint struct {
 	url       string
 }
 
+// An "@" in the path is the sign of a password with a slash. A part of that password would be taken for the host.
+var serverURL = regexp.MustCompile(`^https?://[^/?#]+(/[^@?#]*)?$`)
+
 func (c *Client) locate(name string) (endpoint, error) {
 	lock := endpoint{c.transport, name, c.server + "/v1/locks/" + url.PathEscape(name)}
-	parsed, err := url.Parse(c.server)
-	if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Host == "" {
-		return lock, lock.fail(ErrRefused, "the server must be an http or https URL, or the absolute path of a socket")
+	if _, err := url.Parse(c.server); err != nil || !serverURL.MatchString(c.server) {
+		return lock, lock.fail(ErrRefused, "the server must be the absolute path of a socket, or an http or https URL with any password percent-encoded")
+	}
+	if name == "" {
+		return lock, lock.fail(ErrRefused, "the name of a lock must not be empty")
 	}
 	return lock, nil
 }
@@ -163,9 +169,10 @@ type answer struct {
 	Cause     string `json:"cause"`
 	Detail    string `json:"detail"`
 
-	status      int // 0 if no answer has come
-	sent        time.Time
-	wasRepeated bool
+	status       int // 0 if no answer has come
+	sent         time.Time
+	isUnsent     bool // no connection was made, so the request has had no effect
+	followsDoubt bool // an earlier attempt may have had an effect
 }
 
 func (a answer) isFinal() bool { return a.status != 0 && a.status < 500 }
@@ -191,7 +198,8 @@ func (lock endpoint) send(ctx context.Context, method, query string, body fields
 
 	response, err := lock.transport.RoundTrip(request)
 	if err != nil {
-		return answer{Detail: err.Error()}
+		var failure *net.OpError
+		return answer{Detail: err.Error(), isUnsent: errors.As(err, &failure) && failure.Op == "dial"}
 	}
 	defer response.Body.Close()
 	if content, err = io.ReadAll(io.LimitReader(response.Body, longestAnswer)); err != nil {
@@ -210,10 +218,11 @@ func repeat(ctx context.Context, end time.Time, attempt func(context.Context) an
 
 	last := attempt(ctx)
 	for !last.isFinal() && sleep(ctx, retryPause) {
+		followsDoubt := last.followsDoubt || !last.isUnsent
 		if next := attempt(ctx); next.status != 0 || last.status == 0 {
 			last = next
 		}
-		last.wasRepeated = true
+		last.followsDoubt = followsDoubt
 	}
 	return last
 }
@@ -293,7 +302,9 @@ func (lock endpoint) wait(ctx context.Context, holder string, options Options) a
 		result := repeat(ctx, partEnd.Add(patience), func(ctx context.Context) answer {
 			return lock.send(ctx, http.MethodPut, "", options.describe(holder, clamp(time.Until(partEnd), 0, longestWait)))
 		})
-		isUndecided := !result.isFinal() || result.Cause == "timed-out"
+		// A repetition at the very end of a part does not wait, so its refusal is no timeout.
+		isPartOver := result.Cause == "timed-out" || !time.Now().Before(partEnd)
+		isUndecided := !result.isFinal() || (result.status == http.StatusConflict && isPartOver)
 		if left <= longestWait || !isUndecided || ctx.Err() != nil {
 			return result
 		}
@@ -303,10 +314,11 @@ func (lock endpoint) wait(ctx context.Context, holder string, options Options) a
 // withdraw ends a wait that was cancelled. Its grant may have been on the way, and nobody would release that.
 // The same request without a wait replaces the first one, and tells whether this holder has the lock.
 func (lock endpoint) withdraw(holder string, options Options) {
-	ctx, cancel := context.WithTimeout(context.Background(), shortestRelease)
-	defer cancel()
-	if result := lock.send(ctx, http.MethodPut, "", options.describe(holder, 0)); result.isGrant() {
-		lock.release(result.Token, shortestRelease)
+	result := repeat(context.Background(), time.Now().Add(longestWithdrawal), func(ctx context.Context) answer {
+		return lock.send(ctx, http.MethodPut, "", options.describe(holder, 0))
+	})
+	if result.isGrant() {
+		lock.release(result.Token, longestWithdrawal)
 	}
 }
 
@@ -447,10 +459,10 @@ func (l *lease) finish() *Error {
 	l.ending.end(context.Canceled)
 
 	left := time.Until(l.stopAt()) + l.ttl/6
-	result := l.lock.release(l.token, clamp(left, shortestRelease, longestRelease))
+	result := l.lock.release(l.token, clamp(left, shortestRelease, patience))
 
 	// An operator has broken the lock since the last renewal. But a repeated release also gets 404 after its success.
-	if loss == nil && hasWorked && result.status == http.StatusNotFound && !result.wasRepeated {
+	if loss == nil && hasWorked && result.status == http.StatusNotFound && !result.followsDoubt {
 		return l.lock.fail(ErrLost, result.Detail)
 	}
 	return loss

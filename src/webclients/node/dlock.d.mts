@@ -6,7 +6,7 @@
  * @property {number} [lockDelayMs] If the lock is lost, nobody gets it for this time.
  * @property {number | 'shared'} [slots] How many holders may share the lock.
  * @property {string} [note] Up to 255 bytes for people.
- * @property {AbortSignal} [signal] Ends the wait. Later, it aborts the signal of the work.
+ * @property {AbortSignal | null} [signal] Ends the wait. Later, it aborts the signal of the work.
  */
 /**
  * What the work gets.
@@ -84,7 +84,7 @@ export type Options = {
     /**
      * Ends the wait. Later, it aborts the signal of the work.
      */
-    signal?: AbortSignal | undefined;
+    signal?: AbortSignal | null | undefined;
 };
 /**
  * What the work gets.

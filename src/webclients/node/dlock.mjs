@@ -15,7 +15,7 @@ const PATIENCE_MS = 12000; // for an answer. After 10 s, dlock-web says why it h
 const RETRY_PAUSE_MS = 200;
 const LONGEST_WAIT_MS = 3600000; // that one request may ask for
 const SHORTEST_RELEASE_MS = 1000;
-const LONGEST_RELEASE_MS = 30000;
+const LONGEST_WITHDRAWAL_MS = 3000; // it delays a caller who has cancelled
 const LONGEST_ANSWER = 65536;
 
 /**
@@ -26,7 +26,7 @@ const LONGEST_ANSWER = 65536;
  * @property {number} [lockDelayMs] If the lock is lost, nobody gets it for this time.
  * @property {number | 'shared'} [slots] How many holders may share the lock.
  * @property {string} [note] Up to 255 bytes for people.
- * @property {AbortSignal} [signal] Ends the wait. Later, it aborts the signal of the work.
+ * @property {AbortSignal | null} [signal] Ends the wait. Later, it aborts the signal of the work.
  */
 
 /**
@@ -79,10 +79,11 @@ export class Dlock {
    * @returns {Promise<T>}
    */
   async withLock(name, options, work) {
-    if (typeof name !== 'string' || typeof work !== 'function')
-      throw new TypeError('withLock takes a name, options and a function');
+    if (typeof name !== 'string' || name === '' || typeof work !== 'function')
+      throw new TypeError('withLock takes a name, options or {}, and a function');
+    const wishes = checkOptions(options ?? {});
     const endpoint = new Endpoint(this.gateway, name);
-    const lease = new Lease(endpoint, await endpoint.acquire(options), options.signal);
+    const lease = new Lease(endpoint, await endpoint.acquire(wishes), wishes.signal);
     await lease.start();
 
     let result;
@@ -97,6 +98,21 @@ export class Dlock {
     if (loss) throw loss;
     return result;
   }
+}
+
+/**
+ * JSON would turn NaN and Infinity into null, which means the default. A misspelt option would be lost in silence too.
+ * @param {Options} options
+ */
+function checkOptions({ waitMs = 0, ttlMs, lockDelayMs, slots, note, signal, ...others }) {
+  const [unknown] = Object.keys(others);
+  if (unknown) throw new TypeError(`unknown option ${unknown}`);
+  const numbers = { waitMs: waitMs === Infinity ? 0 : waitMs, ttlMs, lockDelayMs, slots: slots === 'shared' ? 0 : slots };
+  for (const [key, value] of Object.entries(numbers))
+    if (value !== undefined && !Number.isFinite(value)) throw new TypeError(`${key} must be a number`);
+
+  const fields = { ttl_ms: ttlMs && Math.round(ttlMs), lock_delay_ms: lockDelayMs && Math.round(lockDelayMs), slots, note };
+  return { waitMs: Math.max(0, waitMs), fields, signal: signal ?? undefined };
 }
 
 // --- requests ---
@@ -118,7 +134,8 @@ class Answer {
     this.detail = String(fields.detail ?? `status ${status}`);
     this.isFinal = status !== 0 && status < 500;
     this.isGrant = status >= 200 && status < 300 && this.token > 0 && this.ttlMs > 0 && this.expiresAt >= sentAt;
-    this.wasRepeated = false;
+    this.isUnsent = false; // it did not reach dlock-web, so it has had no effect
+    this.followsDoubt = false; // an earlier attempt may have had an effect
   }
 }
 
@@ -140,8 +157,9 @@ async function readFields(response) {
 class Gateway {
   /** @param {string} server */
   constructor(server) {
-    if (!/^(\/|https?:\/\/)/.test(server))
-      throw new TypeError('the server must be an http or https URL, or the absolute path of a socket');
+    // An "@" in the path is the sign of a password with a slash. A part of that password would be taken for the host.
+    if (!/^\/|^https?:\/\/[^/?#]+(\/[^@?#]*)?$/.test(server))
+      throw new TypeError('the server must be the absolute path of a socket, or an http or https URL with any password percent-encoded');
     this.socketPath = server.startsWith('/') ? server : undefined;
     this.url = new URL(this.socketPath ? 'http://localhost' : server);
     this.protocol = this.url.protocol === 'https:' ? https : http;
@@ -174,8 +192,9 @@ class Gateway {
       });
       return new Answer(response.statusCode ?? 0, sentAt, await readFields(response));
     } catch (error) {
-      const { message, code } = /** @type {NodeJS.ErrnoException} */ (error);
-      return new Answer(0, sentAt, { detail: message || code });
+      const { message, code, syscall } = /** @type {NodeJS.ErrnoException} */ (error);
+      const isUnsent = syscall === 'connect' || code === 'ECONNREFUSED' || code === 'EPIPE';
+      return Object.assign(new Answer(0, sentAt, { detail: message || code }), { isUnsent });
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener('abort', giveUp);
@@ -206,9 +225,10 @@ async function repeat(endAt, signal, attempt) {
     const isAwake = await sleepUntil(Math.min(nextAt, endAt), signal);
     if (!isAwake || nextAt >= endAt) break;
 
+    const followsDoubt = last.followsDoubt || !last.isUnsent;
     const next = await attempt();
     if (next.status !== 0 || last.status === 0) last = next;
-    last.wasRepeated = true;
+    last.followsDoubt = followsDoubt;
   }
   return last;
 }
@@ -238,23 +258,15 @@ class Endpoint {
     this.holder = randomUUID();
   }
 
-  /** @param {Options} options */
-  async acquire(options) {
-    // A misspelt option, such as "wait", would change nothing in silence.
-    for (const [key, value] of Object.entries(options)) {
-      const isTime = ['waitMs', 'ttlMs', 'lockDelayMs'].includes(key);
-      if (!isTime && !['slots', 'note', 'signal'].includes(key)) throw new TypeError(`unknown option ${key}`);
-      if (isTime && value !== undefined && (typeof value !== 'number' || Number.isNaN(value)))
-        throw new TypeError(`${key} must be a number`);
-    }
-    options.signal?.throwIfAborted();
-
-    const answer = await this.wait(options);
+  /** @param {ReturnType<typeof checkOptions>} wishes */
+  async acquire({ waitMs, fields, signal }) {
+    signal?.throwIfAborted();
+    const answer = await this.wait(fields, waitMs, signal);
     if (answer.isGrant) return answer;
     if (answer.status === 409) throw new HeldError(this.name, `${this.name} is held: ${answer.detail}`);
     if (answer.isFinal) throw new RefusedError(this.name, `${this.name} is refused: ${answer.detail}`);
-    if (options.signal?.aborted) await this.withdraw(options);
-    throw this.explainSilence(answer, options.signal);
+    if (signal?.aborted) await this.withdraw(fields);
+    throw this.explainSilence(answer, signal);
   }
 
   /**
@@ -267,39 +279,46 @@ class Endpoint {
   }
 
   /**
-   * @param {Options} options
-   * @param {number} waitMs
+   * Repeats the PUT until the end. Each attempt waits in the queue until waitEnd.
+   * @param {object} fields
+   * @param {number} waitEnd
+   * @param {number} endAt
+   * @param {AbortSignal} [signal]
    */
-  describePut({ ttlMs, lockDelayMs, slots, note }, waitMs) {
-    const body = { holder: this.holder, wait_ms: Math.round(waitMs), ttl_ms: ttlMs, lock_delay_ms: lockDelayMs, slots, note };
-    return { method: 'PUT', path: this.path, body };
+  put(fields, waitEnd, endAt, signal) {
+    return repeat(endAt, signal, () => {
+      const body = { ...fields, holder: this.holder, wait_ms: Math.round(clamp(waitEnd - performance.now(), 0, LONGEST_WAIT_MS)) };
+      return this.gateway.send({ method: 'PUT', path: this.path, body }, endAt, signal);
+    });
   }
 
   /**
    * Asks for the lock. A long wait is made of several parts, each of which joins the queue anew.
-   * @param {Options} options
+   * @param {object} fields
+   * @param {number} waitMs
+   * @param {AbortSignal} [signal]
    */
-  async wait(options) {
-    const waitEnd = performance.now() + Math.max(0, options.waitMs ?? 0);
+  async wait(fields, waitMs, signal) {
+    const waitEnd = performance.now() + waitMs;
     for (;;) {
       const partEnd = Math.min(waitEnd, performance.now() + LONGEST_WAIT_MS);
-      const answer = await repeat(partEnd + PATIENCE_MS, options.signal, () => {
-        const request = this.describePut(options, clamp(partEnd - performance.now(), 0, LONGEST_WAIT_MS));
-        return this.gateway.send(request, partEnd + PATIENCE_MS, options.signal);
-      });
-      const isUndecided = !answer.isFinal || answer.cause === 'timed-out';
-      if (performance.now() >= waitEnd || partEnd === waitEnd || !isUndecided || options.signal?.aborted) return answer;
+      const answer = await this.put(fields, partEnd, partEnd + PATIENCE_MS, signal);
+      // A repetition at the very end of a part does not wait, so its refusal is no timeout.
+      const isPartOver = answer.cause === 'timed-out' || performance.now() >= partEnd;
+      const isUndecided = !answer.isFinal || (answer.status === 409 && isPartOver);
+      if (partEnd === waitEnd || !isUndecided || signal?.aborted) return answer;
     }
   }
 
   /**
    * Ends a wait that was cancelled. Its grant may have been on the way, and nobody would release that.
    * The same request without a wait replaces the first one, and tells whether this holder has the lock.
-   * @param {Options} options
+   * @param {object} fields
    */
-  async withdraw(options) {
-    const answer = await this.gateway.send(this.describePut(options, 0), performance.now() + SHORTEST_RELEASE_MS);
-    if (answer.isGrant) await this.release(answer.token, SHORTEST_RELEASE_MS);
+  async withdraw(fields) {
+    const now = performance.now();
+    const answer = await this.put(fields, now, now + LONGEST_WITHDRAWAL_MS);
+    if (answer.isGrant) await this.release(answer.token, LONGEST_WITHDRAWAL_MS);
   }
 
   /**
@@ -416,7 +435,7 @@ class Lease {
   }
 
   release() {
-    return this.endpoint.release(this.token, clamp(this.expiresAt - performance.now(), SHORTEST_RELEASE_MS, LONGEST_RELEASE_MS));
+    return this.endpoint.release(this.token, clamp(this.expiresAt - performance.now(), SHORTEST_RELEASE_MS, PATIENCE_MS));
   }
 
   /**
@@ -430,7 +449,7 @@ class Lease {
 
     // An operator has broken the lock since the last renewal. But a repeated release also gets 404 after its success.
     const answer = await this.release();
-    const wasGone = answer.status === 404 && !answer.wasRepeated;
+    const wasGone = answer.status === 404 && !answer.followsDoubt;
     return this.loss ?? (wasGone ? this.describeLoss(answer.detail) : undefined);
   }
 }

@@ -9,6 +9,9 @@ slots (or "shared") and note. The word "work" says what it does under the lock:
     none    It succeeds at once.
     fail    It panics or throws.
     count   Several "workers" each add 1 to a "file" in several "rounds". The file also has the last token.
+    steps   Only in Node.js: it blocks for two leases, in steps of a twentieth of the lease.
+
+In Java, the word "inner" names a second lock. The program holds it until the line "leave", and ignores its errors.
 
 It prints "working TOKEN" when its work begins, and "done KIND MESSAGE" at the end.
 KIND is ok, held, lost, no-answer, refused, cancelled or failed.
@@ -118,9 +121,12 @@ class Program:
     def is_silent(self):
         return self.lines.empty()
 
-    def cancel(self):
-        self.process.stdin.write("cancel\n")
+    def send(self, line):
+        self.process.stdin.write(f"{line}\n")
         self.process.stdin.flush()
+
+    def cancel(self):
+        self.send("cancel")
 
     def finish_work(self):
         self.process.stdin.close()

@@ -108,6 +108,9 @@ def test_errors_tell_held_refused_and_no_answer_apart():
         finish(start(stack, LANGUAGES, web, lock="db"), "held")
         finish(start(stack, LANGUAGES, web, lock="db", wait=100), "held")
         assert all("ttl_ms" in message for message in finish(start(stack, LANGUAGES, web, ttl=5), "refused"))
+        # Without percent signs, a part of this password would be taken for the host.
+        wrong = [Program(stack, language, "http://ann:a@127.0.0.1/secret@127.0.0.1") for language in LANGUAGES]
+        assert all("percent-encoded" in " ".join(program.expect("done")) for program in wrong)
         assert not any("secret" in message for message in finish(silent, "no-answer"))
 
 
@@ -158,11 +161,12 @@ def test_a_cancelled_wait_leaves_the_queue():
 def test_a_grant_that_crosses_the_cancel_is_released(languages=LANGUAGES):
     with gateway() as (stack, cluster, web):
         for language in languages:
-            is_granted, is_over = threading.Event(), threading.Event()
+            is_granted, is_over, later_answers = threading.Event(), threading.Event(), iter([False])
 
-            def hold_back_first(_, is_granted=is_granted, is_over=is_over):
+            def hold_back_first(_, is_granted=is_granted, is_over=is_over, later_answers=later_answers):
+                """The answer to the first withdrawal is lost too."""
                 if is_granted.is_set():
-                    return True
+                    return next(later_answers, True)
                 is_granted.set()
                 return is_over.wait(PATIENCE)
 
@@ -172,6 +176,29 @@ def test_a_grant_that_crosses_the_cancel_is_released(languages=LANGUAGES):
             program.cancel()
             program.ends_with("cancelled")
             assert tokens_of(cluster, program.lock) == []
+
+
+@needs_more_packages
+def test_a_wait_that_is_longer_than_one_request_outlasts_a_gateway_that_is_down_between_two():
+    short_parts = {GO: ("= time.Hour //", "= time.Second //"), JAVA: ("= 3_600_000;", "= 1_000;"), NODE: ("= 3600000;", "= 1000;")}
+    languages = [language._replace(bug=change) for language, change in short_parts.items()]
+    for language in languages:
+        language.built()
+    with gateway() as (stack, cluster, web):
+        token = web.take("db", ttl_ms=LONG_MS)
+        programs, relays = [], []
+        for language in languages:
+            relay = Relay(stack, web)
+            # The answer at the end of the first part is lost, so its repetition has no time left to wait.
+            relay.passes_answer = lambda _, relay=relay: len(relay.seen) > 1
+            relays.append(relay)
+            programs.append(Program(stack, language, url_of(relay), lock="db", wait="forever", work="none"))
+        wait_until(lambda: all(len(relay.seen) > 3 for relay in relays), "a third part of each wait")
+        assert web.release("db", token).status == 204
+        for program in programs:
+            program.wait_for_lock()
+            program.ends_with("ok")
+        assert tokens_of(cluster, "db") == []
 
 
 @needs_more_packages
@@ -312,7 +339,43 @@ def test_a_lock_that_was_broken_at_once_since_the_last_renewal_is_no_success(lan
         finish(programs, "lost")
 
 
+@needs_more_packages
+def test_a_broken_lock_is_no_success_if_the_first_release_finds_no_gateway():
+    with gateway() as (stack, cluster, web):
+        programs = start_holders(stack, LANGUAGES, web, ttl=LONG_MS, work="deaf")
+        web.__exit__(None)
+        for program in programs:
+            break_lock(cluster, program.lock, "--now")
+            program.finish_work()
+            program.expect("held")
+        web.__enter__()
+        finish(programs, "lost")
+
+
+@needs_more_packages
+def test_an_inner_lock_of_java_does_not_swallow_the_interrupt_of_the_outer_one():
+    for broken in ["outer"], ["outer", "inner"]:
+        with gateway() as (stack, cluster, web):
+            (program,) = start_holders(stack, [JAVA], web, lock="outer", inner="inner", ttl=TTL_MS)
+            for lock in broken:
+                break_lock(cluster, lock)
+            wait_for_a_whole_lease(web)
+            program.send("leave")
+            program.wait_for_stop("lost")
+            finish([program], "lost")
+
+
 # --- faults that must not cost the lock ---
+
+@needs_more_packages
+def test_node_keeps_its_lock_through_blocking_steps_of_a_twentieth_of_the_lease():
+    with gateway() as (stack, _, web):
+        programs = [Program(stack, NODE, server, lock=f"lock-{number}", ttl=TTL_MS, work="steps")
+                    for number, server in enumerate((web.socket, url_of(web)))]
+        for program in programs:
+            program.wait_for_lock()
+        finish(programs, "ok")
+
 
 def check_holders_and_waiters_outlast(stack, cluster, web, fault, ttl_ms):
     holders = start_holders(stack, LANGUAGES, web, ttl=ttl_ms)
@@ -393,7 +456,7 @@ BUGS = {
     "Z21: a grant that crosses the cancel stays held": (test_a_grant_that_crosses_the_cancel_is_released, {
         GO: ("\t\tlock.withdraw(holder, options)\n", ""),
         JAVA: ("withdraw(holder);", ""),
-        NODE: ("await this.withdraw(options);", ";")}),
+        NODE: ("await this.withdraw(fields);", ";")}),
 }
 
 

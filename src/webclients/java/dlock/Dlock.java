@@ -3,6 +3,7 @@ package dlock;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import java.net.ConnectException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
@@ -11,8 +12,10 @@ import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
@@ -23,6 +26,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Holds locks of a dlock cluster, through dlock-web(8). The guide is dlock-clients(7).
@@ -47,7 +51,7 @@ public final class Dlock {
     private static final long RETRY_PAUSE_MS = 200;
     private static final long LONGEST_WAIT_MS = 3_600_000; // that one request may ask for
     private static final long SHORTEST_RELEASE_MS = 1_000;
-    private static final long LONGEST_RELEASE_MS = 30_000;
+    private static final long LONGEST_WITHDRAWAL_MS = 3_000; // it delays a caller who was interrupted
 
     // Not the common pool, because busy work in that pool would hold up the renewals.
     private static final ExecutorService THREADS = Executors.newCachedThreadPool(task -> {
@@ -67,8 +71,10 @@ public final class Dlock {
      * @param server a URL such as {@code http://127.0.0.1:7480}. Java's HTTP client cannot use a Unix socket
      */
     public Dlock(String server) {
-        if (!server.matches("https?://[^/].*")) {
-            throw new IllegalArgumentException("the server must be an http or https URL: Java cannot use the Unix socket");
+        // An "@" in the path is the sign of a password with a slash. A part of that password would be taken for the host.
+        if (!server.matches("https?://[^/?#]+(/[^@?#]*)?")) {
+            throw new IllegalArgumentException(
+                    "the server must be an http or https URL with any password percent-encoded. Java cannot use the Unix socket");
         }
         this.server = server.replaceAll("/+$", "");
         this.login = URI.create(server).getUserInfo();
@@ -89,15 +95,16 @@ public final class Dlock {
      * example an {@link InterruptedException}, Java attaches the {@link LostException} to that as a suppressed one.
      *
      * @param thrown what the statement has thrown
-     * @return true if it is a {@link LostException}, or has suppressed one
+     * @return true if it is a {@link LostException}, or has suppressed one, or if that holds for one of its causes
      */
     public static boolean wasLost(Throwable thrown) {
-        for (Throwable suppressed : thrown.getSuppressed()) {
-            if (suppressed instanceof LostException) {
+        Set<Throwable> seen = new HashSet<>(); // causes can form a circle
+        for (Throwable each = thrown; each != null && seen.add(each); each = each.getCause()) {
+            if (each instanceof LostException || Stream.of(each.getSuppressed()).anyMatch(LostException.class::isInstance)) {
                 return true;
             }
         }
-        return thrown instanceof LostException;
+        return false;
     }
 
     // --- errors ---
@@ -271,8 +278,10 @@ public final class Dlock {
                 long partEnd = Math.min(waitEnd, now() + LONGEST_WAIT_MS);
                 long endAt = partEnd + PATIENCE_MS;
                 Answer answer = repeat(endAt, () -> put(holder, Math.max(0, partEnd - now()), endAt));
-                boolean isUndecided = !answer.isFinal() || "timed-out".equals(answer.fields.get("cause"));
-                if (partEnd == waitEnd || now() >= waitEnd || !isUndecided) {
+                // A repetition at the very end of a part does not wait, so its refusal is no timeout.
+                boolean isPartOver = "timed-out".equals(answer.fields.get("cause")) || now() >= partEnd;
+                boolean isUndecided = !answer.isFinal() || (answer.status == 409 && isPartOver);
+                if (partEnd == waitEnd || !isUndecided) {
                     return answer;
                 }
             }
@@ -283,9 +292,10 @@ public final class Dlock {
          * The same request without a wait replaces the first one, and tells whether this holder has the lock.
          */
         private void withdraw(String holder) {
-            Answer answer = despiteInterrupts(() -> put(holder, 0, now() + SHORTEST_RELEASE_MS));
+            long endAt = now() + LONGEST_WITHDRAWAL_MS;
+            Answer answer = despiteInterrupts(() -> repeat(endAt, () -> put(holder, 0, endAt)));
             if (answer.isGrant()) {
-                release(name, answer.number("token"), SHORTEST_RELEASE_MS);
+                release(name, answer.number("token"), LONGEST_WITHDRAWAL_MS);
             }
         }
     }
@@ -306,7 +316,7 @@ public final class Dlock {
         private final String name;
         private final long token;
         private final long ttlMs;
-        private final Thread worker = Thread.currentThread();
+        private final Worker worker = Worker.OF_THREAD.get();
 
         private final Object guard = new Object(); // of the following fields
         private long expiresAt;
@@ -345,7 +355,7 @@ public final class Dlock {
         }
 
         /**
-         * Releases the lock, and takes back the interrupt of a loss. A release that gets no answer is no error: the
+         * Releases the lock, and takes back the interrupt of its loss. A release that gets no answer is no error: the
          * work had its lock, and the lease expires by itself. A second call does nothing.
          *
          * @throws LostException if the lock has not lasted until now
@@ -357,9 +367,7 @@ public final class Dlock {
                 if (isClosed) {
                     return;
                 }
-                if (!isHeld() && Thread.currentThread() == worker) {
-                    Thread.interrupted();
-                }
+                worker.noteClose(!isHeld());
                 reason = loss;
                 isClosed = true;
                 renewals.cancel(true);
@@ -367,7 +375,7 @@ public final class Dlock {
 
             // An operator has broken the lock since the last renewal. But a repeated release also gets 404 after its success.
             Answer answer = giveBack();
-            if (reason == null && answer.status == 404 && !answer.wasRepeated) {
+            if (reason == null && answer.status == 404 && !answer.followsDoubt) {
                 reason = answer.detail();
             }
             if (reason != null) {
@@ -390,14 +398,14 @@ public final class Dlock {
             synchronized (guard) {
                 if (loss == null && !isClosed) {
                     loss = reason;
-                    worker.interrupt();
+                    worker.noteLoss();
                 }
             }
         }
 
         private Answer giveBack() {
             long leftMs = stopAt() + ttlMs / 6 - now();
-            return release(name, token, Math.min(Math.max(leftMs, SHORTEST_RELEASE_MS), LONGEST_RELEASE_MS));
+            return release(name, token, Math.min(Math.max(leftMs, SHORTEST_RELEASE_MS), PATIENCE_MS));
         }
 
         private Answer renew(long endAt) throws InterruptedException {
@@ -464,6 +472,35 @@ public final class Dlock {
         }
     }
 
+    /** A thread that holds locks. It has only one interrupt for all of them, and for whoever else interrupts it. */
+    private static final class Worker {
+        static final ThreadLocal<Worker> OF_THREAD = ThreadLocal.withInitial(Worker::new);
+
+        private final Thread thread = Thread.currentThread();
+        private int lostLocks; // that are not closed yet
+        private boolean wasInterruptedBefore;
+
+        synchronized void noteLoss() {
+            if (lostLocks == 0) {
+                wasInterruptedBefore = thread.isInterrupted();
+            }
+            lostLocks++;
+            thread.interrupt();
+        }
+
+        /** The block of an inner lock may have consumed the interrupt that was meant for an outer one. */
+        synchronized void noteClose(boolean wasLost) {
+            if (wasLost) {
+                lostLocks--;
+            }
+            if (lostLocks > 0) {
+                thread.interrupt();
+            } else if (wasLost && !wasInterruptedBefore && thread == Thread.currentThread()) {
+                Thread.interrupted();
+            }
+        }
+    }
+
     // --- requests ---
 
     /** The fields of a grant, or those of a refusal. */
@@ -471,7 +508,8 @@ public final class Dlock {
         final int status; // 0 if no answer has come
         final long sentAt;
         final Map<String, String> fields;
-        boolean wasRepeated;
+        boolean isUnsent; // no connection was made, so the request has had no effect
+        boolean followsDoubt; // an earlier attempt may have had an effect
 
         Answer(int status, long sentAt, Map<String, String> fields) {
             this.status = status;
@@ -529,7 +567,9 @@ public final class Dlock {
             HttpResponse<String> response = pending.get(endAt - now(), MILLISECONDS);
             return new Answer(response.statusCode(), sentAt, Json.read(response.body()));
         } catch (ExecutionException failure) {
-            return new Answer(0, sentAt, Map.of("detail", String.valueOf(failure.getCause())));
+            Answer answer = new Answer(0, sentAt, Map.of("detail", String.valueOf(failure.getCause())));
+            answer.isUnsent = failure.getCause() instanceof ConnectException;
+            return answer;
         } catch (TimeoutException timeout) {
             return new Answer(0, sentAt, Map.of("detail", "the request has timed out"));
         } finally {
@@ -548,11 +588,12 @@ public final class Dlock {
             if (now() >= endAt) {
                 break;
             }
+            boolean followsDoubt = last.followsDoubt || !last.isUnsent;
             Answer next = attempt.make();
             if (next.status != 0 || last.status == 0) {
                 last = next;
             }
-            last.wasRepeated = true;
+            last.followsDoubt = followsDoubt;
         }
         return last;
     }

@@ -9,6 +9,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -47,7 +48,7 @@ final class Main {
     }
 
     static String kindOf(Exception thrown) {
-        if (Dlock.wasLost(thrown)) {
+        if (Dlock.wasLost(new ExecutionException(thrown))) {
             return Thread.interrupted() ? "lost-but-still-interrupted" : "lost";
         }
         return Map.of(Dlock.HeldException.class, "held", Dlock.NoAnswerException.class, "no-answer", Dlock.RefusedException.class, "refused",
@@ -57,15 +58,26 @@ final class Main {
     static void hold() throws Exception {
         Thread worker = Thread.currentThread();
         Semaphore finish = new Semaphore(0);
+        Semaphore leave = new Semaphore(0);
         Thread reader = new Thread(() -> {
-            new BufferedReader(new InputStreamReader(System.in)).lines().forEach(line -> worker.interrupt());
+            new BufferedReader(new InputStreamReader(System.in)).lines().forEach(line -> {
+                if (line.equals("leave")) {
+                    leave.release();
+                } else {
+                    worker.interrupt();
+                }
+            });
             finish.release();
         });
         reader.setDaemon(true);
         reader.start();
 
         try (Dlock.Lock lock = request().acquire()) {
-            System.out.println("working " + lock.token());
+            if (SETTINGS.containsKey("inner")) {
+                holdInner(leave);
+            } else {
+                System.out.println("working " + lock.token());
+            }
             switch (SETTINGS.getOrDefault("work", "")) {
                 case "none" -> { }
                 case "fail" -> throw new IllegalStateException("a bug");
@@ -75,6 +87,17 @@ final class Main {
                 }
                 default -> listen(lock, finish);
             }
+        }
+    }
+
+    /** Skips its item after any error, as a loop over many items may. That consumes the interrupt. */
+    static void holdInner(Semaphore leave) {
+        try (Dlock.Lock inner = dlock.lock(SETTINGS.get("inner")).ttl(Duration.ofMillis(number("ttl"))).acquire()) {
+            System.out.println("working " + inner.token());
+            leave.acquireUninterruptibly();
+            Thread.sleep(1);
+        } catch (Dlock.DlockException | InterruptedException skipped) {
+            return;
         }
     }
 
@@ -120,8 +143,8 @@ final class Main {
         for (String word : words) {
             SETTINGS.put(word.split("=", 2)[0], word.split("=", 2)[1]);
         }
-        dlock = new Dlock(SETTINGS.get("server"));
         try {
+            dlock = new Dlock(SETTINGS.get("server"));
             if ("count".equals(SETTINGS.get("work"))) {
                 count();
             } else {

@@ -1,4 +1,5 @@
 // The program for Node.js that ../languages.py describes.
+import { execSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, readSync, writeFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -6,7 +7,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Dlock, HeldError, LostError, NoAnswerError, RefusedError } from 'dlock-client';
 
 const settings = Object.fromEntries(process.argv.slice(2).map((word) => /^(\w+)=(.*)$/s.exec(word).slice(1)));
-const dlock = new Dlock(settings.server);
 const say = (...words) => writeSync(1, `${words.join(' ')}\n`);
 
 function number(name) {
@@ -27,6 +27,12 @@ const works = {
   fail() {
     throw new Error('a bug');
   },
+  async steps() {
+    for (let step = 0; step < 40; step++) {
+      execSync(`sleep ${options.ttlMs / 20 / 1000}`);
+      await sleep(0);
+    }
+  },
   // This blocks the event loop.
   deaf({ isHeld }) {
     readSync(0, Buffer.alloc(1));
@@ -34,7 +40,7 @@ const works = {
   },
 };
 
-async function hold() {
+async function hold(dlock) {
   const cancel = new AbortController();
   const lines = settings.work ? undefined : createInterface({ input: process.stdin }).on('line', () => cancel.abort());
   const finished = lines && once(lines, 'close');
@@ -61,10 +67,15 @@ async function increment({ token }) {
   writeFileSync(settings.file, `${count + 1} ${token}`);
 }
 
-function count() {
+function count(dlock) {
   return Promise.all(Array.from({ length: number('workers') }, async () => {
-    for (let round = 0; round < number('rounds'); round++) await dlock.withLock(settings.lock, options, increment);
+    for (let round = 0; round < number('rounds'); round++) await dlock.withLock(settings.lock, { ...options, signal: null }, increment);
   }));
 }
 
-await (settings.work === 'count' ? count() : hold()).then(() => say('done ok'), (error) => say('done', kindOf(error), error.message));
+try {
+  await (settings.work === 'count' ? count : hold)(new Dlock(settings.server));
+  say('done ok');
+} catch (error) {
+  say('done', kindOf(error), error.message);
+}
