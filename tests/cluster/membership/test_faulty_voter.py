@@ -134,6 +134,20 @@ def test_a_disk_that_is_just_fast_enough_for_a_transfer_stops_nobody() -> None:
 
 
 @takes_long
+def test_a_leader_with_a_bad_disk_can_be_replaced_and_removed() -> None:
+    for fault, words, seat in itertools.product(("slow", "hung"), ("transfer follower-1", "remove leader"), (0, 1)):
+        cluster = Cluster()
+        leader, healthy, _ = cluster.nodes
+        disk = Disk(DISK, cluster.directory / "disk", leader.data)
+        leader.environment |= preload(disk)
+        with cluster, served(healthy.address, f"{words}, {fault} leader"), faulty(fault, leader.process.pid, disk):
+            status, _, said = tool(cluster, "remove", healthy.name, server=cluster.nodes[seat].address)
+            assert status == 2 and SUSPECTED[fault] in said, said
+            status, _, said = tool(cluster, *words.split(), server=cluster.nodes[seat].address)
+            assert status == 0 and healthy.status()["leader"] != "leader", (fault, words, seat, said)
+
+
+@takes_long
 def test_a_leader_that_stops_passes_a_faulty_voter_over() -> None:
     """Of five voters, so that a majority is left."""
     for fault in FAULTS:
