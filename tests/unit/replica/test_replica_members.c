@@ -113,6 +113,20 @@ TEST(leader_admits_after_one_timeout_that_it_hears_no_majority)
         ck_assert_int_eq(replica_leader_age_ms(nodes[1].replica), 0);
 }
 
+/* Node 3 is a learner, and is cut off from the majority together with the leader. */
+TEST(member_beside_a_leader_without_a_majority_hears_it_for_only_one_timeout)
+{
+        replica_teardown();
+        start_at_level(3, 3);
+        cut[2] = true;
+        run(1800);
+        ck_assert_int_eq(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
+        ck_assert_int_ge(replica_leader_age_ms(nodes[3].replica), 800);
+        cut[2] = false;
+        run(250);
+        ck_assert_int_le(replica_leader_age_ms(nodes[3].replica), 100);
+}
+
 static void want(uint64_t id, uint64_t tag, enum admin_kind kind, const char *name, uint64_t patience)
 {
         struct admin_request request = { .kind = kind };
