@@ -30,6 +30,12 @@ for unit in systemd/*.service; do
         check "$unit scores at most 2.0" systemd-analyze security --offline=true --no-pager --threshold=20 "$unit"
 done
 
+# --- a shutdown and a failover start these, so their sandboxes must not look at /home (SAFETY.md M19) ---
+ignores_home() { ! grep -E '^(ProtectHome=|ProtectSystem=strict|[A-Za-z]*Paths=.*/home)' "$1"; }
+for unit in shutdown shutdown-redis shutdown-web hold@ hold-boot@ address@ disk@ ended@ alarm; do
+        check "dlock-$unit.service starts while /home is on a dead file server" ignores_home "systemd/dlock-$unit.service"
+done
+
 # --- addresses are the settings' defaults ---
 same_addresses() { # UNIT KEY ROLE...
         unit=$1 key=$2
