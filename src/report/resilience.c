@@ -14,6 +14,11 @@ bool member_is_damaged(const struct member *member)
         return strcmp(member->link.map_fault, "damaged") == 0;
 }
 
+bool member_is_shutting_down(const struct member *member)
+{
+        return member->link.shuts_down && member_answers(member);
+}
+
 bool member_is_working(const struct member *member)
 {
         /* It still votes, but may end at any moment. So no other host may go on its account (SAFETY.md M13). */

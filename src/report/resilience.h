@@ -16,6 +16,8 @@ struct members;
 
 bool member_has_hung_disk(const struct member *member);
 bool member_is_damaged(const struct member *member);
+/* Returns true while the member's host shuts down, and its node still answers. */
+bool member_is_shutting_down(const struct member *member);
 /* Returns true for a voter that answers, has neither of these faults, and is not shutting down. Only such a voter
  * counts when people are told how many may fail (SAFETY.md O10). */
 bool member_is_working(const struct member *member);

@@ -1,4 +1,5 @@
 """Holders on a host that shuts down, or whose node stops (SAFETY.md M9 to M14). tests/system/client/test_shutdown.py has systemd's part."""
+import re
 import signal
 import time
 
@@ -8,6 +9,7 @@ from commands import tool
 from kinds import takes_long
 from nodes import DLOCKD, STEADY, Cluster, LeaseMissed, for_seconds, go_on, pause, wait_until
 from programs import Program
+from screen import on_terminal
 
 # The check follows the binding on the same connection, so the node has seen that.
 HOLD = """
@@ -55,6 +57,22 @@ def test_nobody_counts_on_a_host_that_shuts_down():
         cluster.nodes[2].stop()
         cluster.nodes[2].start()
         wait_until(lambda: "1 more may fail" in tool(cluster, "status", server=cluster.leader.address)[1], "the voter counts again")
+
+
+def test_the_status_names_a_host_while_it_shuts_down():
+    def status(node):
+        return tool(cluster, "status", server=node.address)[1]
+
+    with Cluster(settings=STEADY) as cluster:
+        assert "shutting down" not in status(cluster.leader)
+        cluster.nodes[2].process.send_signal(signal.SIGUSR2)
+        for node in cluster.nodes:
+            wait_until(lambda node=node: re.search(r"^warning  follower-2 on \S+ is shutting down$", status(node), re.M), "the line")
+        screen = on_terminal(cluster, "status", node=cluster.leader)
+        assert re.findall(r"^(\S+) .* votes +shutting down", screen, re.M) == ["follower-2"], screen
+        assert "is shutting down" in screen and "No problems" in screen, screen
+        cluster.nodes[2].stop()
+        wait_until(lambda: "shutting down" not in status(cluster.leader), "the line goes with the node")
 
 
 @takes_long
