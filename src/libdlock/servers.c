@@ -199,7 +199,8 @@ static int is_node_name(const struct dirent *item)
         return *number && strlen(number) < 10 && number[strspn(number, "0123456789")] == 0;
 }
 
-/* On a host that has joined a cluster, dlock-leader would make a second one. */
+/* On a host that has joined a cluster, dlock-leader would make a second one. A node may also run without its sockets, as after rescue
+ * mode. "systemctl start" would do nothing then, but "restart" helps in both cases. */
 void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BYTES])
 {
         struct dirent **items = NULL;
@@ -210,7 +211,7 @@ void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BY
         (void)snprintf(advice, SERVERS_ADVICE_BYTES, "for a node here, %srun \"dlockctl create ADDRESS\" for a new cluster, or \"dlockctl join ADDRESS CODE\" for an existing one%s",
                        count < 0 && !is_just_installed ? "install dlock-server, and " : "", is_just_installed ? "; to try dlock on this host alone: systemctl start dlock-leader" : "");
         if (count > 0)
-                (void)snprintf(advice, SERVERS_ADVICE_BYTES, "to start the nodes of this host: systemctl start");
+                (void)snprintf(advice, SERVERS_ADVICE_BYTES, "to start the nodes of this host: systemctl restart");
         for (int i = 0; i < count; i++) {
                 const char *number = strchr(items[i]->d_name, '-');
 

@@ -348,8 +348,8 @@ TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_pstr_eq(strstr(answer.reason, "No such file"),
-                          _i ? "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7 dlock-leader"
-                             : "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7");
+                          _i ? "No such file or directory; to start the nodes of this host: systemctl restart dlock-follower@7 dlock-leader"
+                             : "No such file or directory; to start the nodes of this host: systemctl restart dlock-follower@7");
 }
 
 TEST(what_is_no_server_is_refused)
