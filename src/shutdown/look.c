@@ -2,7 +2,10 @@
  *
  * A "waiter" is a unit whose stop runs this program. Some jobs are "behind" a waiter, directly or through others: those
  * of dlock's daemons, of the network, and of the basic system. They cannot run before the wait ends, so waiting for
- * them would be a deadlock. All other services and scopes are the "programs". A scope is a session or a container. */
+ * them would be a deadlock. All other services and scopes are the "programs". A scope is a session or a container.
+ *
+ * A shutdown also starts services, those with WantedBy=shutdown.target. Such a "script" counts as a program if the
+ * shutdown waits for it. The services that turn the host off start too, but they are behind the waiters. */
 #include "shutdown/look.h"
 
 #include <fnmatch.h>
@@ -34,10 +37,15 @@ static bool stops_processes(const struct manager_job *job)
         return !stops_waiter(job) && (stops(job, "*.service") || stops(job, "*.scope"));
 }
 
-static bool is_shutting_down(const struct manager_jobs *jobs)
+static bool starts(const struct manager_job *job, const char *pattern)
+{
+        return !job->is_stop && fnmatch(pattern, job->unit, 0) == 0;
+}
+
+static bool has_start_of(const struct manager_jobs *jobs, const char *unit)
 {
         for (size_t i = 0; i < jobs->count; i++)
-                if (!jobs->all[i].is_stop && strcmp(jobs->all[i].unit, "shutdown.target") == 0)
+                if (starts(&jobs->all[i], unit))
                         return true;
         return false;
 }
@@ -60,24 +68,43 @@ static void add_job(struct manager_jobs *jobs, const struct manager_job *job)
         jobs->all[jobs->count++] = *job;
 }
 
-/* Adds the jobs of all waiters to "blocked", and all that are behind these. */
-static int add_blocked_jobs(struct manager *manager, const struct manager_jobs *jobs, struct manager_jobs *blocked)
+/* Adds all jobs that are behind those in the list, directly or through others. */
+static int add_jobs_behind(struct manager *manager, struct manager_jobs *list)
 {
-        for (size_t i = 0; i < jobs->count; i++)
-                if (stops_waiter(&jobs->all[i]))
-                        add_job(blocked, &jobs->all[i]);
-
         /* The list grows while this loop walks through it. */
-        for (size_t i = 0; i < blocked->count; i++) {
+        for (size_t i = 0; i < list->count; i++) {
                 _cleanup_(manager_jobs_done) struct manager_jobs behind = { 0 };
-                const int r = manager_list_jobs_behind(manager, blocked->all[i].id, &behind);
+                const int r = manager_list_jobs_behind(manager, list->all[i].id, &behind);
 
                 if (r < 0)
                         return r;
                 for (size_t j = 0; j < behind.count; j++)
-                        add_job(blocked, &behind.all[j]);
+                        add_job(list, &behind.all[j]);
         }
         return 0;
+}
+
+static void add_waiters(struct manager_jobs *list, const struct manager_jobs *jobs)
+{
+        for (size_t i = 0; i < jobs->count; i++)
+                if (stops_waiter(&jobs->all[i]))
+                        add_job(list, &jobs->all[i]);
+}
+
+/* Judges a job that is not behind a waiter. Returns 1 if it belongs to a program, 0 if not, or -errno.
+ *
+ * A script without Before= may never end, such as one that forces a reboot after ten minutes. The shutdown does not
+ * wait for that, so neither may dlock. A script that it does wait for has final.target behind it. */
+static int is_program(struct manager *manager, const struct manager_job *job)
+{
+        _cleanup_(manager_jobs_done) struct manager_jobs behind = { 0 };
+
+        if (!starts(job, "*.service"))
+                return stops_processes(job);
+        add_job(&behind, job);
+
+        const int r = add_jobs_behind(manager, &behind);
+        return r < 0 ? r : has_start_of(&behind, "final.target");
 }
 
 static const char *find_stopping_program(const struct manager_jobs *jobs)
@@ -94,16 +121,26 @@ static int find_program(struct manager *manager, const struct manager_jobs *jobs
         _cleanup_(manager_jobs_done) struct manager_jobs blocked = { 0 };
         const char *unit = find_stopping_program(jobs);
 
+        if (unit) {
+                *ret_unit = unit;
+                return 0;
+        }
+
         /* Even if none is stopping right now, one may be next, for example after a slow unmount. To find that out takes
          * a call for each blocked job. */
-        if (!unit) {
-                const int r = add_blocked_jobs(manager, jobs, &blocked);
+        add_waiters(&blocked, jobs);
+        int r = add_jobs_behind(manager, &blocked);
+        if (r < 0)
+                return r;
 
+        for (size_t i = 0; i < jobs->count && !unit; i++) {
+                if (has_job(&blocked, jobs->all[i].id))
+                        continue;
+                r = is_program(manager, &jobs->all[i]);
                 if (r < 0)
                         return r;
-                for (size_t i = 0; i < jobs->count; i++)
-                        if (stops_processes(&jobs->all[i]) && !has_job(&blocked, jobs->all[i].id))
-                                unit = jobs->all[i].unit;
+                if (r > 0)
+                        unit = jobs->all[i].unit;
         }
         *ret_unit = unit;
         return 0;
@@ -155,6 +192,48 @@ static int tell_nodes(struct shutdown_wait *wait, const struct manager_jobs *job
         return 0;
 }
 
+/* --- a shutdown that was cancelled --- */
+
+static bool has_job_for(const struct manager_jobs *jobs, const char *unit)
+{
+        for (size_t i = 0; i < jobs->count; i++)
+                if (strcmp(jobs->all[i].unit, unit) == 0)
+                        return true;
+        return false;
+}
+
+/* A node steps aside until its process ends, so it gets a restart. Each waiter sees the cancellation, but only that of
+ * the nodes restarts them. */
+static int restart_told_nodes(struct shutdown_wait *wait, const struct manager_jobs *jobs)
+{
+        if (!wait->is_for_nodes)
+                return 0;
+
+        for (size_t i = 0; i < wait->told_nodes.count; i++) {
+                const char *unit = wait->told_nodes.all[i].unit;
+
+                /* A person may have cancelled only some jobs, or may be restarting the node already. */
+                if (has_job_for(jobs, unit))
+                        continue;
+
+                const int r = manager_restart(&wait->manager, unit);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* The waiters are stopping, and the next shutdown needs them again (SAFETY.md M18). */
+static int undo_shutdown(struct shutdown_wait *wait, const struct manager_jobs *jobs)
+{
+        int r = restart_told_nodes(wait, jobs);
+
+        for (size_t i = 0; i < wait->waiters.count && r >= 0; i++)
+                if (!has_job_for(jobs, wait->waiters.all[i].unit))
+                        r = manager_start(&wait->manager, wait->waiters.all[i].unit);
+        return r;
+}
+
 /* --- the look --- */
 
 static struct shutdown_look make_look(enum shutdown_state state, const char *unit)
@@ -173,11 +252,14 @@ int shutdown_look(struct shutdown_wait *wait, struct shutdown_look *ret_look)
 
         if (r < 0)
                 return r;
-        if (!is_shutting_down(&jobs)) {
-                *ret_look = make_look(SHUTDOWN_NONE, "");
-                return 0;
+        if (!has_start_of(&jobs, "shutdown.target")) {
+                r = undo_shutdown(wait, &jobs);
+                if (r >= 0)
+                        *ret_look = make_look(wait->waiters.count > 0 ? SHUTDOWN_CANCELLED : SHUTDOWN_NONE, "");
+                return r;
         }
 
+        add_waiters(&wait->waiters, &jobs);
         r = tell_nodes(wait, &jobs, &unable_node);
         if (r >= 0)
                 r = find_program(&wait->manager, &jobs, &program);
@@ -197,4 +279,5 @@ void shutdown_wait_done(struct shutdown_wait *wait)
 {
         manager_done(&wait->manager);
         manager_jobs_done(&wait->told_nodes);
+        manager_jobs_done(&wait->waiters);
 }

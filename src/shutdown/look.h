@@ -5,7 +5,8 @@
 
 enum shutdown_state {
         SHUTDOWN_NONE,           /* the host is not shutting down: only dlock is being stopped */
-        SHUTDOWN_PROGRAM_LEFT,   /* a service or a scope has yet to stop */
+        SHUTDOWN_CANCELLED,      /* an earlier look saw a shutdown, but a person has cancelled it */
+        SHUTDOWN_PROGRAM_LEFT,   /* a service, a scope or a script has yet to end */
         SHUTDOWN_NODE_MUST_STOP, /* so it is, but a node cannot serve on (format/serves_on.h) */
         SHUTDOWN_PROGRAMS_GONE,
 };
@@ -15,12 +16,16 @@ struct shutdown_look {
         char unit[LIMIT_UNIT_BYTES + 1]; /* that program or node */
 };
 
-/* The caller fills this struct with zeros, passes it to each look, and frees it with shutdown_wait_done(). */
+/* The caller sets is_for_nodes and leaves the rest zero. It passes the struct to each look, and frees it with
+ * shutdown_wait_done(). */
 struct shutdown_wait {
+        bool is_for_nodes; /* false: this process is the copy of a gateway */
         struct manager manager;
         struct manager_jobs told_nodes; /* their stop jobs */
+        struct manager_jobs waiters;    /* the stop jobs of dlock-shutdown.service and its copies */
 };
 
-/* During a shutdown, it also sends SIGUSR2 to each running node, once. Returns 0 or -errno. */
+/* During a shutdown, it also sends SIGUSR2 to each running node, once. If the shutdown is cancelled, it restarts those
+ * nodes. Returns 0 or -errno. */
 int shutdown_look(struct shutdown_wait *wait, struct shutdown_look *ret_look);
 void shutdown_wait_done(struct shutdown_wait *wait);

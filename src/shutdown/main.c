@@ -2,6 +2,7 @@
  *
  * It is the stop command of a unit that stops before dlock's daemons, so these keep running meanwhile. That unit also
  * has the time limit. README.md gives the reasons. */
+#include <errno.h>
 #include <string.h>
 
 #include "base/diag.h"
@@ -27,7 +28,9 @@ static int look_patiently(struct shutdown_wait *wait, struct shutdown_look *ret_
 
 static int wait_for_programs(void)
 {
-        _cleanup_(shutdown_wait_done) struct shutdown_wait wait = { 0 };
+        _cleanup_(shutdown_wait_done) struct shutdown_wait wait = {
+                .is_for_nodes = strcmp(program_invocation_short_name, "dlock-shutdown") == 0,
+        };
         struct shutdown_look logged = { 0 };
 
         for (unsigned looks = 0;; looks++) {
@@ -42,6 +45,9 @@ static int wait_for_programs(void)
                 switch (look.state) {
                 case SHUTDOWN_NONE:
                 case SHUTDOWN_PROGRAMS_GONE:
+                        return EXIT_SUCCESS;
+                case SHUTDOWN_CANCELLED:
+                        diag_info("the shutdown was cancelled");
                         return EXIT_SUCCESS;
                 case SHUTDOWN_NODE_MUST_STOP:
                         diag_warning(

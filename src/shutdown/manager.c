@@ -134,3 +134,22 @@ int manager_signal(struct manager *manager, const char *unit, int signal_number)
                                        signal_number);
         return end_call(manager, r);
 }
+
+static int queue_job(struct manager *manager, const char *method, const char *unit)
+{
+        int r = begin_call(manager);
+
+        if (r >= 0)
+                r = sd_bus_call_method(manager->bus, TO_MANAGER, method, NULL, NULL, "ss", unit, "fail");
+        return end_call(manager, r);
+}
+
+int manager_start(struct manager *manager, const char *unit)
+{
+        return queue_job(manager, "StartUnit", unit);
+}
+
+int manager_restart(struct manager *manager, const char *unit)
+{
+        return queue_job(manager, "TryRestartUnit", unit);
+}

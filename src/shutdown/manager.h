@@ -40,3 +40,7 @@ int manager_list_jobs_behind(struct manager *manager, uint32_t job, struct manag
 int manager_is_unit_up(struct manager *manager, const char *unit, bool *ret_is_up);
 /* Sends a signal to the main process of a service. */
 int manager_signal(struct manager *manager, const char *unit, int signal_number);
+/* These two only queue a job. They fail if another job is in its way, such as one of a new shutdown. */
+int manager_start(struct manager *manager, const char *unit);
+/* A unit that is stopped stays so. */
+int manager_restart(struct manager *manager, const char *unit);

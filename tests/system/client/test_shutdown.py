@@ -1,16 +1,18 @@
-"""At a shutdown, programs keep their locks until they have stopped, and other hosts do not suffer (SAFETY.md M9 to M13)."""
+"""At a shutdown, programs keep their locks until they have stopped, and other hosts do not suffer (SAFETY.md M9 to M13, M18, M19)."""
 import json
+import re
 import time
 
 import applications
 import layer
 from applications import WAYS, assert_holding, assert_nothing_held, assert_released, make, start, wait_until_held
 from base import LAB
+from dead_home import kill_file_server
 from disk_hosts import APP, app_on
-from dlock import BUILD, FOLLOWER_1, LEADER, NODES, ask, debs, knows_leader, one_host, owner, set_ini, three_hosts, wait_for_voters
+from dlock import BUILD, FOLLOWER_1, LEADER, NODES, SOCKETS, ask, debs, knows_leader, one_host, owner, set_ini, three_hosts, wait_for_voters
 from engines import start_small
 from lab import wait_until
-from services import UNITS, holds_for, problems, settle, within
+from services import UNITS, holds_for, problems, settle, wait_for_problem, within
 from shared_disk import is_in_use
 from test_guides import create, examples, invite, section, type_in
 
@@ -222,6 +224,7 @@ def test_dlock_reboot_lets_applications_finish_and_waits_for_a_host_that_shuts_d
     running = start_all_ways(a)
     hold_up_shutdown(c)
     wait_until(lambda: "0 more may fail" in a.out("dlockctl status"), "the status not to count on that host")
+    assert " on c is shutting down" in a.out("dlockctl status")
     a.run("dlock-reboot now")
     wait_until(lambda: "1 of 3 voting nodes are left" in a.unit("dlock-reboot", "StatusText"), "a to wait")
     c.power_cut()
@@ -278,6 +281,83 @@ def test_nothing_else_waits_for_dlock_and_dlock_waits_only_at_a_shutdown(labs):
     since = {name: int(b.unit(name, "ActiveEnterTimestampMonotonic")) for name in (*orders, FOLLOWER_1)}
     assert all(since.values()) and [name for name in orders if since[name] > since[FOLLOWER_1]] == ["ordered"], since
     assert not b.ok("journalctl | grep -i 'ordering cycle'")
+
+
+def time_poweroff(host):
+    begin = time.monotonic()
+    host.begin_poweroff()
+    wait_until(lambda: host.nspawn.poll() is not None, f"{host.name} to be off", 30)
+    took = time.monotonic() - begin
+    host._wait_off()
+    return took
+
+
+@layer.needs("redis")
+def test_a_dead_file_server_under_home_holds_up_no_shutdown(labs):
+    a, b = cluster(labs, "a", "b")
+    for host in a, b:
+        host.write(f"{UNITS}/app.service", "[Service]\nExecStart=sleep infinity\n")
+        host.run("dlockctl service add app --address 10.77.0.100/24 --check true")
+    running = start([make(a, way, 0) for way in ("http", "redis")])
+    kill_file_server(a)
+    within("the host shuts down", time_poweroff(a), 10)
+    assert_nothing_held(running, b)
+    wait_until(lambda: b.is_active("app"), "the other host to take over")
+    a.boot()
+    assert not a.ok("journalctl -b -1 -u 'dlock*' | grep 'timed out'")
+
+
+def write_script(host, name, order, command):
+    host.write(f"{UNITS}/{name}.service", f"[Unit]\nDefaultDependencies=no\n{order}\n[Service]\nType=oneshot\n"
+                                          f"ExecStart=sh -c '{command}'\n[Install]\nWantedBy=shutdown.target\n")
+    host.run(f"systemctl -q enable {name}")
+
+
+def test_a_script_that_the_shutdown_starts_can_use_locks(labs):
+    _, (a, b, _) = three_hosts(labs)
+    for order in "Before=shutdown.target", "Before=final.target":
+        b.run("dlockctl --client script lock kept")
+        write_script(b, "tidy", order, "sleep 2; dlockctl run tidy true && dlockctl --client script unlock kept")
+        # The shutdown does not wait for the first of these, and starts the second only after dlock has stopped.
+        write_script(b, "endless", "", "sleep infinity")
+        write_script(b, "last", "After=network.target\nBefore=shutdown.target", "true")
+        within("the host shuts down", time_poweroff(b), 12)
+        assert "kept" not in applications.held_locks(a)
+        b.boot()
+        wait_for_voters(b, None, 3)
+
+
+@layer.needs("redis")
+def test_a_node_takes_part_again_after_its_shutdown_was_cancelled(labs):
+    a, b = cluster(labs, "a", "b")
+    running = start([make(b, way, 2, ttl_s=60, is_busy=False) for way in ("http", "redis")], "-p DefaultDependencies=no")
+    hold_up_shutdown(b)
+    wait_for_voters(a, None, 1)
+    b.run("systemctl cancel && systemctl kill -s KILL endless")
+    wait_until(lambda: ask(a, "status")[1]["voters"] == 2, "the node to vote again", 30)
+    assert "shutting down" not in a.out("dlockctl status")
+    assert_holding(running, a)
+    assert b.messages(FOLLOWER_1).count("stopping") == 1
+
+    b.run("systemctl -q enable dlock-alarm.timer")
+    wait_for_problem(a, "host-trouble", "dlock-alarm.timer is enabled, but stopped")
+
+    # The next shutdown waits for the programs again.
+    wait_until(lambda: b.is_active("dlock-shutdown", "dlock-shutdown-web", "dlock-shutdown-redis"), "the three units")
+    applications.stop(running)
+    reboot_under(start([make(b, way, 2) for way in WAYS]), b, a)
+
+
+def test_the_advice_brings_back_the_sockets_of_a_running_node(labs):
+    """Rescue mode can leave a node in this state on Debian 12, if a connection starts it while its sockets stop."""
+    _, (_, b, _) = three_hosts(labs)
+    for stopped in " ".join(SOCKETS[FOLLOWER_1]), " ".join([*SOCKETS[FOLLOWER_1], FOLLOWER_1]):
+        b.run(f"systemctl stop {stopped}")
+        assert b.is_active(FOLLOWER_1) == (FOLLOWER_1 not in stopped)
+        said = b.run("dlockctl --timeout 1s status", check=False).stderr
+        b.run(re.search("systemctl .*", said)[0])
+        assert b.is_active(FOLLOWER_1, *SOCKETS[FOLLOWER_1])
+        b.run("dlockctl --timeout 30s run probe true")
 
 
 def test_the_three_nodes_of_one_host_outlast_a_service_but_not_a_child_of_cron(labs):

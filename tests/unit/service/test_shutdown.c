@@ -18,9 +18,10 @@ static struct fake_systemd {
         uint32_t count;
         bool is_node_up;
         int signals, error;
+        char queued[256]; /* the starts and restarts that were asked for */
 } fake;
 static struct shutdown_wait waiting;
-static uint32_t waiter;
+static uint32_t waiter, node;
 
 static uint32_t add_stop(const char *unit, uint32_t waits_for)
 {
@@ -30,6 +31,14 @@ static uint32_t add_stop(const char *unit, uint32_t waits_for)
         *job = (struct manager_job){ .id = fake.count, .is_stop = true, .is_running = waits_for == RUNNING };
         (void)text_add(job->unit, sizeof(job->unit), "%s", unit);
         return job->id;
+}
+
+static uint32_t add_start(const char *unit, uint32_t waits_for)
+{
+        const uint32_t id = add_stop(unit, waits_for);
+
+        fake.jobs[id - 1].is_stop = false;
+        return id;
 }
 
 void manager_done(_unused_ struct manager *manager)
@@ -74,15 +83,27 @@ int manager_signal(_unused_ struct manager *manager, const char *unit, int signa
         return 0;
 }
 
+int manager_start(_unused_ struct manager *manager, const char *unit)
+{
+        (void)text_add(fake.queued, sizeof(fake.queued), "start %s;", unit);
+        return 0;
+}
+
+int manager_restart(_unused_ struct manager *manager, const char *unit)
+{
+        (void)text_add(fake.queued, sizeof(fake.queued), "restart %s;", unit);
+        return 0;
+}
+
 /* No real node has this number, so the node lacks the file of format/serves_on.h. */
 static void set_up(void)
 {
         fake = (struct fake_systemd){ 0 };
-        (void)add_stop("shutdown.target", JOBS_MAX);
-        fake.jobs[0].is_stop = false;
+        waiting = (struct shutdown_wait){ .is_for_nodes = true };
+        (void)add_start("shutdown.target", JOBS_MAX);
         waiter = add_stop("dlock-shutdown.service", RUNNING);
-        (void)add_stop("networking.service",
-                       add_stop("network.target", add_stop("dlock-follower@999.service", waiter)));
+        node = add_stop("dlock-follower@999.service", waiter);
+        (void)add_stop("networking.service", add_stop("network.target", node));
 }
 
 static void tear_down(void)
@@ -108,6 +129,7 @@ TEST(without_a_shutdown_it_neither_waits_nor_tells_a_node)
         (void)add_stop("shop.service", RUNNING);
         expect(SHUTDOWN_NONE, "");
         ck_assert_int_eq(fake.signals, 0);
+        ck_assert_str_eq(fake.queued, "");
 }
 
 TEST_LOOP(it_waits_for_a_service_a_session_and_a_container, 0, 3)
@@ -131,6 +153,52 @@ TEST(it_does_not_wait_for_another_waiter_or_for_what_is_behind_that)
 {
         (void)add_stop("dlock-web.service", add_stop("dlock-shutdown-web.service", RUNNING));
         expect(SHUTDOWN_PROGRAMS_GONE, "");
+}
+
+TEST(it_waits_for_a_script_only_if_the_shutdown_does)
+{
+        const uint32_t script = add_start("tidy.service", RUNNING);
+        const uint32_t target = add_start("umount.target", script);
+
+        expect(SHUTDOWN_PROGRAMS_GONE, "");
+        (void)add_start("final.target", target);
+        expect(SHUTDOWN_PROGRAM_LEFT, "tidy.service");
+}
+
+TEST(it_does_not_wait_for_the_units_that_end_the_shutdown)
+{
+        const uint32_t script = add_start("late.service", node);
+
+        (void)add_start("systemd-poweroff.service", add_start("final.target", script));
+        expect(SHUTDOWN_PROGRAMS_GONE, "");
+}
+
+static void tell_node_and_keep_jobs(uint32_t count)
+{
+        fake.is_node_up = true;
+        expect(SHUTDOWN_PROGRAMS_GONE, "");
+        fake.jobs[0].unit[0] = '\0';
+        fake.count = count;
+        expect(SHUTDOWN_CANCELLED, "");
+}
+
+TEST(after_a_cancelled_shutdown_the_node_and_the_waiter_start_again)
+{
+        tell_node_and_keep_jobs(0);
+        ck_assert_str_eq(fake.queued, "restart dlock-follower@999.service;start dlock-shutdown.service;");
+}
+
+TEST(the_waiter_of_a_gateway_restarts_no_node)
+{
+        waiting.is_for_nodes = false;
+        tell_node_and_keep_jobs(0);
+        ck_assert_str_eq(fake.queued, "start dlock-shutdown.service;");
+}
+
+TEST(a_stop_that_was_not_cancelled_goes_on)
+{
+        tell_node_and_keep_jobs(fake.count);
+        ck_assert_str_eq(fake.queued, "");
 }
 
 TEST(a_node_is_told_once_when_it_is_up_and_ends_the_wait_if_it_cannot_serve_on)
