@@ -336,3 +336,27 @@ def test_beside_an_older_member_a_file_applies_but_cron_tz_waits():
             assert applied(host, FILE) == "" and site.problems() == []
         applied(web2, f"{tokyo}\n{FILE}")
         assert site.job()["schedule"] == f"{tokyo} {NIGHTLY}"
+
+
+@needs_root
+def test_the_advice_changes_a_job_that_was_copied_from_another_host():
+    with Site(2) as site:
+        web1, web2 = site.hosts
+
+        def copy_and_change():
+            (web2.config / "pipe").write_text(web1.job("export")[1])
+            assert web2.type("dlockctl job apply - <pipe && rm pipe")[0] == 0
+            status, _, error = web2.job("add", "backup", "@hourly", "--", "true")
+            assert status == 2, error
+            assert web2.follow(error, "If you have no such file[^:]*")[0] == 0
+
+        web1.add()
+        copy_and_change()
+        web2.add(at="@hourly")
+        assert all(host.job("remove", "backup")[0] == 0 for host in site.hosts)
+
+        # "job remove" would delete these variables.
+        assert web1.type("printf 'KEY=secret\\nbackup: @daily root true\\n' | dlockctl job apply -")[0] == 0
+        copy_and_change()
+        assert web2.type("sed -i s/@daily/@weekly/ site.jobs && dlockctl job apply site.jobs")[0] == 0
+        assert "KEY=secret\nbackup: @weekly" in web2.job("export")[1]

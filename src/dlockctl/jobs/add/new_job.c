@@ -59,12 +59,17 @@ static void refuse_job_from_file(const char *name)
 
         if (has_applied_service && installed.table)
                 tool_die(EXIT_USAGE, JOB_IS_IN_TABLE, name, installed.table);
-        /* Only "job apply" writes a file of variables. */
-        if (has_applied_service || file_may_exist(env_file_path(name)))
+        /* Only "job apply" writes a file of variables. "job remove" would delete it, so the advice keeps the job. */
+        if (file_may_exist(env_file_path(name)))
                 tool_die(EXIT_USAGE,
-                         "%s comes from a file: change it there, and repeat dlockctl job apply FILE. "
-                         "If the file is lost: dlockctl job export",
+                         "%s was set up by job apply: change it in its file, and apply that again. "
+                         "If you have no such file, write one: dlockctl job export >site.jobs",
                          name);
+        if (has_applied_service)
+                tool_die(EXIT_USAGE,
+                         "%s was set up by job apply: change it in its file, and apply that again. If you have no "
+                         "such file, as after job export in a pipe, job add works after: dlockctl job remove %s",
+                         name, jobs_quote(name));
 }
 
 /* name is NULL for root. The result is in a buffer of libc, which the next look-up may overwrite. */
