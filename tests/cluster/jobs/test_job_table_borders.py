@@ -71,6 +71,55 @@ def test_no_command_runs_the_work_of_a_table_a_second_time() -> None:
             assert host.job("resume", name)[0] == 0
 
 
+NIGHT = "tidy: 0 4 * * * root sleep 0\n"
+NOON = "tidy-noon: 0 12 * * * root sleep 0\n"
+
+
+def pause_and_resume(host: Host, *names: str) -> None:
+    for name in names:
+        assert host.job("pause", name)[0] == 0
+        status, _, error = host.job("resume", name)
+        assert status == 0 and "warning" not in error, error
+
+
+@needs_root
+def test_one_command_runs_under_two_names_at_two_times() -> None:
+    for first_table in "shop", None:
+        with Days() as days:
+            host = Host(days)
+            files = [(NIGHT, "shop"), (NOON, None)]
+            for text, table in files if first_table else reversed(files):
+                assert "both" not in deployed(host, text, table=table)
+            pause_and_resume(host, "shop::tidy", "tidy-noon")
+
+            # Each may get a new time, but not that of the other.
+            for text, table in (NIGHT.replace("0 4", "0 12"), "shop"), (NOON.replace("0 12", "0 4"), None):
+                status, _, error = deploy(host, text, table=table)
+                assert status == 2 and "both would run" in error and "another name" not in error, error
+            for text, table in files:
+                assert "both" not in deployed(host, text.replace(": 0", ": 30"), table=table)
+
+            for hour in 13, 14:
+                status, _, error = host.job("add", "tidy-later", f"0 {hour} * * *", "sleep", "0")
+                assert status == 0, error
+            pause_and_resume(host, "shop::tidy", "tidy-later")
+            assert jobs_of(host) == {"shop::tidy": False, "tidy-noon": False, "tidy-later": False}
+
+
+@needs_root
+def test_a_refusal_of_namesakes_offers_another_name() -> None:
+    namesake = NOON.replace("tidy-noon", "tidy")
+    for first, second in ("shop", None), (None, "shop"):
+        with Days() as days:
+            host = Host(days)
+            deployed(host, NIGHT, table=first)
+            status, _, error = deploy(host, NIGHT, table=second)
+            assert status == 2 and "another name" not in error, error
+            status, _, error = deploy(host, namesake, table=second)
+            assert status == 2 and "another name" in error, error
+            deployed(host, NOON, table=second)
+
+
 @needs_root
 def test_namesakes_that_run_side_by_side_reach_another_host() -> None:
     with Site(2) as site:

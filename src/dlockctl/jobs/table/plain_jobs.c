@@ -11,6 +11,7 @@ struct check {
         struct deploy *deploy;
         struct apply_steps new_work; /* the wanted jobs whose commands the table does not run yet */
         struct apply_steps new_here; /* the other wanted jobs that this host lacks so far */
+        struct apply_steps new_time; /* the wanted jobs that keep their commands, but get new schedules */
         bool has_problems;
 };
 
@@ -25,20 +26,30 @@ static bool is_command_known(const struct job *plain, const struct job_setup *in
         return installed || (plain->host_count > 0 && !same_work_has_hash(plain, 0));
 }
 
-static bool may_be_same_work(const struct deploy *deploy, const struct job *plain, const struct job_setup *installed,
-                             const struct apply_step *step)
+static bool has_command(const struct job *plain, const struct job_setup *installed, const struct apply_step *step)
+{
+        return same_work_has_hash(plain, step->hash) || (installed && apply_is_same_work(installed, &step->setup));
+}
+
+static enum work_match match_equal_command(const struct job *plain, const struct job_setup *wanted)
+{
+        return same_work_match_equal_command(plain, wanted->name, wanted->calendar.text);
+}
+
+static enum work_match match_new_work(const struct deploy *deploy, const struct job *plain,
+                                      const struct job_setup *installed, const struct apply_step *step)
 {
         PHRASE_SCOPE;
 
-        if (same_work_has_hash(plain, step->hash) || (installed && apply_is_same_work(installed, &step->setup)))
-                return true;
+        if (has_command(plain, installed, step))
+                return match_equal_command(plain, &step->setup);
         if (!is_twin(plain, &step->setup))
-                return false;
+                return WORK_DIFFERS;
 
         /* Two jobs that have run side by side do not become the same work when one of them is edited. */
         const struct table_record *record = table_records_find(&deploy->records, step->setup.name);
         const bool enters_table = !record || record->is_deleted;
-        return enters_table || !is_command_known(plain, installed);
+        return enters_table || !is_command_known(plain, installed) ? WORK_SAME_BY_NAME : WORK_DIFFERS;
 }
 
 static const char *describe_difference(const struct job *plain, const struct job_setup *installed,
@@ -62,17 +73,20 @@ static const char *list_hosts(const struct job *job)
         return job->host_count > 0 ? job_hosts_list(job, /* only_timers= */ false) : "its hosts";
 }
 
-static void refuse_unpaused(struct check *check, const struct job *plain, const struct apply_step *step)
+static void refuse_unpaused(struct check *check, const struct job *plain, const struct apply_step *step,
+                            enum work_match match)
 {
-        tool_warn("%s seems to do the work of %s, on %s, so both would run. First: dlockctl job pause %s", plain->name,
-                  step->setup.name, list_hosts(plain), jobs_quote(plain->name));
+        tool_warn("%s seems to do the work of %s, on %s, so both would run%s. First: dlockctl job pause %s",
+                  plain->name, step->setup.name, list_hosts(plain), same_work_offer_name(match),
+                  jobs_quote(plain->name));
         check->has_problems = true;
 }
 
-static void judge_same_work(struct check *check, const struct job *plain, const struct apply_step *step)
+static void judge_same_work(struct check *check, const struct job *plain, const struct apply_step *step,
+                            enum work_match match)
 {
         if (!plain->due.is_paused) {
-                refuse_unpaused(check, plain, step);
+                refuse_unpaused(check, plain, step, match);
         } else if (plain->due.is_running) {
                 tool_warn("%s comes, but %s still runs on %s; try again when it has ended", step->setup.name,
                           plain->name, plain->runs[0].host);
@@ -89,11 +103,27 @@ static void check_installed_job(struct check *check, const struct job *plain, co
         for (size_t i = 0; i < check->new_here.count; i++) {
                 PHRASE_SCOPE;
                 const struct job_setup *wanted = &check->new_here.all[i].setup;
+                const enum work_match match =
+                        apply_is_same_work(installed, wanted) ? match_equal_command(plain, wanted) : WORK_DIFFERS;
 
-                if (apply_is_same_work(installed, wanted))
-                        refuse_unpaused(check, plain, &check->new_here.all[i]);
+                if (match != WORK_DIFFERS)
+                        refuse_unpaused(check, plain, &check->new_here.all[i], match);
                 else if (is_twin(plain, wanted))
                         warn_of_namesake(plain, installed, wanted); /* they run side by side already */
+        }
+}
+
+/* A job that has the command of the plain one must not get its schedule too. Namesakes run side by side already. */
+static void check_new_times(struct check *check, const struct job *plain, const struct job_setup *installed)
+{
+        for (size_t i = 0; i < check->new_time.count; i++) {
+                PHRASE_SCOPE;
+                const struct apply_step *step = &check->new_time.all[i];
+
+                if (same_work_are_namesakes(plain->name, step->setup.name) || !has_command(plain, installed, step))
+                        continue;
+                if (match_equal_command(plain, &step->setup) == WORK_SAME)
+                        refuse_unpaused(check, plain, step, WORK_SAME);
         }
 }
 
@@ -121,11 +151,14 @@ static void check_job(const struct job *job, void *data)
 
         if (installed && !job->due.is_paused)
                 check_installed_job(check, job, installed);
+        if (!job->due.is_paused)
+                check_new_times(check, job, installed);
         for (size_t i = 0; i < check->new_work.count; i++) {
                 const struct apply_step *step = &check->new_work.all[i];
+                const enum work_match match = match_new_work(check->deploy, job, installed, step);
 
-                if (may_be_same_work(check->deploy, job, installed, step)) {
-                        judge_same_work(check, job, step);
+                if (match != WORK_DIFFERS) {
+                        judge_same_work(check, job, step, match);
                         return;
                 }
                 if (!job->due.is_paused && same_work_are_namesakes(job->name, step->setup.name))
@@ -141,15 +174,20 @@ bool plain_jobs_check(const struct tool *tool, struct deploy *deploy)
                 const struct apply_step *step = &deploy->wanted.all[i];
                 const struct table_record *record = table_records_find(&deploy->records, step->setup.name);
 
-                if (!record || record->is_deleted || record->hash != step->hash)
+                if (!record || record->is_deleted || record->hash != step->hash) {
                         apply_steps_append(&check.new_work, step);
-                else if (step->change == APPLY_ADDED)
+                        continue;
+                }
+                if (step->change == APPLY_ADDED)
                         apply_steps_append(&check.new_here, step);
+                if (record->pause_id == 0 && !calendar_same_schedule(record->schedule, step->setup.calendar.text))
+                        apply_steps_append(&check.new_time, step);
         }
-        if (check.new_work.count > 0 || check.new_here.count > 0)
+        if (check.new_work.count > 0 || check.new_here.count > 0 || check.new_time.count > 0)
                 tool_require(jobs_read(tool, /* name= */ NULL, /* consistent= */ true, check_job, &check));
         free(check.new_work.all);
         free(check.new_here.all);
+        free(check.new_time.all);
 
         return !check.has_problems;
 }

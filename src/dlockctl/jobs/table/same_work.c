@@ -5,6 +5,7 @@
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/user_text_lookup.h"
 #include "format/principal.h"
+#include "report/job_tables.h"
 
 bool same_work_are_namesakes(const char *plain_name, const char *name_in_table)
 {
@@ -62,4 +63,22 @@ bool same_work_has_user_and_schedule(const struct job *job, const struct job_set
         if (same_work_read_installed(job, &installed))
                 return strcmp(installed.user, other->user) == 0;
         return has_user_elsewhere(job, other->user);
+}
+
+enum work_match same_work_match_equal_command(const struct job *job, const char *name, const char *schedule)
+{
+        /* A host with an older schedule still runs a plain job by it, but skips a job of a table. */
+        if (job_is_in_table(job)) {
+                if (calendar_same_schedule(job->schedule, schedule))
+                        return WORK_SAME;
+                return same_work_are_namesakes(name, job->name) ? WORK_SAME_BY_NAME : WORK_DIFFERS;
+        }
+        if (has_schedule(job, schedule))
+                return WORK_SAME;
+        return same_work_are_namesakes(job->name, name) ? WORK_SAME_BY_NAME : WORK_DIFFERS;
+}
+
+const char *same_work_offer_name(enum work_match match)
+{
+        return match == WORK_SAME_BY_NAME ? " (if it is other work, choose another name)" : "";
 }

@@ -26,17 +26,18 @@ static bool has_run_ahead(const struct job *job)
 }
 
 /* Returns true if the job of this name may take over the work of the old one. */
-static bool check_at_rest(const struct job *old, const char *name)
+static bool check_at_rest(const struct job *old, const char *name, enum work_match match)
 {
         if (may_begin_runs(old) && job_is_in_table(old))
                 tool_warn(
                         "the table %s seems to do the work of %s, so both would run. If it is other work, "
-                        "give it a table of its own. Otherwise keep it in --table %s, or move it out of "
+                        "give it %sa table of its own. Otherwise keep it in --table %s, or move it out of "
                         "that table. First: dlockctl job pause %s",
-                        job_table_name(old->name), name, job_table_name(old->name), jobs_quote(old->name));
+                        job_table_name(old->name), name, match == WORK_SAME_BY_NAME ? "another name, or " : "",
+                        job_table_name(old->name), jobs_quote(old->name));
         else if (may_begin_runs(old))
-                tool_warn("%s seems to do the work of %s, so both would run. First: dlockctl job pause %s", old->name,
-                          name, jobs_quote(old->name));
+                tool_warn("%s seems to do the work of %s, so both would run%s. First: dlockctl job pause %s", old->name,
+                          name, same_work_offer_name(match), jobs_quote(old->name));
         else if (old->due.is_running)
                 tool_warn("%s comes, but %s still runs on %s; try again when it has ended", name, old->name,
                           old->runs[0].host);
@@ -73,7 +74,8 @@ static uint32_t hash_without_path(const struct job_setup *plain)
 struct candidate {
         const struct job_setup *setup;
         uint32_t hash, bare_hash;
-        bool comes_back; /* the cluster remembers that it was removed */
+        bool comes_back;    /* the cluster remembers that it was removed */
+        bool keeps_command; /* it runs this command already, and only gets a new schedule */
 };
 
 struct check {
@@ -90,8 +92,10 @@ static void add_candidate(const struct tool *tool, struct check *check, const st
         /* It stays paused, and "job resume" has its own check. */
         if (job.due.is_paused && !job.removed)
                 return;
-        /* It runs this command already, so a refusal would prevent nothing. way_back_warn_of_pairs() tells of it. */
-        if (!job.removed && same_work_has_hash(&job, job_hash_command(setup)))
+
+        const bool keeps_command = !job.removed && same_work_has_hash(&job, job_hash_command(setup));
+        /* It does this work already, so a refusal would prevent nothing. way_back_warn_of_pairs() tells of it. */
+        if (keeps_command && calendar_same_schedule(job.schedule, setup->calendar.text))
                 return;
 
         ARRAY_RESERVE(check->all, check->capacity, check->count + 1);
@@ -100,20 +104,28 @@ static void add_candidate(const struct tool *tool, struct check *check, const st
                 .hash = job_hash_command(setup),
                 .bare_hash = hash_without_path(setup),
                 .comes_back = job.removed,
+                .keeps_command = keeps_command,
         };
 }
 
-static bool has_work_of(const struct job *of_table, const struct candidate *plain)
+static enum work_match match_candidate(const struct job *of_table, const struct candidate *plain)
 {
+        const struct job_setup *setup = plain->setup;
+        const bool are_namesakes = same_work_are_namesakes(setup->name, of_table->name);
+
         /* The author of a table could make up a command with the hash of root's. */
-        if (strcmp(plain->setup->user, "root") == 0 && !job_is_of_root(of_table))
-                return false;
+        if (strcmp(setup->user, "root") == 0 && !job_is_of_root(of_table))
+                return WORK_DIFFERS;
+        /* These two run side by side already, so a person may change their times. */
+        if (plain->keeps_command && are_namesakes)
+                return WORK_DIFFERS;
         if (of_table->deployed_hash == plain->hash || of_table->deployed_hash == plain->bare_hash)
-                return true;
+                return same_work_match_equal_command(of_table, setup->name, setup->calendar.text);
 
         /* A rollback also goes back to the command of the old release. */
-        return plain->comes_back && same_work_are_namesakes(plain->setup->name, of_table->name) &&
-               same_work_has_user_and_schedule(of_table, plain->setup);
+        if (plain->comes_back && are_namesakes && same_work_has_user_and_schedule(of_table, setup))
+                return WORK_SAME_BY_NAME;
+        return WORK_DIFFERS;
 }
 
 static void compare_with_candidates(const struct job *job, void *data)
@@ -126,9 +138,10 @@ static void compare_with_candidates(const struct job *job, void *data)
 
         for (size_t i = 0; i < check->count; i++) {
                 const char *name = check->all[i].setup->name;
+                const enum work_match match = match_candidate(job, &check->all[i]);
 
-                if (has_work_of(job, &check->all[i]))
-                        check->has_problems |= !check_at_rest(job, name);
+                if (match != WORK_DIFFERS)
+                        check->has_problems |= !check_at_rest(job, name, match);
                 else if (same_work_are_namesakes(name, job->name))
                         warn_of_namesake(job, name);
         }
@@ -186,7 +199,7 @@ static bool have_same_command(const struct job *plain, const struct job *of_tabl
                (job_hash_command(&installed) == hash || hash_without_path(&installed) == hash);
 }
 
-/* Namesakes get only a warning here. So a person can run two of them that really do different work. */
+/* Namesakes with different commands get only a warning here. So a person can run both. */
 static void compare_with_paused(const struct job *other, void *data)
 {
         PHRASE_SCOPE;
@@ -198,9 +211,10 @@ static void compare_with_paused(const struct job *other, void *data)
 
         const struct job *plain = job_is_in_table(other) ? paused : other;
         const struct job *of_table = job_is_in_table(other) ? other : paused;
+        const enum work_match match = same_work_match_equal_command(plain, of_table->name, of_table->schedule);
 
-        if (have_same_command(plain, of_table))
-                resumption->has_problems |= !check_at_rest(other, paused->name);
+        if (match != WORK_DIFFERS && have_same_command(plain, of_table))
+                resumption->has_problems |= !check_at_rest(other, paused->name, match);
         else if (same_work_are_namesakes(plain->name, of_table->name))
                 warn_of_namesake(other, paused->name);
 }
@@ -235,6 +249,8 @@ static void warn_of_pair(const struct job *applied, const struct job *other)
                              (are_namesakes && have_same_command(plain, of_table));
 
         if (job_is_of_root(plain) != job_is_of_root(of_table))
+                return;
+        if (same_work_match_equal_command(plain, of_table->name, of_table->schedule) == WORK_DIFFERS)
                 return;
         if (applied->due.is_paused && (is_same || are_namesakes))
                 tool_warn(
