@@ -16,6 +16,13 @@
 /* A busy systemd must not delay the job for long. */
 #define SYSTEMD_ANSWER_MS 2000
 
+static bool is_link(const char *path)
+{
+        struct stat status;
+
+        return lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
+}
+
 /* The functions below return why the variables have not arrived, or NULL. */
 
 /* A host without dbus gives no answer, and must run its jobs all the same. systemd may show the name of the
@@ -36,6 +43,8 @@ static const char *judge_file(const char *path)
         _cleanup_free_ char *text = NULL;
         const int r = file_read_text(path, &text);
 
+        if (r == -ENOENT && is_link(path))
+                return phrase("%s is a link to a file that does not exist", path);
         if (r == 0 || r == -ENOENT || r == -EACCES)
                 return NULL;
         return phrase("cannot read %s: %s", path, strerror(-r));

@@ -70,10 +70,10 @@ def test_a_damaged_file_blocks_neither_its_repair_nor_another_table() -> None:
         assert "shop::tidy: removed" in deployed(host, "")
 
 
-def start(host: Host, job: str, variables: str = "") -> tuple[int, str]:
+def start(host: Host, job: str, variables: str = "", prepare: str = "true") -> tuple[int, str]:
     """As systemd does it."""
     line = host.read(f"dlock-job-{job}.service").partition("ExecStart=-:")[2].splitlines()[0].replace("\\x20", '" "')
-    return host.type(f"exec env DLOCK_JOB_UNIT=1 SYSTEMD_EXEC_PID=$$ {variables} {line}")
+    return host.type(f"{prepare} && exec env DLOCK_JOB_UNIT=1 SYSTEMD_EXEC_PID=$$ {variables} {line}")
 
 
 @needs_root
@@ -99,6 +99,18 @@ def test_a_start_without_its_variables_leaves_the_due_time_open() -> None:
         with unreadable(host.units / "dlock-job-plain.env", "dlock-job-plain.env"):
             assert_refused("plain")
         assert start(host, "shop::tidy", passed) == (0, "/srv/cache\n")
+
+
+@needs_root
+def test_a_dangling_link_in_etc_default_keeps_a_job_from_running() -> None:
+    with Days() as days:
+        host = Host(days)
+        deployed(host, "plain: @hourly root echo ran", table=None)
+        days.go_to("01-01 13:00")
+        link = "mount -t tmpfs none /etc/default && ln -s secrets /etc/default/dlock-job-plain"
+        status, said = start(host, "plain", prepare=link)
+        assert status == 243 and "/etc/default/dlock-job-plain is a link to a file that does not exist" in said, said
+        assert start(host, "plain", prepare=f"{link} && touch /etc/default/secrets") == (0, "ran\n")
 
 
 @needs_root

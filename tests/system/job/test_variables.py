@@ -105,6 +105,30 @@ def test_a_job_whose_variables_cannot_arrive_is_a_problem_and_does_not_run(labs)
     host.run("dlockctl job remove tidy-up/b && systemctl is-system-running")
 
 
+def test_a_job_does_not_run_while_its_file_of_variables_is_a_dangling_link(labs) -> None:
+    host = one_host(labs)
+    deploy(host)
+    host.run("dlockctl job add added @yearly -- 'echo $CACHE/ >/var/tmp/seen'")
+    for job in "shop::tidy-up/a", "tidy-up/b", "added":
+        wait_until(lambda: not host.ok("pgrep -x dlockctl"), "the earlier starts to end")
+        link = f"/etc/default/dlock-job-{job.replace('/', 'x2f')}"
+        host.run(f"rm -f /srv/secrets && ln -s /srv/secrets {link}")
+        assert seen_by(host, job) == ""
+        (problem,) = wait_until(lambda: problems(host), "the problem")
+        host.write("/srv/secrets", "CACHE=/linked\n", 0o600)
+        assert f"{link} is a link to a file that does not exist" in host.out(problem["command"])
+        wait_until(lambda: host.out("cat /var/tmp/seen", check=False) == "/linked/" and not problems(host), "the run")
+        host.run(f"rm {link}")
+
+
+def test_systemd_ignores_a_file_of_variables_that_is_not_utf_8(labs) -> None:
+    """dlock-jobs(7) says so."""
+    host = one_host(labs)
+    host.write("/etc/default/dlock-job-added", b"CACHE=/srv\nPLACE=K\xf6ln\n", 0o600)
+    host.run("dlockctl job add added @yearly -- 'echo $CACHE/$PLACE >/var/tmp/seen'")
+    assert seen_by(host, "added") == "/"
+
+
 def test_a_node_in_lxc_waits_for_its_encrypted_key(labs) -> None:
     host = one_host(labs)
     data, drop_ins = "/var/lib/dlock/follower-1", f"/etc/systemd/system/{FOLLOWER_1}.d"
