@@ -24,6 +24,17 @@
 #define RESULT_FD 3
 #define PASSED "passed"
 
+/* Root has typed the check, so "Permission denied" would be a riddle without the name of the user. */
+static void write_failure(int status, const char *last_line, const struct check_user *user)
+{
+        if (strstr(last_line, strerror(EACCES)))
+                (void)dprintf(RESULT_FD, "the check exited with %d as the user %s: %s", status, user->user, last_line);
+        else if (last_line[0] != '\0')
+                (void)dprintf(RESULT_FD, "the check exited with %d: %s", status, last_line);
+        else
+                (void)dprintf(RESULT_FD, "the check exited with %d", status);
+}
+
 /* Runs in the child. If a signal ends the command (-ECANCELED), the child writes nothing. check_finish then reads an
  * empty pipe, and reports that the check was killed. */
 static void run_command(const char *command, uint64_t limit_ms, const struct check_user *user)
@@ -41,8 +52,7 @@ static void run_command(const char *command, uint64_t limit_ms, const struct che
         if (r == 0)
                 (void)dprintf(RESULT_FD, PASSED);
         else if (r > 0)
-                (void)dprintf(RESULT_FD, "the check exited with %d%s%s", r, last_line[0] != '\0' ? ": " : "",
-                              last_line);
+                write_failure(r, last_line, user);
         else if (r == -ETIMEDOUT)
                 (void)dprintf(RESULT_FD, "the check timed out");
         else if (r != -ECANCELED)

@@ -85,6 +85,12 @@ TEST(the_gate_is_open_only_with_its_link_and_the_record)
         ck_assert_int_eq(unlink(gate), 0);
 }
 
+TEST(a_check_that_lacks_a_permission_names_its_user)
+{
+        ck_assert_str_eq(run_check("echo 'check.sh: Permission denied'; exit 126"),
+                         "the check exited with 126 as the user nobody: check.sh: Permission denied");
+}
+
 TEST(a_failure_has_the_last_line_without_control_characters)
 {
         ck_assert_str_eq(run_check("echo passed"), "");
