@@ -67,7 +67,8 @@ void job_warn_of_own_files(const char *name)
                           job_unit_path(name, "timer")),
                    GLOB_BRACE | GLOB_NOESCAPE, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++)
-                tool_warn("%s stays behind, so a new name of %s will lack it", found.gl_pathv[i], name);
+                tool_warn("%s applies only to the name %s. If the job has a new name, copy the file for that name",
+                          found.gl_pathv[i], name);
 }
 
 static bool has_alarm(void)

@@ -230,7 +230,7 @@ def test_a_plain_removal_names_what_goes_on_and_what_stays_behind() -> None:
         drop_in.parent.mkdir()
         drop_in.touch()
         said = web1.type("mount -t tmpfs none /etc/default && touch /etc/default/dlock-job-ax2fb && echo '#' | dlockctl job apply --remove -")[1]
-        assert "/etc/default/dlock-job-ax2fb stays behind" in said and "/nice.conf stays behind" in said, said
+        assert all(f"{file} applies only to the name a/b" in said for file in ("/etc/default/dlock-job-ax2fb", "/nice.conf")), said
         assert web1.follow(said, "a/b goes on running on web2, even after a boot. To stop it now")[0] == 0
         result = json.loads(deploy(web2, "a/b: @daily root false", "--json", table=None)[1])
         assert result["paused"] == ["a/b"] and result["jobs"][0]["paused"]

@@ -300,7 +300,7 @@ class Story:
         due = time.gmtime(time.time() + 80)
         self.a.run(f"dlockctl job add report '{due.tm_min} {due.tm_hour} * * *' --late-after 1s -- true && "
                    "systemctl disable --now dlock-job-report.timer")
-        self.a.run(self.begins("job-missed", r"report is late: no run for \w+ \d\d:\d\d"))
+        self.a.run(self.begins("job-missed", r"report is late: no run for \w+ \d\d:\d\d\. If its timers are disabled, .* on a"))
         self.ends("report is well again")
 
     def a_service_runs_nowhere(self):
