@@ -349,7 +349,7 @@ def test_a_node_takes_part_again_after_its_shutdown_was_cancelled(labs):
 
 
 def test_the_advice_brings_back_the_sockets_of_a_running_node(labs):
-    """Rescue mode can leave a node in this state on Debian 12, if a connection starts it while its sockets stop."""
+    """Rescue mode can leave a node in this state on Debian 12. The test stops the sockets itself."""
     _, (_, b, _) = three_hosts(labs)
     for stopped in " ".join(SOCKETS[FOLLOWER_1]), " ".join([*SOCKETS[FOLLOWER_1], FOLLOWER_1]):
         b.run(f"systemctl stop {stopped}")

@@ -114,9 +114,10 @@ def test_a_job_does_not_run_while_its_file_of_variables_is_a_dangling_link(labs)
         link = f"/etc/default/dlock-job-{job.replace('/', 'x2f')}"
         host.run(f"rm -f /srv/secrets && ln -s /srv/secrets {link}")
         assert seen_by(host, job) == ""
-        (problem,) = wait_until(lambda: problems(host), "the problem")
+        unit = "dlock-job-" + job.replace("/", "\\x2f")
+        (problem,) = wait_until(lambda unit=unit: [each for each in problems(host) if unit in each["text"]], "the problem")
         host.write("/srv/secrets", "CACHE=/linked\n", 0o600)
-        assert f"{link} is a link to a file that does not exist" in host.out(problem["command"])
+        assert f"{link} is a link to a file that does not exist" in host.out("journalctl --sync; " + problem["command"])
         wait_until(lambda: host.out("cat /var/tmp/seen", check=False) == "/linked/" and not problems(host), "the run")
         host.run(f"rm {link}")
 
