@@ -110,7 +110,8 @@ void raft_explain_no_majority(struct raft *raft)
                                                       .lasted_ms = raft->now - progress->contact_ms,
                                                       .is_linked = progress->link_up };
 
-                /* A voter that did answer has not been called for the last timeout (SAFETY.md E12), so only a longer silence counts. */
+                /* A voter that did answer has not been called for the last timeout (SAFETY.md E12), so only a longer
+                 * silence counts. */
                 if (progress->votes && silence.lasted_ms >= raft->settings.election_timeout_ms * 3 / 2)
                         loss.silent[loss.silent_count++] = silence;
         }
