@@ -267,6 +267,9 @@ static const struct raft_member *next_voter(struct raft *raft)
                 progress = raft_progress_of(raft, member->id);
                 if (member->standing != RAFT_LEARNER || member->guest || !raft_keeps_up(raft, progress) || !progress->caught_up)
                         continue;
+                /* In an idle cluster, a paused learner seems to keep up. But it lacks the entry that has freed the vote (SAFETY.md M3). */
+                if (progress->match < configuration->index)
+                        continue;
                 /* A host that loses its power keeps its link for some seconds. So time alone must not return a vote (SAFETY.md M10). */
                 if (progress->contact_ms < progress->learns_until_ms)
                         continue;

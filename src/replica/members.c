@@ -154,6 +154,11 @@ static void hand_over(struct replica *replica)
                 if (would_hand_on(replica, &configuration->members[i]))
                         leaving[count++] = configuration->members[i].id;
         (void)raft_transfer_to_best(replica->raft, RAFT_MOTIVE_STOP, leaving, count);
+
+        /* A process that is about to end has nothing to lose by another try. If it ends as the leader of two voters, the other one
+         * has no majority (SAFETY.md M16). */
+        if (replica->leaving && raft_transfer_target(replica->raft) == 0)
+                raft_forget_failed_transfers(replica->raft);
 }
 
 /* M5: the vote is handed back from two voters to one only, so that one stopped node does not stall the other. */
