@@ -151,7 +151,7 @@ def test_a_job_of_job_add_is_adopted_only_with_its_user_and_command():
         assert host.read("dlock-job-backup.service").partition("ExecStart=")[2] == start and len(days.job()["runs"]) == 1
 
         status, _, error = host.job("add", "backup", NIGHTLY, "true")
-        assert status == 2 and "repeat dlockctl job apply" in error, error
+        assert status == 2 and "was set up by job apply" in error, error
         assert "add --remove" in refused(host, "# none\n")
         assert applied(host, "# none\n", "--remove") == "backup: removed\n" and not days.job()
         assert host.files() == ["dlock-job-other.service", "dlock-job-other.timer"]

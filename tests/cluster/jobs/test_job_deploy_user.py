@@ -4,7 +4,7 @@ import signal
 import string
 from pathlib import Path
 
-from days import Days
+from days import NIGHTLY, Days
 from job_hosts import Host
 from job_tables import begin_deploy, deploy, deployed
 from kinds import needs_root
@@ -36,12 +36,12 @@ def test_the_comparison_with_a_plain_job_reveals_no_private_directory() -> None:
         host.add("--user", "daemon", command=("/usr/bin/sleep", "1"))
         for name in "here", "lacking":
             detour = f"{private}/{name}{'/..' * len(private.parts)}/usr/bin"
-            status, _, error = deploy(host, f"PATH={detour}:/usr/bin\na: @daily sleep 1", "--user", "daemon")
+            status, _, error = deploy(host, f"PATH={detour}:/usr/bin\na: {NIGHTLY} sleep 1", "--user", "daemon")
             assert status == 2 and "both would run" in error, (name, error)
 
         days.directory.chmod(0o755)
         (days.directory / "sleep").symlink_to("/bin/true")
-        deployed(host, f"PATH={days.directory}\na: @daily sleep 1", "--user", "daemon")
+        deployed(host, f"PATH={days.directory}\na: {NIGHTLY} sleep 1", "--user", "daemon")
 
 
 @needs_root

@@ -68,7 +68,7 @@ static void refuse_job_from_file(const char *name)
         if (has_applied_service)
                 tool_die(EXIT_USAGE,
                          "%s was set up by job apply: change it in its file, and apply that again. If you have no "
-                         "such file, as after job export in a pipe, job add works after: dlockctl job remove %s",
+                         "such file, remove the job here, and repeat job add. First: dlockctl job remove %s",
                          name, jobs_quote(name));
 }
 
