@@ -86,6 +86,22 @@ static void run_alone(struct sim *sim, struct disk *disk, struct replica *replic
                         sim_fail(sim, "a recovered node never ends session %" PRIu64, session.id);
 }
 
+/* Holders in the old cluster may still rely on their leases. So the new one grants nothing for the longest of them, or
+ * for as long as the operator says. chosen_ms is -1 if the operator says nothing. */
+static void check_quiet_time(struct sim *sim, const struct replica *replica, int64_t chosen_ms)
+{
+        const struct lock_table *table = replica_table(replica);
+        const uint64_t begin_ms = replica_effects(replica)->base->cluster_ms;
+        struct lock_session_view session = { .id = 0 };
+        uint64_t needed_ms = (uint64_t)MAX(chosen_ms, INT64_C(0));
+
+        while (chosen_ms < 0 && lock_table_next_session(table, session.id, &session))
+                if (!session.fixed)
+                        needed_ms = MAX(needed_ms, (uint64_t)session.ttl_ms + session.delay_ms);
+        if (needed_ms > 0 && lock_table_quiet_until(table) < begin_ms + needed_ms)
+                sim_fail(sim, "B8: a recovered node does not wait for %" PRIu64 " ms before it grants", needed_ms);
+}
+
 void recovery_try(struct sim *sim, const struct sim_node *node)
 {
         struct replica *replica;
@@ -96,7 +112,11 @@ void recovery_try(struct sim *sim, const struct sim_node *node)
         sim_trace(sim, "a copy of the disk of node %u is recovered", node->number + 1);
         disk = disk_copy(&node->disk);
         replica = load(sim, disk);
-        (void)replica_apply_log(replica, -1);
+
+        const int64_t chosen_ms = sim_chance(sim, 300) ? (int64_t)sim_random(sim, RUN_MS / 2) : -1;
+
+        (void)replica_apply_log(replica, chosen_ms);
+        check_quiet_time(sim, replica, chosen_ms);
         if (replica_applied(replica) != disk->log_last)
                 sim_fail(sim, "U4: a recovery leaves out entry %" PRIu64 " of a sound log",
                          replica_applied(replica) + 1);
