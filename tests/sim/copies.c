@@ -1,10 +1,15 @@
 #include "copies.h"
 
 #include <inttypes.h>
+#include <string.h>
 
+#include "lock/record.h"
 #include "raft/internal.h"
 #include "rare.h"
 #include "replica/internal.h"
+
+/* The first byte of an address row that programs below LEVEL_NEWS can read. */
+#define FIRST_ADDRESS_FORMAT 1
 
 /* What a node keeps of an entry that has left its log. */
 struct stamp {
@@ -38,9 +43,57 @@ void copies_watch_node(struct sim *sim, const struct sim_node *node)
         compare_stamp(sim, node, "table",
                       (struct stamp){ replica->applied, replica->applied_term, replica->applied_cluster_ms });
         compare_stamp(sim, node, "log", (struct stamp){ log->first - 1, log->previous_term, log->previous_cluster_ms });
+        if (replica->table->level != raft_configuration_at(raft, replica->applied)->level && !node_is_damaged(node))
+                sim_fail(sim, "M8: the table of node %u is at another level than its log", node->number + 1);
+        if (raft->is_damaged != node_is_damaged(node))
+                sim_fail(sim, "U5: only a part of node %u knows whether it is damaged", node->number + 1);
         if (raft_log_term(log, raft_durable(raft), &term) && !disk_has(&node->disk, raft_durable(raft), term))
                 sim_fail(sim, "P2: node %u takes entry %" PRIu64 " for durable, which its disk lacks", node->number + 1,
                          raft_durable(raft));
+}
+
+/* A node writes the rows of its birth and its acked indexes only if they differ from what it believes to be stored. */
+static void watch_rows(struct sim *sim, const struct sim_node *node)
+{
+        const struct replica *replica = node->replica;
+        const struct disk_state *state = &node->disk.state;
+        bool lacks_birth = replica->born_row.written_ms != 0;
+        bool lacks_acked = replica->acked_row.body.size != 0;
+
+        for (size_t i = 0; i < state->count; i++) {
+                const struct raft_record row = disk_view_row(&state->records[i]);
+
+                if (replica_is_born(&row) && strcmp(row.label, replica->born_row.label) == 0 &&
+                    row.number == replica->born_row.written_ms)
+                        lacks_birth = false;
+                if (replica_is_acked_row(&row) && lacks_acked)
+                        lacks_acked = !acked_row_has_body(&replica->acked_row, &state->records[i].body);
+                if (row.table == RAFT_TABLE_ADDRESS && row.body[0] != FIRST_ADDRESS_FORMAT &&
+                    sim->configuration->level < LEVEL_NEWS)
+                        sim_fail(sim, "S1: node %u stores an address that some members cannot load", node->number + 1);
+        }
+        if (lacks_birth)
+                sim_fail(sim, "T8: the disk of node %u lacks the birth that it believes to be there", node->number + 1);
+        if (lacks_acked)
+                sim_fail(sim, "P10: the disk of node %u lacks the acked indexes that it believes to be there",
+                         node->number + 1);
+}
+
+void copies_watch_disk(struct sim *sim, const struct sim_node *node)
+{
+        const struct replica *replica = node->replica;
+        const struct raft *raft = replica->raft;
+        const struct disk *disk = &node->disk;
+
+        if (replica->base_index != disk->state.base.index || raft->base_index != disk->state.base.index)
+                sim_fail(sim, "S1: node %u does not know that its base snapshot ends at %" PRIu64, node->number + 1,
+                         disk->state.base.index);
+        if (replica->log_first != disk->log_first || raft->log_first != disk->log_first)
+                sim_fail(sim, "S4: node %u does not know that its stored log begins at %" PRIu64, node->number + 1,
+                         disk->log_first);
+        /* The simulator has changed such rows behind the node's back. */
+        if (!disk->was_damaged)
+                watch_rows(sim, node);
 }
 
 /* An entry that has left the memory of a node is committed. */

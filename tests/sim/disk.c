@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "copies.h"
 #include "raft/log.h"
 #include "rare.h"
 
@@ -279,6 +280,8 @@ void disk_sync(struct sim *sim, struct sim_node *node)
         if (disk->writes) {
                 disk->syncing = true;
                 sim_at(sim, sync_time(sim, node), EVENT_SYNC, node->number, 0, node->life, NULL);
+        } else {
+                copies_watch_disk(sim, node);
         }
 }
 

@@ -210,6 +210,7 @@ void proof_deliver(struct sim *sim, struct sim_node *node, const struct raft_mes
 {
         const struct raft *raft = replica_raft(node->replica);
         const struct raft_hard_state before = raft->hard;
+        const size_t stages_before = raft->effects.stage_count;
 
         if (!replica_raft_message(node->replica, message))
                 sim_fail(sim, "node %u does not understand an entry", node->number + 1);
@@ -220,6 +221,8 @@ void proof_deliver(struct sim *sim, struct sim_node *node, const struct raft_mes
         if (has_changed && raft->hard.vote == message->node && has_older_log(message, raft))
                 sim_fail(sim, "E9: node %u votes for id %" PRIu64 ", whose log is older", node->number + 1,
                          message->node);
+        if (raft->effects.stage_count > stages_before && message->term != raft_term(raft))
+                sim_fail(sim, "S2: node %u stores a chunk of another term than its own", node->number + 1);
         proof_watch_counts(sim, node);
 }
 
