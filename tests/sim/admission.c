@@ -202,13 +202,11 @@ static void introduce(struct sim *sim, struct sim_node *node)
         bytes_done(&body);
 }
 
-/* A name that was free for a while may be that of another node by now. */
-static bool is_taken(const struct sim *sim, const struct sim_node *node, uint64_t id)
+/* A name that was free for a while may belong to another machine by now, even if that has not heard its id yet.
+ * The first byte of an incarnation names the machine (disk_empty). */
+static bool is_taken(const struct raft_member *member, const struct sim_node *node)
 {
-        for (unsigned i = 0; i < sim->node_count; i++)
-                if (&sim->nodes[i] != node && sim->nodes[i].disk.node == id)
-                        return true;
-        return false;
+        return member->incarnation.bytes[0] != node->number + 1;
 }
 
 /* Whoever lost its disk gets its place again. */
@@ -218,7 +216,7 @@ static const char *place_of(struct sim *sim, const struct sim_node *node, char o
                 node->name[0] ? raft_configuration_find_name(sim->configuration, node->name) : NULL;
 
         (void)snprintf(own, 16, "n%u", node->number + 1);
-        if (member && !is_taken(sim, node, member->id))
+        if (member && !is_taken(member, node))
                 return node->name;
         return node->number == 0 || raft_configuration_find_name(sim->configuration, own) || sim_chance(sim, 700) ? own
                                                                                                                   : "";
