@@ -5,7 +5,7 @@ import shutil
 import subprocess
 
 from commands import tool
-from nodes import Cluster, wait_until
+from nodes import STEADY, Cluster, wait_until
 from rescues import RAISE, assert_said, recover, take_locks
 
 
@@ -81,7 +81,8 @@ def test_a_copy_of_a_voter_waits_for_a_leader_or_for_all_other_voters():
 
 
 def test_a_node_stops_if_the_cluster_has_lost_what_it_has_committed():
-    with Cluster() as cluster:
+    """The grant must be of the first term. If it needed an election, the others would use the same term again, and no log would differ."""
+    with Cluster(settings=STEADY) as cluster:
         leader, second, third = cluster.nodes
         lose_grant(cluster, as_snapshot=True)
         wait_until(lambda: leader.sql("SELECT count(*) FROM lock")[0][0] == 1, "the grant is in the leader's base")
