@@ -38,7 +38,8 @@ void obstacle_explain_transfer(const struct daemon *daemon, uint64_t node, enum 
         const char *fault = find_fault(daemon, node);
 
         if (!fault)
-                fault = "does not answer the leader, writes too slowly, is catching up, is shutting down, or has just failed to take over";
+                fault = "does not answer the leader, writes too slowly, is catching up, is shutting down, "
+                        "or has just failed to take over";
         WRITE_REASON(result, "%s has not taken over, because it %s", daemon_node_name(daemon, node), fault);
 }
 
