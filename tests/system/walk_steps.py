@@ -169,10 +169,14 @@ def set_up_job(turn, is_from_file):
     for host in turn.hosts(turn.after.working):
         add = f"dlockctl job add --user bob backup '* * * * *' -- 'date +%s.%N >>{RUNS}'"
         apply = rf"printf '%s\n' 'backup: * * * * * bob date +\%s.\%N >>{RUNS}' | dlockctl job apply -"
+        had_service = host.ok("test -e /etc/systemd/system/dlock-job-backup.service")
         is_applied = host.ok("grep -q 'job apply' /etc/systemd/system/dlock-job-backup.service")
         if is_applied and not is_from_file:
             turn.type_in(add, host, fails=True)
         turn.type_in(apply if is_from_file or is_applied else add, host)
+        # A host that has left keeps the job's files. With those, the job goes on where it was removed, so also with its pause.
+        if had_service and turn.before.has_job_ended and "stays paused" in turn.site.typed[-1]:
+            turn.type_in("dlockctl job resume backup", host)
 
 
 def add_job(turn):
