@@ -6,7 +6,6 @@ releases one: it creates the file $COPY.holds, and goes on when $COPY.go exists.
 import contextlib
 import json
 import re
-import shutil
 import socket
 import subprocess
 from typing import NamedTuple
@@ -80,8 +79,7 @@ class Example(NamedTuple):
 
 def all_blocks():
     for path in sorted(ROOT.glob("packaging/examples/*")):
-        if not path.is_symlink():
-            yield Example(path.name, path.suffix[1:], path.read_text(encoding="utf-8"))
+        yield Example(path.name, path.suffix[1:], path.read_text(encoding="utf-8"))
     for path in ROOT / "README.md", *sorted(ROOT.glob("packaging/man/[!.]*")):
         text, heading = path.read_text(encoding="utf-8"), ""
         for block in BLOCK.finditer(text):
@@ -148,7 +146,7 @@ class Laptop(Programmer):
                 program = PYTHON + (REDIS_PY if "redis" in text else "") + text + use
                 return [*(f"{name}={value}" for name, value in FOR_PYTHON.items()), DEBIAN_PYTHON, "-c", program]
             case "mjs":
-                shutil.copy(ROOT / "packaging/examples/dlock.mjs", self.home)
+                text = text.replace("../..", str(ROOT))
                 pause = "await new Promise((done) => exec('./pause', done));"
                 return ["node", "--input-type=module", "-e", "import { exec } from 'node:child_process';\n" + re.sub(r"await sleep\(1000.*", pause, text)]
             case "js":

@@ -1,5 +1,4 @@
 """The examples of dlock-programming(7). tests/tarball.sh runs those for a container."""
-import shutil
 import signal
 import socket
 import sys
@@ -52,10 +51,9 @@ def start_gateways(ann):
 
 
 def start_client(ann, web, *arguments, ttl_ms=30000, work_ms=1):
-    text = (ROOT / "packaging/examples/lock.mjs").read_text(encoding="utf-8")
+    text = (ROOT / "packaging/examples/lock.mjs").read_text(encoding="utf-8").replace("../..", str(ROOT))
     text = text.replace("= 30000", f"= {ttl_ms}").replace("sleep(1000", f"sleep({work_ms}")
     (ann.home / "lock.mjs").write_text(text.replace(":7480", f":{web.number}"))
-    shutil.copy(ROOT / "packaging/examples/dlock.mjs", ann.home)
     client = ann.start("node", "--no-warnings", "lock.mjs", *arguments)
     assert client.stdout.readline().startswith("working with token "), client.stdout.read()
     return client

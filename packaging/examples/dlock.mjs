@@ -1,1 +1,0 @@
-../../src/webclients/node/dlock.mjs
