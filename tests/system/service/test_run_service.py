@@ -58,5 +58,5 @@ def test_a_host_whose_nodes_are_stopped_says_how_to_start_them(labs):
     host = one_host(labs)
     host.run(["systemctl", "stop", *ALL_SOCKETS, *NODES])
     advice = host.out("dlockctl status 2>&1 || true").strip().rpartition(": ")[2]
-    assert advice == "systemctl start dlock-follower@1 dlock-follower@2 dlock-leader", advice
+    assert advice == "systemctl restart dlock-follower@1 dlock-follower@2 dlock-leader", advice
     host.run(f"{advice} && dlockctl run --wait=2min app true")
