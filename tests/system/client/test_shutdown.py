@@ -318,6 +318,8 @@ def test_a_script_that_the_shutdown_starts_can_use_locks(labs):
     for order in "Before=shutdown.target", "Before=final.target":
         b.run("dlockctl --client script lock kept")
         write_script(b, "tidy", order, "sleep 2; dlockctl run tidy true && dlockctl --client script unlock kept")
+        # dlockd(8) advises --no-block for a script that stops a unit of dlock.
+        write_script(b, "stopper", order, f"systemctl --no-block stop {FOLLOWER_1}")
         # The shutdown does not wait for the first of these, and starts the second only after dlock has stopped.
         write_script(b, "endless", "", "sleep infinity")
         write_script(b, "last", "After=network.target\nBefore=shutdown.target", "true")
