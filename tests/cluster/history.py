@@ -83,7 +83,9 @@ class Judge:
                 self.accuse("cluster time", f"it falls at {row.index}", index=row.index)
         for row in self.rows:
             if row.kind == "noop":
-                if row.term in terms_begun:
+                # A leader also writes empty noops during its term, for example to test the voters before a transfer.
+                # Only the noop that opens a term has a body.
+                if row.body and row.term in terms_begun:
                     self.accuse("one leader per term", f"term {row.term} begins a second time at {row.index}", index=row.index)
                 terms_begun.add(row.term)
 

@@ -229,10 +229,17 @@ def test_logs_that_differ_or_have_holes_are_caught():
 
 def test_terms_and_cluster_time_that_fall_and_a_term_that_begins_twice_are_caught():
     made = Made()
-    made.rows += [Row(2, 3, "noop", cluster_ms=5), Row(3, 2, "noop", cluster_ms=4), Row(4, 2, "noop", cluster_ms=5)]
+    age = (5).to_bytes(8, "little")
+    made.rows += [Row(2, 3, "noop", cluster_ms=5), Row(3, 2, "noop", cluster_ms=4), Row(4, 2, "noop", cluster_ms=5, body=age)]
     made.is_caught("one log", "term falls at 3")
     made.is_caught("cluster time", "falls at 3")
     made.is_caught("one leader per term", "term 2")
+
+
+def test_an_empty_noop_during_a_term_is_no_second_leader():
+    log = Log()
+    log.add("leader", [Row(1, 1, "noop"), Row(2, 1, "noop")])
+    assert judge([], log) == []
 
 
 def test_a_map_that_is_not_its_log_is_caught():
