@@ -72,7 +72,7 @@ bool salvage_has_sound_pages(struct salvage *salvage, const char *table)
         _cleanup_(table_copy_done) struct table_copy check = { 0 }; /* it only reads, and so has no "insert" */
         char sql[SQL_BYTES];
 
-        (void)snprintf(sql, sizeof(sql), "PRAGMA quick_check(%s)", table);
+        (void)snprintf(sql, sizeof(sql), "PRAGMA integrity_check(%s)", table);
         return sqlite3_prepare_v2(salvage->source.handle, sql, -1, &check.row, NULL) == SQLITE_OK &&
                sqlite3_step(check.row) == SQLITE_ROW && strcmp(column_text(check.row, 0) ?: "", "ok") == 0;
 }

@@ -23,6 +23,6 @@ void table_copy_done(struct table_copy *copy);
 
 /* Copies a whole table. If it meets damage, the rows that it has copied so far stay in the target. */
 int salvage_copy_table(struct salvage *salvage, struct database *target, const char *table);
-/* Lets SQLite check the pages of a table, because a damaged page can hide rows from a SELECT without any error. Also
- * returns false if the table does not exist. */
+/* Lets SQLite check the pages of a table and of its index, because a damaged page can hide rows from a SELECT without
+ * any error. Also returns false if the table does not exist. */
 bool salvage_has_sound_pages(struct salvage *salvage, const char *table);

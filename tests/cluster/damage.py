@@ -14,7 +14,7 @@ HOUR_MS = 3_600_000
 
 
 def stored_map(node):
-    return {table: node.sql(f"SELECT * FROM {table}") for table in MAP_TABLES}
+    return {table: node.sql(f"SELECT * FROM {table} ORDER BY 1") for table in MAP_TABLES}
 
 
 def wait_for_equal_rows(nodes):

@@ -91,8 +91,12 @@ TEST(rows_in_any_order_write_each_page_about_once)
         real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name(), (sqlite3_syscall_ptr)count_pwrite);
         bytes_of_thread = 0;
         write_records_here(store, records, ROWS);
-        ck_assert_uint_gt(bytes_of_thread, sizeof(keys));
-        ck_assert_uint_lt(bytes_of_thread, 2 * sizeof(keys));
+        const size_t written = bytes_of_thread;
+        const size_t in_use =
+                (size_t)ask("dlock.db", "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
+
+        ck_assert_uint_gt(written, sizeof(keys));
+        ck_assert_uint_lt(written, in_use + in_use / 10);
         store_close(store);
         (void)exchange(pwrite_name(), (sqlite3_syscall_ptr)real_pwrite);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM lock"), ROWS);
