@@ -22,8 +22,9 @@ bool salvage_is_damage(int rc)
         return PRIMARY_CODE(rc) == SQLITE_CORRUPT;
 }
 
-int table_copy_begin(struct salvage *salvage, struct database *target, const char *table, const char *condition,
-                     struct table_copy *copy)
+/* "verb" begins the statement that writes to the target. */
+static int prepare_copy(struct salvage *salvage, struct database *target, const char *verb, const char *table,
+                        const char *condition, struct table_copy *copy)
 {
         char select_sql[SQL_BYTES], insert_sql[SQL_BYTES] = "";
         sqlite3_stmt *probe = NULL;
@@ -35,7 +36,7 @@ int table_copy_begin(struct salvage *salvage, struct database *target, const cha
         if (rc != SQLITE_OK)
                 return rc;
 
-        text_add(insert_sql, SQL_BYTES, "INSERT INTO %s VALUES (?", table);
+        text_add(insert_sql, SQL_BYTES, "%s INTO %s VALUES (?", verb, table);
         for (int i = 1; i < sqlite3_column_count(probe); i++)
                 text_add(insert_sql, SQL_BYTES, ", ?");
         text_add(insert_sql, SQL_BYTES, ")");
@@ -44,6 +45,12 @@ int table_copy_begin(struct salvage *salvage, struct database *target, const cha
         if (sqlite3_prepare_v2(salvage->source.handle, select_sql, -1, &copy->row, NULL) != SQLITE_OK)
                 return SQLITE_CORRUPT;
         return sqlite3_prepare_v2(target->handle, insert_sql, -1, &copy->insert, NULL);
+}
+
+int table_copy_begin(struct salvage *salvage, struct database *target, const char *table, const char *condition,
+                     struct table_copy *copy)
+{
+        return prepare_copy(salvage, target, "INSERT", table, condition, copy);
 }
 
 int table_copy_insert(const struct table_copy *copy)
@@ -60,7 +67,8 @@ int table_copy_insert(const struct table_copy *copy)
 int salvage_copy_table(struct salvage *salvage, struct database *target, const char *table)
 {
         _cleanup_(table_copy_done) struct table_copy copy = { 0 };
-        int rc = table_copy_begin(salvage, target, table, "", &copy);
+        /* A write that a damaged index has misled appends a second row for its lock. The later row is the right one. */
+        int rc = prepare_copy(salvage, target, "REPLACE", table, "", &copy);
 
         while (rc == SQLITE_OK && (rc = sqlite3_step(copy.row)) == SQLITE_ROW)
                 rc = table_copy_insert(&copy);

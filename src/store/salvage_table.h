@@ -21,7 +21,8 @@ int table_copy_begin(struct salvage *salvage, struct database *target, const cha
 int table_copy_insert(const struct table_copy *copy);
 void table_copy_done(struct table_copy *copy);
 
-/* Copies a whole table. If it meets damage, the rows that it has copied so far stay in the target. */
+/* Copies a whole table. Of two rows with the same key, the later one counts. If it meets other damage, the rows that it
+ * has copied so far stay in the target. */
 int salvage_copy_table(struct salvage *salvage, struct database *target, const char *table);
 /* Lets SQLite check the pages of a table and of its index, because a damaged page can hide rows from a SELECT without
  * any error. Also returns false if the table does not exist. */
