@@ -176,6 +176,37 @@ def test_a_wrong_index_costs_no_lock_even_on_the_only_node():
         assert list(held_by(restart(node, DLOCKD))) == ["db/two"] and node.log().count(SALVAGED) == 1
 
 
+def test_a_second_row_that_a_wrong_index_has_let_in_costs_no_lock():
+    with Cluster(followers=0) as cluster:
+        node = cluster.leader
+        tokens = take_locks(node, "db/one", "db/two")
+        wait_for_base(node)
+        restart(node, DLOCKD)
+        flip_name(node, "index")
+        with node.client("alice") as alice:
+            assert alice.release("db/one", token=tokens["db/one"]).outcome == wire.YES
+        take_locks(node, "db/one", "later/one", "later/two", client="bob")
+        wait_for_base(node)
+        assert node.sql("SELECT count(*) FROM lock NOT INDEXED WHERE name = 'db/one'") == [(2,)]
+        held = held_by(node)
+        assert held_by(restart(node, DLOCKD)) == held and SALVAGED in node.log()
+
+
+@takes_long
+def test_a_backup_of_1_9_0_with_a_wrong_index_is_restored():
+    with Cluster(followers=0) as cluster:
+        node = cluster.leader
+        take_locks(node, "db/one", "db/two")
+        wait_for_base(node)
+        held = held_by(restart(node, programs_of("1.9.0") / "dlockd"))
+        flip_name(node, "index")
+        file = backup(cluster, "backup")
+        assert sql(file, "PRAGMA integrity_check") != [("ok",)]
+        node.program = DLOCKD
+        begin_anew(node, file)
+        assert held_by(node) == held and node.sql("PRAGMA integrity_check") == [("ok",)]
+
+
 def test_a_wrong_row_beside_a_sound_index_is_repaired_by_the_leader():
     with Cluster() as cluster:
         node = cluster.followers[0]
