@@ -15,8 +15,7 @@
 #define BATCH_ROWS 1000
 #define NAME_DIGITS 32
 /* As large as the image of a lock with a short holder. */
-#define BODY \
-        "the image of a lock has its name, its owner, its token, its times, its user, and the host and process of its holder"
+#define BODY "the image of a lock has its name, owner, token, times and user, and the host and process of its holder"
 
 enum layout { BY_NAME, APPENDED, LAYOUT_COUNT };
 
