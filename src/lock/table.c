@@ -800,13 +800,26 @@ void lock_table_move_delay(struct lock_table *table, struct delay_record *delay,
         (void)RB_INSERT(delay_end_tree, &table->delay_ends, delay);
 }
 
+/* A large table does not fit into the processor's cache, so each step of a search would wait for memory. This starts
+ * to load the parts of a record that a step reads. */
+static void prefetch_for_search(const struct lock_record *lock)
+{
+        if (!lock)
+                return;
+        __builtin_prefetch(&lock->node);
+        __builtin_prefetch(lock->name);
+}
+
 struct lock_record *lock_table_seek_lock(const struct lock_table *table, const char *name, size_t size, uint64_t token, bool behind)
 {
         struct lock_record *lock = RB_ROOT(&table->locks), *found = NULL;
 
         while (lock) {
-                int order = compare_text(name, size, lock->name, lock->name_size);
+                int order;
 
+                prefetch_for_search(RB_LEFT(lock, node));
+                prefetch_for_search(RB_RIGHT(lock, node));
+                order = compare_text(name, size, lock->name, lock->name_size);
                 if (order == 0)
                         order = compare_numbers(token, lock->token);
                 if (order < 0 || (order == 0 && !behind)) {
