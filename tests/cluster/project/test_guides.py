@@ -149,9 +149,16 @@ def test_ci_installs_what_the_readme_installs():
 
 
 def test_the_measurements_support_what_the_readme_says_of_speed():
-    claim = "faster than ZooKeeper and etcd at each load, and more than twice as fast with 64 clients"
+    claim = "faster than ZooKeeper and etcd at each load, also in the 99th percentile, and more than twice as fast with 64 clients"
     assert claim in (ROOT / "README.md").read_text(encoding="utf-8")
+    page = (ROOT / "tests/bench/README.md").read_text(encoding="utf-8")
     ratios = {line.split("|")[1].strip(): min(map(float, found[1:3]))
-              for line in (ROOT / "tests/bench/README.md").read_text(encoding="utf-8").splitlines()
+              for line in page.splitlines()
               if len(found := re.findall(r"\(([\d.]+)\) \|", line)) == 4}
     assert min(ratios.values()) > 1 and ratios["64"] > 2, ratios
+
+    table = page.split("The 99th percentile of an operation")[1].split("\n\n")[1]
+    heads, _, *rows = (line.strip("| ").split(" | ") for line in table.splitlines())
+    assert [row[0] for row in rows] == list(ratios), rows
+    for row in rows:
+        assert float(row[1]) < min(float(row[heads.index(peer)]) for peer in ("ZooKeeper", "etcd")), row
