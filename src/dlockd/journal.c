@@ -78,7 +78,7 @@ static void log_changes(struct daemon *daemon)
                 const struct raft_entry *entry = raft_entry_at(raft, index);
                 struct entry_columns columns;
 
-                if (!entry || (entry->kind != RAFT_ENTRY_PREEMPT && entry->kind != RAFT_ENTRY_RELEASE && entry->kind != RAFT_ENTRY_CANCEL))
+                if (!entry || (entry->kind != LOCK_CHANGE_PREEMPT && entry->kind != LOCK_CHANGE_RELEASE && entry->kind != LOCK_CHANGE_CANCEL))
                         continue;
                 if (has_only_keys(entry, &columns))
                         log_change(DIAG_DEBUG, index, &columns);

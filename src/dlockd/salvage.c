@@ -69,7 +69,7 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
                             char error[ERROR_BYTES])
 {
         const struct config *config = &daemon->config;
-        int r = store_salvage_open(config->directory, config->name, daemon_describe, /* rescues= */ false,
+        int r = store_salvage_open(config->directory, config->name, &daemon_kinds, /* rescues= */ false,
                                    &daemon->store, error);
 
         if (r < 0)
@@ -114,5 +114,5 @@ int salvage_database(struct daemon *daemon, char error[ERROR_BYTES])
                 ", and no lock is lost: check the disk; the old file is kept as %s",
                 config->directory, content.log_first, basename(kept));
         report_lost_history(daemon);
-        return store_open(config->directory, config->name, daemon_describe, &daemon->store, error);
+        return store_open(config->directory, config->name, &daemon_kinds, &daemon->store, error);
 }

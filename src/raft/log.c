@@ -115,7 +115,7 @@ uint64_t raft_log_last_cluster_ms(const struct raft_log *log)
         return entry ? entry->cluster_ms : log->previous_cluster_ms;
 }
 
-struct raft_entry *raft_entry_new(uint64_t index, uint64_t term, enum raft_entry_kind kind, uint64_t cluster_ms, uint64_t wall_ms,
+struct raft_entry *raft_entry_new(uint64_t index, uint64_t term, unsigned kind, uint64_t cluster_ms, uint64_t wall_ms,
                                   const void *body, size_t size)
 {
         struct raft_entry *entry = alloc_zeroed(1, sizeof(*entry) + size);

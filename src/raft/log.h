@@ -42,5 +42,5 @@ uint64_t raft_log_last_term(const struct raft_log *log);
 uint64_t raft_log_last_cluster_ms(const struct raft_log *log);
 
 /* Makes an entry; the caller owns it. */
-struct raft_entry *raft_entry_new(uint64_t index, uint64_t term, enum raft_entry_kind kind, uint64_t cluster_ms, uint64_t wall_ms,
+struct raft_entry *raft_entry_new(uint64_t index, uint64_t term, unsigned kind, uint64_t cluster_ms, uint64_t wall_ms,
                                   const void *body, size_t size);

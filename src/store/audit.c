@@ -16,10 +16,10 @@ static int copy_to_audit(struct store *store, size_t *count)
 
         while ((rc = database_step(database, statement)) == SQLITE_ROW) {
                 char reason[ROW_REASON_BYTES];
-                _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, store->describe, reason);
+                _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, store->kinds, reason);
                 struct store_columns columns = { .by_operator = false };
 
-                if (!entry || !store->describe(entry, &columns) || !columns.by_operator)
+                if (!entry || !store->kinds->describe(entry, &columns) || !columns.by_operator)
                         continue;
                 rc = database_run_with(database, STATEMENT_AUDIT_COPY, SQL_WITH(SQL_NUMBER(entry->index)));
                 if (rc != SQLITE_OK)

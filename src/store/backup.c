@@ -159,7 +159,7 @@ static bool accept_entry(void *context _unused_, const struct raft_entry *entry 
 static int check_rows(const struct store *store, char error[512])
 {
         const struct store_loader loader = { .record = accept_record, .entry = accept_entry };
-        struct store *copy = store_new(store->directory, "dlock.db.backup", store->describe);
+        struct store *copy = store_new(store->directory, "dlock.db.backup", store->kinds);
         struct store_content content;
         int r = store_load(copy, &loader, &content, error);
 
@@ -171,7 +171,7 @@ static int check_rows(const struct store *store, char error[512])
 
 static int copy_sound_parts(struct store *store, const char *path, uint64_t *ret_last, char error[512])
 {
-        struct salvage salvage = { .source_path = store->path, .describe = store->describe };
+        struct salvage salvage = { .source_path = store->path, .kinds = store->kinds };
         int r;
 
         if (database_open_reader(&salvage.source, store->path) == SQLITE_OK)

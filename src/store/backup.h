@@ -23,7 +23,7 @@ void store_backup_drop(struct store *store, uint64_t backup);
 
 /* Opens a copy of the backup that fd reads (from is its name, for messages), to be loaded and written like a node's database.
  * The directory must be there, be used by nobody and hold no database (-EEXIST). Nothing is in its place yet. */
-int store_restore_open(const char *directory, const char *node_name, int fd, const char *from, store_describe describe,
+int store_restore_open(const char *directory, const char *node_name, int fd, const char *from, const struct store_kinds *kinds,
                        struct store **ret_store, char error[512]);
 /* NONE: an older dlockd made the backup. EDITED: somebody changed it with SQLite, so that its checksum says nothing. */
 enum store_checksum { STORE_CHECKSUM_NONE, STORE_CHECKSUM_RIGHT, STORE_CHECKSUM_EDITED };
@@ -32,7 +32,7 @@ enum store_checksum store_restore_checksum(const struct store *store);
 
 /* Opens a copy of the sound parts of the directory's database, which may be damaged (U7). The copy has the history after the last
  * damaged row. -EBADMSG: the node needs a damaged part. rescues: entries after the base snapshot may be lost. */
-int store_salvage_open(const char *directory, const char *node_name, store_describe describe, bool rescues, struct store **ret_store,
+int store_salvage_open(const char *directory, const char *node_name, const struct store_kinds *kinds, bool rescues, struct store **ret_store,
                        char error[512]);
 enum store_salvaged { STORE_NOT_SALVAGED, STORE_SALVAGED, STORE_SALVAGED_WITHOUT_END };
 enum store_salvaged store_salvaged(const struct store *store);

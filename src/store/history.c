@@ -95,7 +95,7 @@ static int collect(const struct page *page, enum statement which, uint64_t until
         if (*looked_until >= until)
                 return SQLITE_OK;
         while (rc == SQLITE_OK && has_room(page) && (rc = database_step(database, statement)) == SQLITE_ROW) {
-                entry = row_read_entry(statement, page->store->describe, page->reason);
+                entry = row_read_entry(statement, page->store->kinds, page->reason);
                 if (!entry)
                         return SQLITE_CORRUPT;
                 row_list_add(&page->event->rows, entry);

@@ -37,7 +37,7 @@ static int collect(struct store *store, sqlite3_stmt *statement, const struct re
         while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
                 if (rows->count == 0 && column_u64(statement, 0) != job->from)
                         return SQLITE_DONE;
-                entry = row_read_entry(statement, store->describe, reason);
+                entry = row_read_entry(statement, store->kinds, reason);
                 if (!entry || !verify_next_row(&chain, statement, entry, reason)) {
                         free(entry);
                         return SQLITE_CORRUPT;

@@ -12,24 +12,27 @@
 #define KEY_BYTES_MAX 255
 #define LOG_COLUMN_COUNT 11
 
-static bool kind_of_text(const char *text, enum raft_entry_kind *ret_kind)
+static bool kind_of_text(const struct store_kinds *kinds, const char *text, unsigned *ret_kind)
 {
         for (unsigned kind = RAFT_ENTRY_NOOP; kind <= UINT8_MAX; kind++) {
-                const char *name = raft_entry_kind_name((enum raft_entry_kind)kind);
+                const char *name = kinds->word(kind);
 
                 if (name && strcmp(text, name) == 0) {
-                        *ret_kind = (enum raft_entry_kind)kind;
+                        *ret_kind = kind;
                         return true;
                 }
         }
         return false;
 }
 
-bool row_describe_entry(const struct raft_entry *entry, store_describe describe, struct store_columns *ret_columns)
+bool row_describe_entry(const struct raft_entry *entry, const struct store_kinds *kinds, struct store_columns *ret_columns)
 {
-        const char *kind = raft_entry_kind_name(entry->kind);
+        const char *word = kinds->word(entry->kind);
 
-        return kind && describe(entry, ret_columns) && ret_columns->kind && strcmp(ret_columns->kind, kind) == 0;
+        if (!word || !kinds->describe(entry, ret_columns))
+                return false;
+        ret_columns->kind = word;
+        return true;
 }
 
 int row_append_entries(struct database *database, const struct raft_entry *const *entries,
@@ -73,14 +76,14 @@ static bool column_is(sqlite3_stmt *statement, int column, const char *wanted)
 }
 
 /* What people read in the row must be what the body says. */
-static bool columns_agree(sqlite3_stmt *statement, const struct raft_entry *entry, store_describe describe, char reason[ROW_REASON_BYTES])
+static bool columns_agree(sqlite3_stmt *statement, const struct raft_entry *entry, const struct store_kinds *kinds, char reason[ROW_REASON_BYTES])
 {
         struct store_columns columns;
         const char *wrong = NULL;
 
-        if (!row_describe_entry(entry, describe, &columns)) {
+        if (!row_describe_entry(entry, kinds, &columns)) {
                 (void)snprintf(reason, ROW_REASON_BYTES, "log row %llu: its body is not that of a '%s'",
-                               (unsigned long long)entry->index, raft_entry_kind_name(entry->kind));
+                               (unsigned long long)entry->index, kinds->word(entry->kind));
                 return false;
         }
         if (!column_is(statement, 3, columns.lock))
@@ -107,16 +110,16 @@ static bool columns_are_numbers(sqlite3_stmt *statement, const int *columns, siz
         return true;
 }
 
-struct raft_entry *row_read_entry(sqlite3_stmt *statement, store_describe describe, char reason[ROW_REASON_BYTES])
+struct raft_entry *row_read_entry(sqlite3_stmt *statement, const struct store_kinds *kinds, char reason[ROW_REASON_BYTES])
 {
         _cleanup_free_ struct raft_entry *entry = NULL;
         uint64_t index = column_u64(statement, 0);
         const char *text = column_text(statement, 2);
         const void *body = sqlite3_column_blob(statement, 8);
         size_t size = (size_t)sqlite3_column_bytes(statement, 8);
-        enum raft_entry_kind kind;
+        unsigned kind;
 
-        if (!text || !kind_of_text(text, &kind)) {
+        if (!text || !kind_of_text(kinds, text, &kind)) {
                 (void)snprintf(reason, ROW_REASON_BYTES, "log row %llu: unknown kind '%.40s': if a newer dlockd ran here, install it again",
                                (unsigned long long)index, text ? text : "");
                 return NULL;
@@ -138,7 +141,7 @@ struct raft_entry *row_read_entry(sqlite3_stmt *statement, store_describe descri
         entry->size = (uint32_t)size;
         if (size > 0)
                 memcpy(entry->body, body, size);
-        return columns_agree(statement, entry, describe, reason) ? TAKE_POINTER(entry) : NULL;
+        return columns_agree(statement, entry, kinds, reason) ? TAKE_POINTER(entry) : NULL;
 }
 
 bool row_record_is_sound(const struct raft_record *record)

@@ -10,15 +10,15 @@
 
 #define ROW_REASON_BYTES 200
 
-/* Fills the columns that people read. False: describe does not know the entry. */
-bool row_describe_entry(const struct raft_entry *entry, store_describe describe, struct store_columns *ret_columns);
+/* Fills the columns that people read. False: the caller does not know the entry. */
+bool row_describe_entry(const struct raft_entry *entry, const struct store_kinds *kinds, struct store_columns *ret_columns);
 /* Runs one statement. count is 1 or LOG_GROUP_ROWS, and each entry has its columns at the same position.
  * next_term: of the entry that will follow them in this transaction; 0: none does. */
 int row_append_entries(struct database *database, const struct raft_entry *const *entries,
                        const struct store_columns *columns, size_t count, uint64_t next_term);
 
 /* The entry of a row of LOG_COLUMNS; the caller frees. NULL: the row is not what dlock wrote, and why. */
-struct raft_entry *row_read_entry(sqlite3_stmt *statement, store_describe describe, char reason[ROW_REASON_BYTES]);
+struct raft_entry *row_read_entry(sqlite3_stmt *statement, const struct store_kinds *kinds, char reason[ROW_REASON_BYTES]);
 
 /* Points into the row, valid until the next step. False: not a possible record. */
 bool row_read_record(sqlite3_stmt *statement, enum raft_table table, struct raft_record *ret_record);

@@ -12,7 +12,7 @@ struct salvage {
         struct database source; /* the damaged database; the caller opens and closes it */
         const char *source_path;
         /* Decodes an entry of the log. An entry that cannot be decoded counts as damaged. */
-        store_describe describe;
+        const struct store_kinds *kinds;
         bool rescues; /* set for a recovery of the cluster: accept the loss of entries after the base snapshot */
         /* salvage_copy sets these: */
         bool is_end_lost; /* entries after the base snapshot may be lost; possible only if the field rescues is set */

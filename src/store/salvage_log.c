@@ -18,7 +18,7 @@ static int read_log_row(struct salvage *salvage, sqlite3_stmt *statement, struct
         if (rc != SQLITE_ROW)
                 return rc;
 
-        _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, salvage->describe, reason);
+        _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, salvage->kinds, reason);
 
         /* Zeros mean that there is no previous row to compare with, so only the checksum is verified. */
         *ret_row = (struct log_chain){ 0 };

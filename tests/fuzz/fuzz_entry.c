@@ -32,21 +32,21 @@ static void as_entry(const uint8_t *data, size_t size)
         struct lock_change change;
         struct bytes out = { 0 };
 
-        *entry = (struct raft_entry){ .index = 7, .term = 1, .size = (uint32_t)size, .kind = (enum raft_entry_kind)(size ? data[0] : 0) };
+        *entry = (struct raft_entry){ .index = 7, .term = 1, .size = (uint32_t)size, .kind = (size ? data[0] : 0) };
         if (size > 1) {
                 entry->size = (uint32_t)size - 1;
                 memcpy(entry->body, data + 1, size - 1);
         }
         if (size > 0 && entry_describe(entry, &columns)) {
-                must(columns.kind && raft_entry_kind_name(entry->kind));
-                if (entry->kind == RAFT_ENTRY_CONFIGURATION || entry->kind == RAFT_ENTRY_STATE) {
+                must(columns.kind && entry_kind_word(entry->kind));
+                if (entry->kind == RAFT_ENTRY_CONFIGURATION || entry->kind == LOCK_CHANGE_STATE) {
                         char detail[LIMIT_REASON_BYTES + 1];
 
                         entry_detail(entry, NULL, NULL, true, detail);
                         must(name_is_clean_utf8(detail, strlen(detail)));
                 }
-                if (entry->kind >= RAFT_ENTRY_CLIENT && entry->kind != RAFT_ENTRY_RULE) {
-                        must(lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change));
+                if (lock_change_exists(entry->kind)) {
+                        must(lock_change_get(entry->kind, entry->body, entry->size, &change));
                         lock_change_put(&out, &change);
                         must_be_same(&out, entry->body, entry->size);
                 }

@@ -83,7 +83,7 @@ static void take(struct sim *sim, struct sim_follower *follower, const struct lo
 {
         struct held *held = find(follower, event);
 
-        if (sim->committed[event->index]->kind == RAFT_ENTRY_STATE || holder_view_has_state(event->holder))
+        if (sim->committed[event->index]->kind == LOCK_CHANGE_STATE || holder_view_has_state(event->holder))
                 sim_fail(sim, "H4: at %" PRIu64 " a watch is told of a state", event->index);
         /* The holder has changed its note. */
         if (event->kind == LOCK_EVENT_GRANTED && held && event->index > event->token)

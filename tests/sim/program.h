@@ -115,7 +115,7 @@ void front_close(struct sim *sim, struct sim_socket *socket);
 unsigned promise_ask(struct programs *programs);
 void promise_answer(struct program *program, const struct asking *asking, const struct dlock_answer *answer);
 /* If the hold that the program counts on has ended, an entry of this kind did it. */
-void promise_ended(struct program *program, unsigned lock, enum raft_entry_kind kind);
+void promise_ended(struct program *program, unsigned lock, unsigned kind);
 void promise_change(struct program *program, const struct dlock_change *change);
 /* The watch has nothing more to report for now. */
 void promise_watched(struct program *program);

@@ -57,11 +57,11 @@ static bool is_evicted(const struct sim *sim, const struct dlock_hold *hold)
 {
         uint64_t end = hold ? sim->history->ended[dlock_hold_get_session(hold)] : 0;
 
-        return end != 0 && sim->committed[end]->kind == RAFT_ENTRY_EVICT;
+        return end != 0 && sim->committed[end]->kind == LOCK_CHANGE_EVICT;
 }
 
 /* T6: a hold lasts as long as its program counts on it, unless an operator ends it. */
-void promise_ended(struct program *program, unsigned lock, enum raft_entry_kind kind)
+void promise_ended(struct program *program, unsigned lock, unsigned kind)
 {
         const struct belief *belief = &program->beliefs[lock];
         struct sim *sim = program->sim;
@@ -69,7 +69,7 @@ void promise_ended(struct program *program, unsigned lock, enum raft_entry_kind 
         if (belief->token == 0 || is_held(sim, lock, belief->token))
                 return;
         system_enter(sim, program);
-        if (kind == RAFT_ENTRY_EVICT || is_evicted(sim, belief->hold) || (kind == RAFT_ENTRY_BREAK && !belief->hold))
+        if (kind == LOCK_CHANGE_EVICT || is_evicted(sim, belief->hold) || (kind == LOCK_CHANGE_BREAK && !belief->hold))
                 program->beliefs[lock].token = 0;
         else if (!belief->hold || dlock_hold_get_state(belief->hold) != DLOCK_LOST)
                 sim_fail(sim, "program %u counts on hold %" PRIu64 ", which has ended", program->number, belief->token);
@@ -79,12 +79,12 @@ void promise_commit(struct sim *sim, const struct raft_entry *entry)
 {
         struct lock_change change;
 
-        if ((entry->kind == RAFT_ENTRY_PREEMPT || entry->kind == RAFT_ENTRY_WAIT) &&
-            lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change)) {
+        if ((entry->kind == LOCK_CHANGE_PREEMPT || entry->kind == LOCK_CHANGE_WAIT) &&
+            lock_change_get(entry->kind, entry->body, entry->size, &change)) {
                 struct request_fate *fate = &sim->programs->fates[request_of(change.holder)];
 
                 /* A waiter whose lease is lost asks again. */
-                if (fate->entry != 0 && !(entry->kind == RAFT_ENTRY_WAIT || change.wait || change.ttl_ms != 0))
+                if (fate->entry != 0 && !(entry->kind == LOCK_CHANGE_WAIT || change.wait || change.ttl_ms != 0))
                         sim_fail(sim, "request %u is granted twice", request_of(change.holder));
                 fate->entry = entry->index;
         }

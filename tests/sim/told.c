@@ -5,7 +5,7 @@
 
 static bool is_asked_by(const struct raft_entry *entry, const struct lock_request *request, struct lock_change *ret_change)
 {
-        return entry && entry->kind >= RAFT_ENTRY_CLIENT && entry->kind != RAFT_ENTRY_RULE && lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, ret_change) &&
+        return entry && lock_change_exists(entry->kind) && lock_change_get(entry->kind, entry->body, entry->size, ret_change) &&
                id128_equal(ret_change->handle, request->handle) && ret_change->seq == request->seq && lock_name_equal(&ret_change->name, &request->name);
 }
 
@@ -75,7 +75,7 @@ static void check_yes(struct sim *sim, const struct sim_client *client, const st
 
         if (client->request.wait && kind == request->kind && is_yes_to_waiter(sim, request, answer))
                 return;
-        if (kind == LOCK_CHANGE_RELEASE && entry && entry->kind == RAFT_ENTRY_LEAVE)
+        if (kind == LOCK_CHANGE_RELEASE && entry && entry->kind == LOCK_CHANGE_LEAVE)
                 kind = LOCK_CHANGE_LEAVE;
         if (request->kind == LOCK_CHANGE_CANCEL && answer->token != 0 && client->was.wait && is_yes_to_waiter(sim, request, answer))
                 return;

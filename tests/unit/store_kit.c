@@ -130,7 +130,7 @@ ON_THIS_DISK(ssize_t, pwrite, (int fd, const void *data, size_t size, off_t offs
 
 /* --- toy entries --------------------------------------------------------------------- */
 
-struct raft_entry *entry_new(uint64_t index, uint64_t term, enum raft_entry_kind kind, const char *lock, const char *client, uint64_t token)
+struct raft_entry *entry_new(uint64_t index, uint64_t term, unsigned kind, const char *lock, const char *client, uint64_t token)
 {
         struct raft_entry *entry;
         struct bytes body = {};
@@ -149,12 +149,11 @@ struct raft_entry *entry_new(uint64_t index, uint64_t term, enum raft_entry_kind
         return entry;
 }
 
-bool describe(const struct raft_entry *entry, struct store_columns *ret_columns)
+static bool describe(const struct raft_entry *entry, struct store_columns *ret_columns)
 {
-        static const char *const kinds[] = { NULL, "noop", "configuration", "address", "client", "preempt", "release" };
         struct bytes_reader reader = bytes_reader_of(entry->body, entry->size);
 
-        *ret_columns = (struct store_columns){ .kind = kinds[entry->kind] };
+        *ret_columns = (struct store_columns){ .kind = entry_kind_word(entry->kind) };
         if (entry->kind == RAFT_ENTRY_NOOP)
                 return entry->size == 0;
         (void)bytes_get_text8(&reader, ret_columns->lock, sizeof(ret_columns->lock));
@@ -162,6 +161,8 @@ bool describe(const struct raft_entry *entry, struct store_columns *ret_columns)
         ret_columns->token = bytes_get_u64(&reader);
         return bytes_reader_finished(&reader);
 }
+
+const struct store_kinds kit_kinds = { .word = entry_kind_word, .describe = describe };
 
 /* --- what came back ---------------------------------------------------------------- */
 
@@ -289,7 +290,7 @@ struct store *open_store(void)
         struct store *store = NULL;
         int r;
 
-        r = store_open(directory, NODE, describe, &store, error);
+        r = store_open(directory, NODE, &kit_kinds, &store, error);
         ck_assert_msg(r == 0, "%s", error);
         return store;
 }
@@ -340,7 +341,7 @@ uint64_t append(struct store *store, uint64_t term, uint64_t first, uint64_t las
         ck_assert_uint_lt(last - first, ARRAY_SIZE(entries));
         for (uint64_t index = first; index <= last; index++) {
                 (void)snprintf(lock, sizeof(lock), "lock-%u", (unsigned)(index % 3));
-                entries[index - first] = entry_new(index, term, RAFT_ENTRY_PREEMPT, lock, "c1", index);
+                entries[index - first] = entry_new(index, term, LOCK_CHANGE_PREEMPT, lock, "c1", index);
         }
         batch.entries = (const struct raft_entry *const *)entries;
         batch.entry_count = (size_t)(last - first + 1);
@@ -436,7 +437,7 @@ void assert_refused(const char *name, int number, const char *words)
         struct store *store = NULL;
         int r;
 
-        r = store_open(directory, name, describe, &store, error);
+        r = store_open(directory, name, &kit_kinds, &store, error);
         after = picture();
         ck_assert_msg(r == number, "%d: %s", r, error);
         ck_assert_ptr_null(store);
@@ -454,7 +455,7 @@ int open_restored(const char *from, struct store **ret_store)
         _cleanup_close_ int fd = open(path_of(from, path), O_RDONLY | O_CLOEXEC);
 
         ck_assert_int_ge(fd, 0);
-        return store_restore_open(directory, NODE, fd, path, describe, ret_store, error);
+        return store_restore_open(directory, NODE, fd, path, &kit_kinds, ret_store, error);
 }
 
 void make_database(uint64_t entries)

@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include "base/bytes.h"
+#include "replica/entry.h"
 #include "store/store.h"
 #include "unit/suite.h"
 
@@ -44,8 +45,8 @@ off_t size_of(const char *name);
 void break_disk(int sound_calls, bool once);
 /* Whether one has failed. */
 bool mend_disk(void);
-struct raft_entry *entry_new(uint64_t index, uint64_t term, enum raft_entry_kind kind, const char *lock, const char *client, uint64_t token);
-bool describe(const struct raft_entry *entry, struct store_columns *ret_columns);
+struct raft_entry *entry_new(uint64_t index, uint64_t term, unsigned kind, const char *lock, const char *client, uint64_t token);
+extern const struct store_kinds kit_kinds;
 void keep(void *context, const struct store_event *event);
 void wait_for(struct store *store, struct seen *seen, const unsigned *counter, unsigned wanted);
 const char *load_record(void *context, const struct raft_record *record);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "lock/kind.h"
 #include "peer/codec.h"
 #include "raft/log.h"
 #include "unit/suite.h"
@@ -148,7 +149,7 @@ TEST(frame_longer_than_allowed_is_refused_by_its_length)
 
 TEST(every_raft_message_reads_back_to_the_same_bytes)
 {
-        struct raft_entry *entries[2] = { raft_entry_new(8, 3, RAFT_ENTRY_NOOP, 10, 11, NULL, 0), raft_entry_new(9, 3, RAFT_ENTRY_PREEMPT, 12, 13, "body", 4) };
+        struct raft_entry *entries[2] = { raft_entry_new(8, 3, RAFT_ENTRY_NOOP, 10, 11, NULL, 0), raft_entry_new(9, 3, LOCK_CHANGE_PREEMPT, 12, 13, "body", 4) };
         const struct raft_message messages[] = {
                 { .kind = RAFT_VOTE, .term = 3, .index = 7, .log_term = 2, .pre = true },
                 { .kind = RAFT_VOTE_REPLY, .term = 3, .granted = true },

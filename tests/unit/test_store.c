@@ -48,9 +48,9 @@ TEST(everything_written_is_read_again)
         };
         struct raft_entry *entries[] = {
                 entry_new(1, 1, RAFT_ENTRY_NOOP, "", "", 0),
-                entry_new(2, 1, RAFT_ENTRY_PREEMPT, "backup", "c1", 2),
-                entry_new(3, 1, RAFT_ENTRY_RELEASE, "backup", "c1", 2),
-                entry_new(4, 2, RAFT_ENTRY_CLIENT, "", "c2", 0),
+                entry_new(2, 1, LOCK_CHANGE_PREEMPT, "backup", "c1", 2),
+                entry_new(3, 1, LOCK_CHANGE_RELEASE, "backup", "c1", 2),
+                entry_new(4, 2, LOCK_CHANGE_CLIENT, "", "c2", 0),
                 entry_new(5, 3, RAFT_ENTRY_CONFIGURATION, "", "", 0),
                 entry_new(6, 3, RAFT_ENTRY_ADDRESS, "", "", 0),
         };
@@ -381,7 +381,7 @@ TEST(history_of_a_lock_has_what_it_was_wanted_in_with_others)
         struct raft_entry *entries[ARRAY_SIZE(locks)];
 
         for (size_t i = 0; i < ARRAY_SIZE(locks); i++)
-                entries[i] = entry_new(i + 1, 1, RAFT_ENTRY_PREEMPT, locks[i], "me", i + 1);
+                entries[i] = entry_new(i + 1, 1, LOCK_CHANGE_PREEMPT, locks[i], "me", i + 1);
         (void)store_write(store, &(struct store_batch){ .entries = (const struct raft_entry *const *)entries, .entry_count = ARRAY_SIZE(locks) });
         ck_assert_int_eq(store_flush(store), 0);
         for (size_t i = 0; i < ARRAY_SIZE(locks); i++)

@@ -85,7 +85,7 @@ TEST(open_fails_while_another_program_reads_when_the_wal_cannot_be_synced)
                 int r;
 
                 break_disk(calls, true);
-                r = store_open(directory, NODE, describe, &store, error);
+                r = store_open(directory, NODE, &kit_kinds, &store, error);
                 failed = mend_disk();
                 refused += r < 0;
                 opened += failed && r == 0;
@@ -330,7 +330,7 @@ TEST(wal_stays_when_the_disk_fails_at_close)
 
 TEST(entry_that_describe_does_not_know_stops_the_node)
 {
-        struct raft_entry *entry = entry_new(1, 1, RAFT_ENTRY_PREEMPT, "a", "b", 1);
+        struct raft_entry *entry = entry_new(1, 1, LOCK_CHANGE_PREEMPT, "a", "b", 1);
         const struct raft_entry *const entries[] = { entry };
         static struct seen seen;
         struct store *store = open_store();
@@ -399,7 +399,7 @@ static void append_wide(struct store *store, uint64_t first, uint64_t last)
 
         memset(lock, 'x', sizeof(lock) - 1);
         for (size_t i = 0; i < batch.entry_count; i++)
-                entries[i] = entry_new(first + i, 1, RAFT_ENTRY_PREEMPT, lock, "c1", first + i);
+                entries[i] = entry_new(first + i, 1, LOCK_CHANGE_PREEMPT, lock, "c1", first + i);
         (void)store_write(store, &batch);
         for (size_t i = 0; i < batch.entry_count; i++)
                 free(entries[i]);

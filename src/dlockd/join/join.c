@@ -303,7 +303,7 @@ static int write_database(const struct work *work, const struct with_code_answer
         (void)unlink(PATH_IN(work->directory, "dlock.db"));
         (void)unlink(PATH_IN(work->directory, "dlock.db-wal"));
         (void)unlink(PATH_IN(work->directory, "dlock.db-shm"));
-        int r = store_open(work->directory, identity.name, daemon_describe, &store, error);
+        int r = store_open(work->directory, identity.name, &daemon_kinds, &store, error);
         if (r < 0)
                 return fail("%s", error);
         (void)store_write(store, &(struct store_batch){ .identity = &identity });

@@ -49,7 +49,7 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
         ret_found->has_identity = false;
         if (access(PATH_IN(config->directory, "dlock.db"), F_OK) < 0 && errno == ENOENT)
                 return NEIGHBOUR_NONE;
-        int r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
+        int r = store_open(config->directory, config->name, &daemon_kinds, &store, ret_found->error);
         if (r == -EBUSY)
                 return NEIGHBOUR_RUNS;
         if (r < 0)

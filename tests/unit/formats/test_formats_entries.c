@@ -1,14 +1,16 @@
 /* The samples of tests/formats/entries.txt: the bodies of log entries. */
 #include <string.h>
 
+#include "base/text.h"
 #include "lock/rules.h"
 #include "raft/log.h"
 #include "raft/raft.h"
 #include "replica/directory.h"
+#include "replica/entry.h"
 #include "unit/formats_kit.h"
 
 #define CHANGE(KIND, variant, ...)                                       \
-        expect_change("RAFT_ENTRY_" #KIND, variant,                      \
+        expect_change("LOCK_CHANGE_" #KIND, variant,                     \
                       &(struct lock_change){ .kind = LOCK_CHANGE_##KIND, \
                                              .client = TEXT("client"),   \
                                              .principal = TEXT("uid:1"), \
@@ -197,7 +199,7 @@ static void expect_rule(const struct lock_rule *rule)
         lock_rule_put(&written, rule);
         if (lock_rule_get(written.data, written.size, &back))
                 lock_rule_put(&again, &back);
-        expect_both("RAFT_ENTRY_RULE", "", &written, &again);
+        expect_both("LOCK_RULE_ENTRY", "", &written, &again);
 }
 
 TEST(entries_have_their_released_bytes)
@@ -215,14 +217,29 @@ TEST(entries_have_their_released_bytes)
         expect_changes();
         expect_holder("", &(struct holder){ .note = "note", .host = "host", .unit = "unit", .pid = 11 });
         expect_holder("verified", &(struct holder){ .host = "host", .is_host_verified = true, .state = "state" });
-        EXPECT_NUMBERS("entry kinds", RAFT_ENTRY_NOOP, RAFT_ENTRY_CONFIGURATION, RAFT_ENTRY_ADDRESS, RAFT_ENTRY_CLIENT,
-                       RAFT_ENTRY_PREEMPT, RAFT_ENTRY_RELEASE, RAFT_ENTRY_CANCEL, RAFT_ENTRY_OPEN, RAFT_ENTRY_CLOSE,
-                       RAFT_ENTRY_EXPIRE, RAFT_ENTRY_WAIT, RAFT_ENTRY_LEAVE, RAFT_ENTRY_KEEP, RAFT_ENTRY_GRANT,
-                       RAFT_ENTRY_BREAK, RAFT_ENTRY_EVICT, RAFT_ENTRY_RESET_PERIOD, RAFT_ENTRY_BEGIN, RAFT_ENTRY_NOTE,
-                       RAFT_ENTRY_RULE, RAFT_ENTRY_STATE, RAFT_ENTRY_DUE, RAFT_ENTRY_REMOVE_JOB, RAFT_ENTRY_EXTEND);
+        EXPECT_NUMBERS("entry kinds", RAFT_ENTRY_NOOP, RAFT_ENTRY_CONFIGURATION, RAFT_ENTRY_ADDRESS, LOCK_CHANGE_CLIENT,
+                       LOCK_CHANGE_PREEMPT, LOCK_CHANGE_RELEASE, LOCK_CHANGE_CANCEL, LOCK_CHANGE_OPEN,
+                       LOCK_CHANGE_CLOSE, LOCK_CHANGE_EXPIRE, LOCK_CHANGE_WAIT, LOCK_CHANGE_LEAVE, LOCK_CHANGE_KEEP,
+                       LOCK_CHANGE_GRANT, LOCK_CHANGE_BREAK, LOCK_CHANGE_EVICT, LOCK_CHANGE_RESET_PERIOD,
+                       LOCK_CHANGE_BEGIN, LOCK_CHANGE_NOTE, LOCK_RULE_ENTRY, LOCK_CHANGE_STATE, LOCK_CHANGE_DUE,
+                       LOCK_CHANGE_REMOVE_JOB, LOCK_CHANGE_EXTEND);
         EXPECT_NUMBERS("run flags", RUN_EVERY, RUN_UNTIL_SUCCESS, RUN_ONCE_FOR, RUN_UNRECORDED);
         EXPECT_NUMBERS("due kinds", LOCK_DUE_RUN, LOCK_DUE_ADD, LOCK_DUE_REVIVE);
         EXPECT_NUMBERS("due verdicts", DUE_FIRST, DUE_RETRY, DUE_REPEAT);
-        expect_kinds("src/raft/entry.h", "enum raft_entry_kind {", "RAFT_ENTRY_NEXT");
+        expect_kinds("src/raft/entry.h", "enum raft_entry_kind {", NULL);
+        expect_kinds("src/lock/kind.h", "enum lock_change_kind {", NULL);
         formats_close();
+}
+
+/* The log table of each stored database has these words. */
+TEST(each_kind_of_entry_keeps_its_word)
+{
+        char words[512] = "";
+
+        for (unsigned kind = 0; kind <= LOCK_CHANGE_EXTEND; kind++)
+                text_add(words, sizeof(words), "%s ", entry_kind_word(kind) ?: "-");
+        ck_assert_str_eq(words,
+                         "- noop configuration address client preempt release cancel open close expire wait leave keep "
+                         "grant break evict reset-period begin note rule state due remove-job extend ");
+        ck_assert_ptr_null(entry_kind_word(LOCK_RENEW));
 }

@@ -9,8 +9,8 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-static const char *detail_of(enum raft_entry_kind kind, const struct bytes *body,
-                             const struct raft_configuration *members, char text[LIMIT_REASON_BYTES + 1])
+static const char *detail_of(unsigned kind, const struct bytes *body, const struct raft_configuration *members,
+                             char text[LIMIT_REASON_BYTES + 1])
 {
         struct raft_entry *entry = raft_entry_new(9, 1, kind, 0, 0, body->data, body->size);
         struct entry_columns columns;
@@ -92,8 +92,8 @@ TEST(detail_of_several_locks_names_the_others)
         change.further = (struct names_view){ .data = names.data, .size = (uint16_t)names.size, .count = 1 };
         change.further.size = 2;
         lock_change_put(&body, &change);
-        ck_assert_str_eq(detail_of(RAFT_ENTRY_PREEMPT, &body, NULL, text), "with b");
-        entry = raft_entry_new(9, 1, RAFT_ENTRY_PREEMPT, 0, 0, body.data, body.size);
+        ck_assert_str_eq(detail_of(LOCK_CHANGE_PREEMPT, &body, NULL, text), "with b");
+        entry = raft_entry_new(9, 1, LOCK_CHANGE_PREEMPT, 0, 0, body.data, body.size);
         ck_assert(lock_name_set(&name, "b", 1));
         entry_detail(entry, NULL, &name, true, text);
         ck_assert_str_eq(text, "with a");
@@ -101,7 +101,7 @@ TEST(detail_of_several_locks_names_the_others)
         bytes_clear(&body);
         change.further = (struct names_view){ .data = names.data, .size = (uint16_t)names.size, .count = 2 };
         lock_change_put(&body, &change);
-        detail_of(RAFT_ENTRY_PREEMPT, &body, NULL, text);
+        detail_of(LOCK_CHANGE_PREEMPT, &body, NULL, text);
         ck_assert_int_eq(strncmp(text, "with b, \xc3\xa4", 10), 0);
         ck_assert(name_is_clean_utf8(text, strlen(text)));
         ck_assert_uint_ge(strlen(text), LIMIT_REASON_BYTES - 1);

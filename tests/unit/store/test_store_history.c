@@ -12,23 +12,23 @@
 /* An entry with a body is of an operator. An extension is of a key. */
 static bool describe_any(const struct raft_entry *entry, struct store_columns *ret_columns)
 {
-        *ret_columns =
-                (struct store_columns){ .kind = raft_entry_kind_name(entry->kind), .by_operator = entry->size > 0 };
-        if (entry->kind == RAFT_ENTRY_EXTEND)
+        *ret_columns = (struct store_columns){ .by_operator = entry->size > 0 };
+        if (entry->kind == LOCK_CHANGE_EXTEND)
                 (void)strcpy(ret_columns->lock, "redis-key/0/a\nredis-key/0/b");
         return true;
 }
 
 static struct store *open_any(void)
 {
+        static const struct store_kinds kinds = { .word = entry_kind_word, .describe = describe_any };
         struct store *store = NULL;
 
-        ck_assert_msg(store_open(directory, NODE, describe_any, &store, error) == 0, "%s", error);
+        ck_assert_msg(store_open(directory, NODE, &kinds, &store, error) == 0, "%s", error);
         return store;
 }
 
 /* Appends and applies the entries, and trims all earlier ones. */
-static void apply(struct store *store, uint64_t first, uint64_t last, enum raft_entry_kind kind, bool by_operator)
+static void apply(struct store *store, uint64_t first, uint64_t last, unsigned kind, bool by_operator)
 {
         struct raft_base base = base_of(last, 1);
 
@@ -98,15 +98,15 @@ TEST(the_newest_entries_of_operators_stay_and_an_eviction_pushes_out_no_others)
         const uint64_t most = LIMIT_AUDIT_ENTRIES;
         struct store *store = open_any();
 
-        apply(store, 1, most, RAFT_ENTRY_BREAK, true);
-        apply(store, most + 1, most + 10, RAFT_ENTRY_RESET_PERIOD, false);
+        apply(store, 1, most, LOCK_CHANGE_BREAK, true);
+        apply(store, most + 1, most + 10, LOCK_CHANGE_RESET_PERIOD, false);
         ck_assert_uint_eq(read_page(store, NULL, 0, most + 10).since, WALL_MS + 1);
-        apply(store, most + 11, most + 13, RAFT_ENTRY_BREAK, true);
+        apply(store, most + 11, most + 13, LOCK_CHANGE_BREAK, true);
         ck_assert_int_eq(ask("dlock.db", "SELECT min(idx) FROM audit"), 4);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM audit"), LIMIT_AUDIT_ENTRIES);
         ck_assert_uint_eq(read_page(store, NULL, 0, most + 13).since, WALL_MS + 3);
         ck_assert_uint_eq(read_page(store, NULL, 0, most + 13).until, 3 + LIMIT_PAGE_ROWS);
-        apply(store, most + 14, 2 * most + 14, RAFT_ENTRY_EVICT, true);
+        apply(store, most + 14, 2 * most + 14, LOCK_CHANGE_EVICT, true);
         ck_assert_int_eq(ask("dlock.db", "SELECT min(idx) FROM audit"), 4);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM audit"), 2LL * LIMIT_AUDIT_ENTRIES);
         ck_assert_uint_eq(read_page(store, NULL, 0, 2 * most + 14).since, WALL_MS + most + 14);
@@ -118,14 +118,14 @@ TEST(a_grant_stays_as_long_as_its_entry)
         struct store *store = open_any();
 
         grant(store, 1, "by-operator");
-        apply(store, 1, 1, RAFT_ENTRY_BREAK, true);
+        apply(store, 1, 1, LOCK_CHANGE_BREAK, true);
         grant(store, 2, "by-user");
-        apply(store, 2, 2, RAFT_ENTRY_RELEASE, false);
+        apply(store, 2, 2, LOCK_CHANGE_RELEASE, false);
         ck_assert_uint_eq(read_page(store, NULL, 0, 2).grants, 2);
-        apply(store, 3, 3, RAFT_ENTRY_RELEASE, false);
+        apply(store, 3, 3, LOCK_CHANGE_RELEASE, false);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM granted"), 1);
         ck_assert_uint_eq(read_page(store, "by-operator", 0, 3).grants, 1);
-        apply(store, 4, 3 + LIMIT_AUDIT_ENTRIES, RAFT_ENTRY_BREAK, true);
+        apply(store, 4, 3 + LIMIT_AUDIT_ENTRIES, LOCK_CHANGE_BREAK, true);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM granted"), 0);
         store_close(store);
 }
@@ -137,7 +137,7 @@ TEST(pages_have_grants_that_were_not_written_yet_and_fit_a_reply)
         char name[LIMIT_LOCK_NAME_BYTES + 1];
         size_t grants = 0;
 
-        apply(store, 1, 100, RAFT_ENTRY_CLOSE, false);
+        apply(store, 1, 100, LOCK_CHANGE_CLOSE, false);
         for (unsigned i = 0; i < 6400; i++) {
                 (void)snprintf(name, sizeof(name), "%0*u", LIMIT_LOCK_NAME_BYTES, i);
                 grant(store, 1 + i / 64, name);
@@ -156,8 +156,8 @@ TEST_LOOP(the_table_begins_anew_after_a_gap_that_an_older_version_left, 0, 2)
 {
         struct store *store = open_any();
 
-        apply(store, 1, 5, RAFT_ENTRY_BREAK, true);
-        apply(store, 6, 10, RAFT_ENTRY_BREAK, true);
+        apply(store, 1, 5, LOCK_CHANGE_BREAK, true);
+        apply(store, 6, 10, LOCK_CHANGE_BREAK, true);
         store_close(store);
         run_sql(_i ? "DELETE FROM audit WHERE idx > 4; UPDATE audit_span SET last_index = 4"
                    : "DELETE FROM audit WHERE idx > 5; UPDATE audit_span SET last_index = 5");
@@ -172,15 +172,15 @@ TEST(entries_that_keys_displace_stay_within_the_size_of_the_log_until_it_has_no_
         struct store *store = open_any();
 
         grant(store, 2, "deploy");
-        apply(store, 1, 1, RAFT_ENTRY_EXTEND, false);
-        apply(store, 2, 2, RAFT_ENTRY_RELEASE, false);
+        apply(store, 1, 1, LOCK_CHANGE_EXTEND, false);
+        apply(store, 2, 2, LOCK_CHANGE_RELEASE, false);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM displaced"), 0);
         for (uint64_t first = 3; first < 200; first += 10) {
                 struct raft_base base = base_of(first + 9, 1);
 
                 for (uint64_t index = first; index <= base.index; index++) {
                         const struct raft_entry *entry = &(struct raft_entry){
-                                .index = index, .term = 1, .kind = index % 2 ? RAFT_ENTRY_EXTEND : RAFT_ENTRY_RELEASE
+                                .index = index, .term = 1, .kind = index % 2 ? LOCK_CHANGE_EXTEND : LOCK_CHANGE_RELEASE
                         };
 
                         (void)store_write(store, &(struct store_batch){ .entries = &entry, .entry_count = 1 });
@@ -196,8 +196,8 @@ TEST(entries_that_keys_displace_stay_within_the_size_of_the_log_until_it_has_no_
         ck_assert_int_eq(store_flush(store), 0);
         ck_assert_uint_eq(read_page(store, NULL, 0, 202).rows, 30);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM granted"), 0);
-        apply(store, 203, 210, RAFT_ENTRY_RELEASE, false);
-        apply(store, 211, 220, RAFT_ENTRY_RELEASE, false);
+        apply(store, 203, 210, LOCK_CHANGE_RELEASE, false);
+        apply(store, 211, 220, LOCK_CHANGE_RELEASE, false);
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM displaced"), 0);
         store_close(store);
 }

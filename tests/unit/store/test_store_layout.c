@@ -199,5 +199,5 @@ TEST(a_salvage_without_a_sum_refuses_such_an_index)
         struct store *store;
 
         set_index_back();
-        ck_assert_int_eq(store_salvage_open(directory, NODE, describe, false, &store, error), -EBADMSG);
+        ck_assert_int_eq(store_salvage_open(directory, NODE, &kit_kinds, false, &store, error), -EBADMSG);
 }

@@ -30,7 +30,7 @@ static void make_history(struct loaded *ret_loaded)
 static int load_salvaged(struct loaded *ret_loaded)
 {
         struct store *store;
-        int r = store_salvage_open(directory, NODE, describe, false, &store, error);
+        int r = store_salvage_open(directory, NODE, &kit_kinds, false, &store, error);
 
         if (r < 0)
                 return r;
@@ -112,7 +112,7 @@ TEST(a_salvage_on_a_disk_that_fails_loses_no_entry)
                 empty_directory();
                 make_history(&loaded);
                 crash_after(append_and_crash, NULL);
-                ck_assert_int_eq(store_salvage_open(directory, NODE, describe, false, &store, error), 0);
+                ck_assert_int_eq(store_salvage_open(directory, NODE, &kit_kinds, false, &store, error), 0);
                 break_disk(calls, false);
                 (void)store_restore_close(store, true, error);
                 has_failed = mend_disk();
@@ -131,12 +131,12 @@ TEST(the_damaged_file_that_a_recovery_keeps_is_refused_beside_a_wal)
         struct store *store;
 
         make_history(&loaded);
-        ck_assert_int_eq(store_salvage_open(directory, NODE, describe, true, &store, error), 0);
+        ck_assert_int_eq(store_salvage_open(directory, NODE, &kit_kinds, true, &store, error), 0);
         ck_assert_int_eq(store_keep_copy(store, "kept", error), 0);
         ck_assert_int_eq(store_restore_close(store, true, error), 0);
         crash_after(append_and_crash, NULL);
         ck_assert_int_eq(rename(path_of("kept", kept), path_of("dlock.db", database)), 0);
-        ck_assert_int_eq(store_open(directory, NODE, describe, &store, error), -EBADMSG);
+        ck_assert_int_eq(store_open(directory, NODE, &kit_kinds, &store, error), -EBADMSG);
         ck_assert_msg(strstr(error, "is a copy that was put back"), "%s", error);
 }
 
