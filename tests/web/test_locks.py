@@ -44,7 +44,7 @@ def test_a_put_reads_its_query_and_lists_what_is_unchanged():
             assert web.ask("PUT", f"/v1/locks/db?{query}").status == 400, query
         assert web.get("/v1/locks/db")["held"] is False
         nulls = dict.fromkeys(("holder", "ttl_ms", "wait_ms", "lock_delay_ms", "slots", "note", "also"))
-        held = web.ask("PUT", "/v1/locks/a?ttl_ms=600000&also=b&also=c&_=1", nulls).json()
+        held = web.ask("PUT", "/v1/locks/a?ttl_ms=600000&also=b&also=c", nulls).json()
         assert (held["ttl_ms"], held["locks"]) == (600000, ["a", "b", "c"]), held
         assert web.ask("POST", f"/v1/locks/a?token={held['token']}", {}).status == 200
         assert web.ask("PUT", "/v1/locks/d?ttl_ms=600000&slots=shared", {"ttl_ms": 5000}).json()["ttl_ms"] == 5000
@@ -54,6 +54,26 @@ def test_a_put_reads_its_query_and_lists_what_is_unchanged():
                 assert answer.status == status and "unchanged" not in answer.json(), answer
         again = web.acquire("db", holder="me", ttl_ms=5000).json()
         assert (again["ttl_ms"], again["unchanged"]) == (600000, ["ttl_ms", "lock_delay_ms", "slots", "note"]), again
+
+
+def test_a_change_with_an_unknown_key_is_refused_and_changes_nothing():
+    def assert_refused(key, *request):
+        answer = web.ask(*request)
+        assert kind(answer) == (400, "bad-field") and answer.json()["detail"] == f"This request has no field {key}.", (request, answer)
+
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        for key, query in ("ttl", "ttl=600000"), ("TTL_MS", "TTL_MS=600000"), ("wait", "ttl_ms=600000&wait"), ("token", "token=1"):
+            assert_refused(key, "PUT", f"/v1/locks/a?{query}")
+            assert_refused(key, "PUT", f"/v1/locks/a?{query}", {"ttl_ms": 5000})
+        assert web.get("/v1/locks/a?_=1")["held"] is False
+
+        token = web.take("a", also=["b"], ttl_ms=600000)
+        assert_refused("ttl_ms", "POST", "/v1/locks/a?ttl_ms=900000", {"token": token})
+        assert_refused("al", "DELETE", f"/v1/locks/a?token={token}&al=1")
+        assert_refused("al", "DELETE", f"/v1/locks/a?token={token}", {"al": True})
+        assert [web.get(f"/v1/locks/{lock}")["held"] for lock in "ab"] == [True, True]
+        assert web.ask("DELETE", f"/v1/locks/a?token={token}", {"all": True}).status == 204
+        assert [web.get(f"/v1/locks/{lock}")["held"] for lock in "ab"] == [False, False]
 
 
 def test_a_lock_is_acquired_renewed_and_released():

@@ -85,6 +85,8 @@ static bool read_field(const struct value *field, struct json_object *value, voi
                 return read_list(field, value, target);
         if (field->kind == VALUE_NUMBER && is_whole_number(value))
                 return read_number(field, value, target);
+        if (field->kind == VALUE_FLAG && json_object_is_type(value, json_type_boolean))
+                return value_parse(field, json_object_get_boolean(value) ? "yes" : "no", target);
 
         /* A number with a parser of its own may also be a word, as in "slots": "shared". */
         if (field->kind == VALUE_TEXT || field->parse)
@@ -149,7 +151,7 @@ static bool read_query_value(const struct value *field, const char *text, void *
         return value_parse(field, text, target);
 }
 
-/* Skips the fields that the body has, and unknown ones. */
+/* Skips the fields that the body has. An unknown key is refused: "?ttl=600000" must not get the default of ttl_ms. */
 static bool read_fields_in_query(struct server_request *request, const struct value *fields, struct json_object *body,
                                  void *target)
 {
@@ -158,7 +160,9 @@ static bool read_fields_in_query(struct server_request *request, const struct va
         for (size_t i = 0; i < url->count; i++) {
                 const struct value *field = find_field(fields, url->values[i].key);
 
-                if (!field || json_object_object_get(body, field->name))
+                if (!field)
+                        return refuse_name(request, url->values[i].key);
+                if (json_object_object_get(body, field->name))
                         continue;
                 if (!read_query_value(field, url->values[i].value, target))
                         return refuse_value(request, "bad-field", field);
