@@ -13,6 +13,7 @@
 #include "redis/command.h"
 
 #define SECOND_MS 1000
+#define DAY_MS 86400000
 
 /* What TTL replies instead of a time. */
 #define TTL_NO_KEY (-2)
@@ -100,7 +101,7 @@ static bool fail_invalid_time(struct call *call)
         return reply_fail(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
 }
 
-/* Parses a time to live. A negative one becomes 0, and one above the limit of the cluster becomes KEY_NEVER. */
+/* Parses a time to live. A negative one becomes 0. One above the limit of the cluster is refused. */
 static bool read_time(struct call *call, struct word word, int64_t unit_ms, int64_t *ret_ms)
 {
         int64_t units, ms;
@@ -112,7 +113,12 @@ static bool read_time(struct call *call, struct word word, int64_t unit_ms, int6
         if (__builtin_mul_overflow(units, unit_ms, &ms) || ms > INT64_MAX - (int64_t)clock_wall_ms())
                 return fail_invalid_time(call);
 
-        *ret_ms = ms > (int64_t)DLOCK_FIXED_MAX ? KEY_NEVER : MAX(ms, INT64_C(0));
+        if (ms > (int64_t)DLOCK_FIXED_MAX)
+                return reply_fail(
+                        call->reply, "ERR invalid expire time in '%s' command: a TTL is at most %d days (%d seconds)",
+                        call->command->name, (int)(DLOCK_FIXED_MAX / DAY_MS), (int)(DLOCK_FIXED_MAX / SECOND_MS));
+
+        *ret_ms = MAX(ms, INT64_C(0));
         return true;
 }
 

@@ -52,6 +52,26 @@ def test_keys_are_locks_that_dlockctl_shows_and_breaks():
         assert 3000 < a("TTL", "lease") <= 3600 and 3000 < b("TTL", "lease") <= 3600
 
 
+def test_a_ttl_above_the_limit_is_refused_and_changes_nothing():
+    most = 40 * 24 * 3600
+    with two_gateways(followers=0) as (cluster, first, _):
+        a = first.client()
+        assert a("SET", "held", "me", "PX", HOUR_MS) == "OK"
+        for key in "free", "held":
+            for words in (("SET", key, "me", "EX", most + 1), ("SET", key, "me", "NX", "PX", most * 1000 + 1), ("SET", key, "me", "XX", "EX", most + 1),
+                          ("SETEX", key, most + 1, "me"), ("PSETEX", key, most * 1000 + 1, "me"), ("EXPIRE", key, most + 1), ("PEXPIRE", key, most * 1000 + 1)):
+                a.fails("at most 40 days (3456000 seconds)", *words)
+                for call in "call", "pcall":
+                    a.fails("at most 40 days", "EVAL", f"redis.call('setnx', KEYS[1], 'me') redis.{call}(unpack(ARGV)) return 1", 1, key, *words)
+            # The gateway knows no command that names the end of a key as a date.
+            for words in ("SET", key, "me", "EXAT", 2**33), ("SET", key, "me", "PXAT", 2**43), ("EXPIRE", key, most + 1, "GT"):
+                a.fails("syntax error", *words)
+            for words in ("EXPIREAT", key, 2**33), ("PEXPIREAT", key, 2**43), ("GETEX", key, "EX", most + 1):
+                a.fails("unknown command", *words)
+        assert notes(cluster) == {"redis-key/0/held": "me"} and 0 < a("PTTL", "held") <= HOUR_MS
+        assert a("EXPIRE", "held", most) == 1 and most - 3600 < a("TTL", "held") <= most
+
+
 def test_a_lock_outlives_its_gateway_and_ends_after_its_time():
     with two_gateways(followers=1) as (_, first, second):
         b, begin = second.client(), time.monotonic()

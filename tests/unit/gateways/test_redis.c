@@ -155,6 +155,8 @@ TEST(set_nx_is_one_request)
         answer("preempt a ms=3456000000", DLOCK_YES);
         ck_assert_str_eq(replied, "+OK");
         SEND("SET", "a", "me", "PX", "3456000001", "NX");
+        ck_assert_fails("at most 40 days");
+        SEND("SET", "a", "me", "NX");
         answer("preempt a ms=-1", DLOCK_NO);
         ck_assert_str_eq(replied, "$-1");
         SEND("SET", "a", "you", "EX", "NX", "EX", "5");
