@@ -2,7 +2,7 @@
  *
  *     UUID                         a hold. If its service was unhealthy on its host, "ill-" replaces four digits
  *     reboot-node-KEY              dlock-reboot, with the first digits of its node's key
- *     reboot-DIGITS                the same by the machine id: on a host without a node, and in version 1.0.0
+ *     reboot-DIGITS                the same by the machine id, on a host without a node
  *     redis-DIGITS                 dlock-redis
  *     web-1a2b3c4d                 dlock-web itself. The digits stand for its machine
  *     web-1a2b3c4d-1000            dlock-web, for user 1000

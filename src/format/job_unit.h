@@ -8,14 +8,13 @@
 #include <stdint.h>
 
 #define JOB_UNIT_PREFIX "dlock-job-"
-/* The drop-in that all these units share sets this variable, so it also reaches the units of older versions. */
+/* The drop-in that all these units share sets this variable, so no unit needs a line for it. */
 #define JOB_UNIT_VARIABLE "DLOCK_JOB_UNIT"
 /* In a named table, these two credentials have the variables of the applied file, and those in /etc/default. */
 #define JOB_UNIT_TABLE_VARIABLES "dlock-variables"
 #define JOB_UNIT_ADMIN_VARIABLES "dlock-overrides"
 
-/* "dlockctl run" could not begin. The status is in the range of systemd's own, which has no use for this one. So a node
- * of version 1.4.0 understands it too. */
+/* "dlockctl run" could not begin. The status is in the range of systemd's own, which has no use for this one. */
 #define JOB_UNIT_EXIT_NOT_BEGUN 223
 /* The variables of the job have not arrived. systemd gives the same status if it cannot pass a credential. */
 #define JOB_UNIT_EXIT_NO_VARIABLES 243

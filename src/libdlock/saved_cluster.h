@@ -9,8 +9,8 @@
  * It is part of the key of each address on this host, so after a move no user finds the old files any more.
  *
  * Up to version 1.2.0, each user had a single file, with a cluster id but no address. This "legacy cluster" is expected
- * at any address, until it has answered at one and is saved there. The old file must be ignored from then on, but older
- * programs still need it. So a marker file, whose key is the cluster's id, "retires" it. */
+ * at any address, until it has answered at one and is saved there. The old file must be ignored from then on, so a
+ * marker file, whose key is the cluster's id, "retires" it. */
 #pragma once
 
 #include "libdlock/servers.h"

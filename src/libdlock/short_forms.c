@@ -81,10 +81,10 @@ int dlock_backup_sized(struct dlock *dlock, uint64_t backup, uint64_t offset, st
         return ASK(.operation = DLOCK_OP_BACKUP, .backup = backup, .offset = offset);
 }
 
-/* Programs that were compiled before 1.3.0 call the functions below, and pass no size. So these functions pass
- * ANSWER_BYTES_1, the size that struct dlock_answer had then.
+/* A program that calls the functions below through a pointer passes no size. So these functions pass ANSWER_BYTES_1,
+ * the smallest size of struct dlock_answer.
  *
- * dlock.h now has macros with the same names as these functions. The parentheses around each name keep the preprocessor
+ * dlock.h has macros with the same names as these functions. The parentheses around each name keep the preprocessor
  * from expanding the macro. */
 
 int(dlock_preempt)(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)

@@ -19,7 +19,7 @@
  * pauses and returns false, so the caller may try again at once. */
 bool own_turn_acquire(const struct this_host *self, struct stall *stall, uint64_t *ret_token);
 /* The setting "patience" says how long this host may stay away. This stores it with the hold, so that all hosts agree
- * on when it is late. A cluster with older nodes refuses the request, and the default applies. */
+ * on when it is late. */
 void own_turn_publish_patience(const struct this_host *self, uint64_t token);
 /* Repeats the release until the cluster answers, and deletes REBOOT_PENDING. */
 void own_turn_release(const struct this_host *self, uint64_t token);

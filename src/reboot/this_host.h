@@ -1,8 +1,8 @@
 /* this_host.h - what dlock-reboot knows about its own host, and how it recognizes that host's holds.
  *
  * A hold of the reboot lock outlives the reboot, so a new process must recognize it, which it does by the client id.
- * That id is made from the key of a node on the host. A host without a member makes its id from the machine id instead,
- * as version 1.0.0 always did. */
+ * That id is made from the key of a node on the host. A host without a member makes its id from the machine id instead.
+ */
 #pragma once
 
 #include <limits.h>

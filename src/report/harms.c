@@ -7,8 +7,7 @@
 #include "base/text.h"
 
 #define KEY "harms="
-/* For version 1.8.0, "unsteady" covers the two lowest degrees. So the lowest is stored as that word with a second one,
- * which 1.8.0 skips. Then neither version repeats a message of the other. */
+/* The lowest degree is stored as the word of the next one, followed by a second word. */
 #define ONLY_RESTARTED "unsteady,only-restarted"
 
 /* The cluster stores these words, so they never change. */

@@ -9,7 +9,7 @@ bool no_leader_is_member(const struct dlock_status *status);
 bool no_leader_may_need_invite(const struct dlock_status *status);
 /* Describes a node that is no member, in a phrase such as "The node follower-1 was removed from its cluster". */
 const char *no_leader_describe_outsider(const struct dlock_status *status, const struct members *members);
-/* A phrase with the command that ends this node for good. NULL: the node is too old to name its unit. */
+/* A phrase with the command that ends this node for good. NULL: the node does not run in a unit of dlock. */
 const char *no_leader_find_end_command(const struct dlock_status *status);
 
 /* A phrase with the reason and the remedy, in whole sentences. NULL: the node has a majority, or too few voters are

@@ -123,12 +123,13 @@ void problems_find_warnings(struct problems *problems)
 
 /* --- members that are away --- */
 
-/* link.absent_ms says for how long a member has been absent. A node of an old version does not send that time, and
- * link.knows_absence is then false. */
 static bool is_present(const struct member *member)
 {
-        /* For a voter, that time decides, even if the answering node has no link to it. */
-        if (member->voter && member->link.knows_absence)
+        /* The links come with a second answer, which lacks a member that was removed in between. */
+        const bool is_reported = member->link.id != 0;
+
+        /* For a voter, the reported absence decides, even if the answering node has no link to it. */
+        if (member->voter && is_reported)
                 return member->link.absent_ms == 0;
         return member_answers(member);
 }
@@ -176,15 +177,10 @@ static void add_long_absence(struct problems *problems, const struct member *mem
                 problems_add(problems, problem, "The node %s, so its clients get no lock", fact);
 }
 
-/* Returns false if it cannot judge: a voter is missing, and the answering node does not say for how long. */
-bool problems_find_absence(struct problems *problems, const struct member *member)
+void problems_find_absence(struct problems *problems, const struct member *member)
 {
-        if (!member->link.guest && member->link.absent_ms >= LIMIT_AWAY_MS) {
+        if (!member->link.guest && member->link.absent_ms >= LIMIT_AWAY_MS)
                 add_long_absence(problems, member);
-                return true;
-        }
-        problems_add_verdict(problems, TOPIC_VOTER, member->name, judge_presence(member));
-        if (member->voter && !is_present(member))
-                return member->link.knows_absence;
-        return true;
+        else
+                problems_add_verdict(problems, TOPIC_VOTER, member->name, judge_presence(member));
 }

@@ -1,7 +1,7 @@
 /* requests.h - makes the requests in which a field of dlock.h has a second meaning.
  *
- * The public structs could not grow before version 1.2.0, so 1.1.0 packed new features into old fields. Programs use
- * these functions instead of the bits, and libdlock/period.c decodes period_ms. A new feature gets a new field. */
+ * Programs use these functions instead of the bits, and libdlock/period.c decodes period_ms. A new feature gets a new
+ * field. */
 #pragma once
 
 #include <stdbool.h>
@@ -42,7 +42,7 @@ struct invite_terms {
 struct dlock_request request_defer_period(struct dlock_request preempt);
 struct dlock_request request_begin_run(const char *lock, uint64_t token, const struct run_rhythm *rhythm);
 struct dlock_request request_release(const char *lock, uint64_t token, struct run_end end);
-/* A full page of the locks that have waiters. A node before 1.1.0 lists the other locks, too. */
+/* A full page of the locks that have waiters. */
 struct dlock_request request_list_waited(void);
 struct dlock_request request_invite(const struct invite_terms *terms);
 /* who has words with spaces between them. "" removes the rule. */

@@ -58,8 +58,7 @@ bool services_is_hold(const struct dlock_row *row)
 {
         if (!hold_unit_parse(row->unit, NULL) || !principal_is_local(row->user))
                 return false;
-        /* No node has checked the claim, as before version 1.1.0. Trust only system users, as whom nobody
-         * can log in. */
+        /* No node has checked the claim. Trust only system users, as whom nobody can log in. */
         if (row->host_verified == 0)
                 return principal_uid(row->user) < FIRST_LOGIN_UID;
         /* A node has checked it. That counts unless the node was removed from the cluster since. */
@@ -165,8 +164,8 @@ bool services_move_lock(const char *lock, char ret_lock[DLOCK_NAME_MAX + 1])
         return snprintf(ret_lock, DLOCK_NAME_MAX + 1, RULE_MOVE "%s", lock) <= DLOCK_NAME_MAX;
 }
 
-/* "dlockctl service move" asks for a move by holding a lock, whose note has the details. Before version 1.1.0, every
- * user can acquire that lock, so the holder must be root. */
+/* "dlockctl service move" asks for a move by holding a lock, whose note has the details. Only root's hold
+ * counts, because a database may still have one from a time when every user could acquire that lock. */
 bool services_read_move(const struct dlock_answer *show, struct service_move *ret_move)
 {
         if (show->outcome != DLOCK_YES || show->count != 1 || strcmp(show->rows->user, PRINCIPAL_ROOT) != 0)

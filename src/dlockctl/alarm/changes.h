@@ -17,7 +17,7 @@ struct told {
         bool is_from_elsewhere; /* another host has announced it */
         uint64_t wall_ms;       /* when it was announced */
         unsigned harms;         /* that people know of */
-        bool has_harms;         /* false: none were recorded, as by a version before 1.8.0 */
+        bool has_harms;         /* false: none were recorded, as in an old database */
 
         /* The cluster stores each told problem as a held lock (told.c). These fields are needed to release it. */
         const char *lock, *owner;

@@ -6,9 +6,8 @@
 #include "base/os/random.h"
 #include "base/text.h"
 
-/* During an upgrade, an older alarm cannot see some newer kinds of problems, and would announce that they are over. So
- * these kinds have folders of their own, which it ignores. The last matching row counts, so such a row must follow the
- * general row of its topic. */
+/* The cluster stores these names, so they never change. Some kinds of problems have a folder of their own. The last
+ * matching row counts, so such a row must follow the general row of its topic. */
 static const struct folder {
         const char *name;
         enum problem_topic topic;

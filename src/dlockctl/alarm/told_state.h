@@ -4,7 +4,7 @@
  *     dlock-web.service has failed                 the trouble of a host: its words, for the message about its end
  *     harms=unsteady leader will soon turn ...     a trouble that can get worse has both
  *
- * Version 1.8.0 has replaced the words of some troubles by harms. All texts here are phrases. */
+ * All texts here are phrases. */
 #pragma once
 
 #include "changes.h"

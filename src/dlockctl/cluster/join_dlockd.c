@@ -17,7 +17,6 @@
 #include "format/lineage.h"
 
 /* dlockd exits with this if it does not know an option. */
-#define DLOCKD_EXIT_USAGE 2
 
 /* The words that dlockd/join/member_query.c prints. */
 static const char *const standing_words[] = {
@@ -184,11 +183,8 @@ struct join_member join_dlockd_describe_member(const struct local_node *node)
 const char *join_dlockd_check_code(const struct join_request *request)
 {
         const char *output;
-        const int r = run_dlockd(request, (struct node_arguments){ .option = "--offer" }, &output);
 
-        if (r == DLOCKD_EXIT_USAGE)
-                return "";
-        node_require_success(r);
+        node_require_success(run_dlockd(request, (struct node_arguments){ .option = "--offer" }, &output));
         return fields_get(output, "cluster");
 }
 

@@ -46,8 +46,7 @@ bool join_dlockd_try_examine(const struct join_request *request, unsigned number
 /* Describes an examined node whose standing is STANDING_MEMBER or STANDING_MOVED. */
 struct join_member join_dlockd_describe_member(const struct local_node *node);
 
-/* Ends the command if the inviting cluster refuses the code, which stays unused. Returns the id of that cluster, or ""
- * if dlockd is too old to ask. */
+/* Ends the command if the inviting cluster refuses the code, which stays unused. Returns the id of that cluster. */
 const char *join_dlockd_check_code(const struct join_request *request);
 
 /* Uses the code to make a node. It does not end the command, but returns a result for node_require_success(). */

@@ -62,7 +62,7 @@ struct rescue_facts {
         bool enough_voters; /* this node and the voters that have answered are a majority */
 };
 
-/* Parses the output of "dlockd --facts". A missing line gives 0 or "", because an older dlockd prints fewer. */
+/* Parses the output of "dlockd --facts". A missing line gives 0 or "". */
 struct rescue_facts rescue_facts_parse(const char *output);
 
 /* Compares the logs of two nodes of one cluster, as Raft does. */

@@ -154,7 +154,7 @@ static void print_with_schedules(const struct overview *overview)
                 .spare = { TOOK, HOSTS, SCHEDULE, ON, NEXT },
         };
 
-        /* Only a terminal gets HOSTS, so that scripts keep the columns of version 1.2.0. */
+        /* Only a terminal gets HOSTS, because scripts rely on the columns. */
         if (!overview->has_hosts || !isatty(STDOUT_FILENO))
                 titles[HOSTS - 1] = NULL;
 

@@ -237,7 +237,7 @@ static void print_json(const struct history_entry *entry)
         JSON_ADD(object, JSON_TEXT("client", event->client), JSON_TOKEN("token", event->token), { "detail", detail });
         JSON_ADD(object, JSON_NUMBER("cluster_ms", event->cluster_ms), JSON_NUMBER("wall_ms", event->wall_ms));
         if (is_request && !is_split) {
-                /* A stored history must read as it did in older versions, which printed null here. */
+                /* dlockctl(1) promises three nulls here, beside the object "requester". */
                 struct json_object *requester = json_object_new_object();
 
                 put_requester(object, &(struct requester){ .note = NULL });

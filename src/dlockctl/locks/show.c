@@ -257,7 +257,7 @@ static void take_grant(struct last_hold *hold, const struct dlock_row *row)
         *hold = (struct last_hold){ .token = row->token, .since_wall_ms = row->since_wall_ms };
         (void)snprintf(hold->client, sizeof(hold->client), "%s", row->owner);
         if (*row->user == '?')
-                return;                      /* not known: older nodes did not store it */
+                return;                      /* not known: an old database lacks it */
         (void)snprintf(hold->user, sizeof(hold->user), "%.*s", (int)size, row->user);
         (void)snprintf(hold->host, sizeof(hold->host), "%s", row->user[size] ? row->user + size + 1 : "");
 }

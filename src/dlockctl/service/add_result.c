@@ -6,7 +6,7 @@
 
 #include "base/os/clock.h"
 
-/* How long to wait until the cluster shows the supervisor's state. A cluster with a node of 1.1.0 never shows it. */
+/* How long to wait until the cluster shows the supervisor's state. */
 #define STATE_PUBLISH_MS 2000
 
 /* --- waiting --- */

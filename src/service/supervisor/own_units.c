@@ -20,8 +20,7 @@ void own_units_reset(struct systemd *systemd, const struct service_units *names,
                 systemd_get_units(systemd, &address, 1);
         if (address.phase == UNIT_FAILED)
                 systemd_reset_failed(systemd, address.name);
-        /* The restart would wait for the hold unit to start, while a hold unit of version 1.3.0 waits for the address
-         * unit to stop. */
+        /* The restart would wait for the hold unit to start, while that unit may wait for the address unit to stop. */
         if (address.phase == UNIT_RESTARTS)
                 systemd_stop(systemd, address.name);
         if (hold->phase == UNIT_FAILED && unit_get_number(systemd, hold->name, "Service.ExecMainStatus") == EXIT_LOST)

@@ -25,9 +25,8 @@ struct result_files result_files_open(const char *directory, const char *name)
 /* Replaces a file. The file's name is NAME followed by the suffix. mark_format makes its content from the
  * parameters line and kind.
  *
- * In version 1.1.0, the check command could write to the directory, and may have left a symbolic link or a file of
- * its own there. So this function always creates a new file. It never opens an existing file, and does not copy the old
- * file's owner. */
+ * This function runs as root, and always creates a new file. It never opens an existing file or link, and does not copy
+ * the old file's owner. */
 static void write_file(const struct result_files *files, const char *suffix, const char *line, enum mark_kind kind)
 {
         const char *name = phrase("%s%s", files->name, suffix), *unfinished = phrase(".%s", name);

@@ -127,7 +127,7 @@ static bool mails_absence(bool is_voter)
 {
         const struct member member = { .name = "web2", .voter = is_voter, .link.absent_ms = LIMIT_AWAY_MS };
 
-        (void)problems_find_absence(problems, &member);
+        problems_find_absence(problems, &member);
         return is_mailed();
 }
 

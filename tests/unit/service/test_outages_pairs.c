@@ -345,7 +345,7 @@ static void look_at_host(const struct host_case *fault, struct alarm *alarm)
         problems->own_host = "web2";
         problems->own_troubles = (const char *)troubles.data;
 
-        (void)problems_find_absence(problems, problems->members->all);
+        problems_find_absence(problems, problems->members->all);
         problems_find_maps(problems);
         problems_find_disks(problems);
         problems_find_warnings(problems);
