@@ -191,17 +191,17 @@ static void code_limit(struct codec codec, struct wire_request *request)
         codec_check(codec, request->limit > 0 && request->limit <= LIMIT_PAGE_ROWS);
 }
 
-/* LIST and HISTORY got the flag "exact" after their release. It limits a LIST to locks with waiters, and adds entries
- * to a HISTORY (struct wire_page). If it is set, the body ends with two more bytes, which have the version of the
- * protocol that introduced the flag. */
+/* The flag "exact" limits a LIST to locks with waiters, and adds entries to a HISTORY (struct wire_page). If it is set,
+ * the body ends with the number 2 in two more bytes. */
 static void code_page_option(struct codec codec, struct wire_request *request)
 {
-        uint16_t version = WIRE_VERSION_HOSTS;
+        const uint16_t exact_mark = 2;
+        uint16_t mark = exact_mark;
 
         if (!has_optional_field(codec, request->exact))
                 return;
-        codec_u16(codec, &version);
-        codec_check(codec, version == WIRE_VERSION_HOSTS);
+        codec_u16(codec, &mark);
+        codec_check(codec, mark == exact_mark);
         if (codec.in)
                 request->exact = true;
 }

@@ -84,6 +84,15 @@ def test_malformed_client_frames_end_only_their_own_connection():
         assert_serves(cluster)
 
 
+def test_a_client_of_an_earlier_protocol_is_refused_and_told_why():
+    with Cluster(followers=0) as cluster:
+        for version in range(1, wire.VERSION):
+            with wire.connect(cluster.leader.address) as connection:
+                connection.sendall(wire.hello("x", low=1, high=version))
+                answer = ends(connection)
+                assert answer[4] == wire.REFUSAL and b"no common version of the client protocol" in answer, answer
+
+
 def test_a_request_without_a_request_id_is_rejected_and_changes_nothing():
     with Cluster(followers=0) as cluster, cluster.leader.client("alice") as alice:
         for handle, seq in ((bytes(16), 1), (os.urandom(16), 0)):

@@ -461,6 +461,7 @@ def ask_backup(connection, number=0, offset=0):
     reader.take(16)
     number, at, total = reader.number("Q"), reader.number("Q"), reader.number("Q")
     data, reason = reader.take(reader.number("I")), reader.text()
+    reader.cause(outcome)
     reader.end()
     assert at == offset or outcome != wire.YES
     return outcome, number, total, data if outcome == wire.YES else reason

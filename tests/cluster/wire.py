@@ -14,6 +14,7 @@ DEADLINE_MS, ANSWER_S = int(1000 * PATIENCE / 3), PATIENCE / 2
 
 "localhost".encode("idna")  # loads what resolving needs, before a test becomes a user who may not read it
 
+VERSION = 6
 HELLO, PREEMPT, RELEASE, CHECK, LIST, HISTORY, STATUS, CANCEL, MEMBERS, TRANSFER, REMOVE, BACKUP, SHOW, OPEN, CLOSE, RENEW, AWAIT, KEEP, BREAK = range(1, 20)
 WELCOME, REFUSAL, RESULT, ROWS, EVENTS, STATE, ROSTER, PIECE = range(65, 73)
 WATCH, LINKS, CHANGES = 20, 25, 74
@@ -38,7 +39,7 @@ def frame(kind, tag, body):
     return struct.pack("<IBQ", 9 + len(body), kind, tag) + body
 
 
-def hello(client="", assign=False, cluster=bytes(16), low=1, high=1, pid=0):
+def hello(client="", assign=False, cluster=bytes(16), low=VERSION, high=VERSION, pid=0):
     return frame(HELLO, 0, struct.pack("<HH", low, high) + cluster + text8(client) + bytes([assign]) + struct.pack("<I", pid))
 
 
@@ -57,6 +58,10 @@ class Reader:
     def text(self):
         return self.take(self.number("B")).decode()
 
+    def cause(self, outcome):
+        """Only a refusal has one, which is a number of enum dlock_cause. 0: none."""
+        return self.number("B") if outcome in (NO, REJECTED) and self.at < len(self.data) else 0
+
     def end(self):
         assert self.at == len(self.data), "a frame is longer than its content"
 
@@ -71,6 +76,7 @@ class Result:
         self.slots, self.holders = reader.number("H"), reader.number("H")
         self.owner = reader.text()
         self.reason = reader.text()
+        self.cause = reader.cause(self.outcome)
         reader.end()
 
     def __repr__(self):
@@ -90,6 +96,7 @@ class Changes:
         self.leader_age_ms = reader.number("q")
         self.next_after, self.floor = reader.number("Q"), reader.number("Q")
         self.more, count, self.reason = bool(reader.number("B")), reader.number("H"), reader.text()
+        self.cause = reader.cause(self.outcome)
         self.events = [
             Change(reader.number("B"), reader.number("Q"), reader.number("Q"), reader.text(), reader.text(), reader.number("Q"), reader.number("Q"), reader.number("I"),
                    reader.number("H"), reader.take(reader.number("H")))
@@ -145,7 +152,8 @@ class Connection:
         self.buffer = b""
         self.tag = 0
         self.handle, self.seq = os.urandom(16), 0
-        self.socket.sendall(hello(client, assign, cluster, pid=pid))
+        # The first release speaks only version 1. Tests let it write databases.
+        self.socket.sendall(hello(client, assign, cluster, low=1, pid=pid))
         kind, _, body = self.receive()
         reader = Reader(body)
         if kind == REFUSAL:
@@ -153,8 +161,10 @@ class Connection:
             reader.take(16)
             raise Refused(code, reader.text())
         assert kind == WELCOME, kind
-        assert reader.number("H") == 1
+        self.version = reader.number("H")
+        assert self.version in (1, VERSION), self.version
         self.cluster, self.client, self.node = reader.take(16), reader.text(), reader.text()
+        self.is_removed = self.version == VERSION and bool(reader.number("B"))
         reader.end()
 
     def close(self):
@@ -299,6 +309,8 @@ class Connection:
                 reader.take(16)
                 events.append((index, reader.text(), reader.text(), reader.text(), token))
                 reader.text()                # what a configuration or an address is about
+                if self.version == VERSION:
+                    reader.text()            # who asked for several locks
             reader.end()
         return events
 
@@ -322,5 +334,6 @@ class Connection:
         for key in ("term", "commit", "applied", "log_first", "log_last", "locks", "voters", "members"):
             state[key] = reader.number("Q")
         state["leader_age_ms"] = reader.number("q")
+        state["unit"] = reader.text() if reader.at < len(reader.data) else ""
         reader.end()
         return state

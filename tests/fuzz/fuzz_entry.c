@@ -42,7 +42,7 @@ static void as_entry(const uint8_t *data, size_t size)
                 if (entry->kind == RAFT_ENTRY_CONFIGURATION || entry->kind == LOCK_CHANGE_STATE) {
                         char detail[LIMIT_REASON_BYTES + 1];
 
-                        entry_detail(entry, NULL, NULL, true, detail);
+                        entry_detail(entry, NULL, NULL, detail);
                         must(name_is_clean_utf8(detail, strlen(detail)));
                 }
                 if (lock_change_exists(entry->kind)) {

@@ -39,7 +39,7 @@ static void as_node(const struct wire_frame *frame)
         }
 }
 
-static void read_page(const struct wire_frame *frame, uint16_t version)
+static void read_page(const struct wire_frame *frame)
 {
         struct wire_page page;
         struct bytes_reader rows;
@@ -65,7 +65,7 @@ static void read_page(const struct wire_frame *frame, uint16_t version)
                         if (!wire_read_event(&rows, &event))
                                 break;
                         wire_write_event(&out, &event);
-                        if (version >= WIRE_VERSION_REQUESTER && wire_read_requester(&rows, &requester))
+                        if (wire_read_requester(&rows, &requester))
                                 wire_write_requester(&out, &requester);
                 } else if (frame->type == WIRE_CHANGES) {
                         if (!wire_read_change(&rows, &change))
@@ -114,8 +114,7 @@ static void as_client(const struct wire_frame *frame)
                 wire_write_piece(&out, &piece);
                 must_be_same(&out, frame);
         }
-        read_page(frame, WIRE_VERSION_MIN);
-        read_page(frame, WIRE_VERSION_REQUESTER);
+        read_page(frame);
 }
 
 static void take_stream(const uint8_t *data, size_t size, size_t frame_max, void (*take)(const struct wire_frame *frame))

@@ -133,7 +133,6 @@ static void handle_request(struct sim *sim, struct sim_socket *socket, const str
                 .socket = socket, .request = *request, .number = origin.tag, .deadline = now + request->deadline_ms
         };
         pending->asked_at = sim->now;
-        pending->request.version = WIRE_VERSION_MAX;
         LIST_INSERT_HEAD(&front->pendings, pending, link);
         if (kinds[request->type] != 0) {
                 ask_change(pending, &origin, kinds[request->type]);

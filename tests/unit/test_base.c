@@ -123,7 +123,7 @@ TEST(holder_is_read_as_written_and_not_in_part)
         bytes_done(&whole);
 }
 
-TEST(holder_of_a_verified_host_is_also_written_for_older_programs)
+TEST(stored_mark_of_a_removed_host_counts_as_the_word_of_the_client)
 {
         struct holder holder = { .host = "web1", .pid = 4711, .is_host_verified = true }, seen;
         uint8_t buffer[LIMIT_HOLDER_BYTES];
@@ -132,11 +132,12 @@ TEST(holder_of_a_verified_host_is_also_written_for_older_programs)
 
         ck_assert(holder_get(view, &seen));
         ck_assert_mem_eq(&seen, &holder, sizeof(seen));
-        view = holder_view_plain(view, buffer);
+        uint8_t marked[LIMIT_HOLDER_BYTES];
+        view = holder_view_not_removed(holder_view_removed(view, marked), buffer);
         ck_assert_uint_eq(view.data[0], 1);
         ck_assert(holder_get(view, &seen) && !seen.is_host_verified);
         ck_assert_str_eq(seen.host, "web1");
-        ck_assert(holder_view_plain(view, buffer).data == view.data);
+        ck_assert(holder_view_not_removed(view, buffer).data == view.data);
         bytes_done(&bytes);
 }
 

@@ -318,7 +318,7 @@ TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
 TEST(a_node_that_is_no_member_is_asked_only_after_all_others_have_failed)
 {
         struct wire_welcome removed = {
-                .version = WIRE_VERSION_MEMBERSHIP, .cluster = cluster, .node = "node", .is_removed = true
+                .version = WIRE_VERSION_MIN, .cluster = cluster, .node = "node", .is_removed = true
         };
         struct bytes out = { 0 };
 

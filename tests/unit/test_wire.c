@@ -65,12 +65,12 @@ TEST(frame_shorter_than_type_and_tag_is_malformed)
 
 TEST(hello_is_read_as_written)
 {
-        struct wire_hello hello = { .version_min = 1, .version_max = 1, .cluster = id128_random(), .client = client_of("backup@host"), .pid = 0x10203 }, seen;
+        struct wire_hello hello = { .version_min = 6, .version_max = 6, .cluster = id128_random(), .client = client_of("backup@host"), .pid = 0x10203 }, seen;
 
         wire_write_hello(&out, &hello);
         ck_assert(wire_read_hello(only_frame(), &seen));
-        ck_assert_uint_eq(seen.version_min, 1);
-        ck_assert_uint_eq(seen.version_max, 1);
+        ck_assert_uint_eq(seen.version_min, 6);
+        ck_assert_uint_eq(seen.version_max, 6);
         ck_assert(id128_equal(seen.cluster, hello.cluster));
         ck_assert_str_eq(seen.client.text, "backup@host");
         ck_assert(!seen.assign);
@@ -80,7 +80,7 @@ TEST(hello_is_read_as_written)
         expect_refused_with(reads_hello, out.size - WIRE_HEADER_BYTES - 5, 2);        /* neither yes nor no */
         expect_refused_with(reads_hello, out.size - WIRE_HEADER_BYTES - 5, 1);        /* an id, and wants one */
         expect_refused_with(reads_hello, 0, 0);                                       /* version 0 */
-        expect_refused_with(reads_hello, 0, 2);                                       /* a range that is none */
+        expect_refused_with(reads_hello, 0, 7);                                       /* a range that is none */
         expect_refused_with(reads_hello, 21, ' ');                                    /* no client id has spaces */
         expect_refused_with(reads_hello, 21, '\n');
         expect_refused_with(reads_hello, 20, 65);
@@ -90,7 +90,7 @@ TEST(hello_is_read_as_written)
 
 TEST(hello_may_ask_for_an_id)
 {
-        struct wire_hello hello = { .version_min = 1, .version_max = 1, .assign = true }, seen;
+        struct wire_hello hello = { .version_min = 6, .version_max = 6, .assign = true }, seen;
 
         wire_write_hello(&out, &hello);
         ck_assert(wire_read_hello(only_frame(), &seen));
@@ -101,7 +101,7 @@ TEST(hello_may_ask_for_an_id)
 
 TEST(hello_of_a_newer_client_may_be_longer)
 {
-        struct wire_hello hello = { .version_min = 1, .version_max = WIRE_VERSION_MAX + 1 }, seen;
+        struct wire_hello hello = { .version_min = 6, .version_max = WIRE_VERSION_MAX + 1 }, seen;
 
         wire_write_hello(&out, &hello);
         bytes_put(&out, "more to say", 11);
@@ -112,17 +112,17 @@ TEST(hello_of_a_newer_client_may_be_longer)
 
 TEST(welcome_is_read_as_written)
 {
-        struct wire_welcome welcome = { .version = 1, .cluster = id128_random(), .client = client_of("me"), .node = "follower-1" }, seen;
+        struct wire_welcome welcome = { .version = 6, .cluster = id128_random(), .client = client_of("me"), .node = "follower-1" }, seen;
 
         wire_write_welcome(&out, &welcome);
         ck_assert(wire_read_welcome(only_frame(), &seen));
-        ck_assert_uint_eq(seen.version, 1);
+        ck_assert_uint_eq(seen.version, 6);
         ck_assert(id128_equal(seen.cluster, welcome.cluster));
         ck_assert_str_eq(seen.client.text, "me");
         ck_assert_str_eq(seen.node, "follower-1");
         expect_exact(reads_welcome);
         expect_types(reads_welcome, (const uint8_t[]){ WIRE_WELCOME }, 1);
-        expect_refused_with(reads_welcome, 0, 0);
+        expect_refused_with(reads_welcome, 0, WIRE_VERSION_MIN - 1);
         expect_refused_with(reads_welcome, 0, WIRE_VERSION_MAX + 1);
         expect_refused_with(reads_welcome, 22, 0x1b);             /* an escape in the node's name */
         expect_refused_with(reads_welcome, 22, ' ');

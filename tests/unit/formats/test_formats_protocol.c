@@ -134,9 +134,9 @@ static void expect_greetings(void)
 {
         EXPECT_FRAME(WIRE_HELLO, "", hello, .version_min = 1, .version_max = 5, .cluster = BYTES(11),
                      .client = TEXT("client"), .pid = 12);
-        EXPECT_FRAME(WIRE_WELCOME, "", welcome, .version = 5, .cluster = BYTES(11), .client = TEXT("client"),
+        EXPECT_FRAME(WIRE_WELCOME, "", welcome, .version = 6, .cluster = BYTES(11), .client = TEXT("client"),
                      .node = "node");
-        EXPECT_FRAME(WIRE_WELCOME, "removed", welcome, .version = 5, .cluster = BYTES(11), .node = "node",
+        EXPECT_FRAME(WIRE_WELCOME, "removed", welcome, .version = 6, .cluster = BYTES(11), .node = "node",
                      .is_removed = true);
         EXPECT_FRAME(WIRE_REFUSAL, "", refusal, .code = WIRE_REFUSAL_BUSY, .cluster = BYTES(11), .reason = "why");
 }

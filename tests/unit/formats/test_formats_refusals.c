@@ -14,9 +14,8 @@ static const struct wire_frame *parse(const struct bytes *written)
         return &frame;
 }
 
-static void expect_refusals(const char *variant, uint16_t version)
+static void expect_refusals(const char *variant, uint8_t cause)
 {
-        const uint8_t cause = wire_cause_for(version, DLOCK_CAUSE_LIMIT);
         struct wire_result result = { REFUSAL, .cause = cause, .token = 14, .holders = 1, .owner = TEXT("ann") };
         struct wire_page page = { REFUSAL, .cause = cause, .next_after = 14, .log_first = 15 };
         struct wire_piece piece = { REFUSAL, .cause = cause };
@@ -45,8 +44,8 @@ TEST(refusals_have_their_released_bytes)
         size_t count = enum_read("include/dlock.h", "enum dlock_cause {", causes);
 
         formats_open("tests/formats/refusals.txt");
-        expect_refusals("", 3);
-        expect_refusals("cause", 4);
+        expect_refusals("", DLOCK_CAUSE_NONE);
+        expect_refusals("cause", DLOCK_CAUSE_LIMIT);
         for (size_t i = 0; i < count; i++)
                 expect_bytes(causes[i].name, "",
                              &(struct bytes){ .data = &(uint8_t){ (uint8_t)causes[i].number }, .size = 1 });

@@ -17,7 +17,7 @@ static const char *detail_of(unsigned kind, const struct bytes *body, const stru
 
         ck_assert(entry_describe(entry, &columns));
         memset(text, 'x', LIMIT_REASON_BYTES + 1);
-        entry_detail(entry, members, &columns.lock, true, text);
+        entry_detail(entry, members, &columns.lock, text);
         free(entry);
         ck_assert_ptr_nonnull(memchr(text, 0, LIMIT_REASON_BYTES + 1));
         return text;
@@ -95,7 +95,7 @@ TEST(detail_of_several_locks_names_the_others)
         ck_assert_str_eq(detail_of(LOCK_CHANGE_PREEMPT, &body, NULL, text), "with b");
         entry = raft_entry_new(9, 1, LOCK_CHANGE_PREEMPT, 0, 0, body.data, body.size);
         ck_assert(lock_name_set(&name, "b", 1));
-        entry_detail(entry, NULL, &name, true, text);
+        entry_detail(entry, NULL, &name, text);
         ck_assert_str_eq(text, "with a");
         free(entry);
         bytes_clear(&body);
