@@ -24,9 +24,14 @@ void title_init(char **argv)
         }
 }
 
+void title_set_command_line(const char *text)
+{
+        (void)memset(command_line, 0, command_line_size);
+        (void)snprintf(command_line, command_line_size, "%s", text);
+}
+
 void title_set(const char *name)
 {
         (void)prctl(PR_SET_NAME, name, 0, 0, 0);
-        (void)memset(command_line, 0, command_line_size);
-        (void)snprintf(command_line, command_line_size, "%s", name);
+        title_set_command_line(name);
 }

@@ -9,3 +9,5 @@
 void title_init(char **argv);
 /* The name has at most 15 bytes. It is also the whole command line. Messages and the journal still say "dlockctl". */
 void title_set(const char *name);
+/* Replaces only the command line, which each user can read. This is for an argument that is a secret. */
+void title_set_command_line(const char *text);
