@@ -10,6 +10,7 @@
 #define ADDRESS_LETTERS LETTERS "@._+-="
 /* Those of RFC 3986. */
 #define URL_LETTERS LETTERS "-._~:/?#[]@!$&'()*+,;=%"
+#define SPACES " \t\r\n"
 #define DESTINATION_BYTES 4096
 
 /* sendmail would take a word with a leading dash for an option. */
@@ -42,15 +43,27 @@ static bool is_url(const char *text, size_t size)
         return has_scheme && strspn(text, URL_LETTERS) == size;
 }
 
+/* Skips what an editor may have put before the URL: a byte order mark, and spaces. */
+static const char *skip_to_url(const char *line)
+{
+        const char *text = text_after(line, "\xef\xbb\xbf") ?: line;
+
+        return text + strspn(text, SPACES);
+}
+
 /* No message repeats the URL, because it is a secret. */
 int destination_read_url(const char *body_format, const char **ret_text)
 {
         char line[DESTINATION_BYTES - 16] = "";
-        const char *url = isatty(STDIN_FILENO) ? getpass("URL (not shown): ") : fgets(line, sizeof(line), stdin);
-        const size_t size = url ? strcspn(url, "\r\n") : 0;
-        const bool may_be_cut = size + 1 >= sizeof(line);
+        const char *input = isatty(STDIN_FILENO) ? getpass("URL (not shown): ") : fgets(line, sizeof(line), stdin);
+        const bool may_be_cut = input && strlen(input) + 1 >= sizeof(line);
+        const char *url = skip_to_url(input ?: "");
+        const size_t size = strcspn(url, SPACES);
+        const bool has_more_words = url[size + strspn(url + size, SPACES)] != '\0';
 
-        if (size == 0 || may_be_cut || !is_url(url, size))
+        if (text_after(url, "\xff\xfe") || text_after(url, "\xfe\xff"))
+                return tool_fail(EXIT_USAGE, "the URL was saved as UTF-16: expected UTF-8");
+        if (may_be_cut || has_more_words || !is_url(url, size))
                 return tool_fail(
                         EXIT_USAGE,
                         "invalid URL: expected a line such as https://chat.example.org/hooks/KEY on standard input");

@@ -1,4 +1,5 @@
 """The shipped programs of the alarm, by themselves. tests/system/alarm/test_alarms.py has real mailers."""
+import html
 import json
 import os
 import pathlib
@@ -15,6 +16,8 @@ sys.path.append(str(ROOT / "tests"))
 from receivers import parse_mail, webhook
 
 SECRET = "/hooks/K7Q4M?a=[1]&b=$(id)"
+PLAIN = "text/plain; charset=utf-8"
+COMMAND = "journalctl -u 'dlock-*' -g my_own_job --since 02:30:00"
 MENTIONS = '@channel <!here> <@U1> x.@ann x@all dlock-x@everyone ```@all "\\ \u00e4'
 
 
@@ -83,6 +86,8 @@ def test_no_name_adds_a_header_to_a_mail():
 def forms_of(*lines):
     """The ways in which an editor or Ansible writes these lines."""
     return ["\n".join(lines), "\r\n".join(lines) + "\r\n", "\r\n".join(lines),
+            "\ufeff" + "\r\n".join(lines), "\ufeff# saved by Notepad\r\n" + "\r\n".join(lines),
+            "".join(f"\u00a0{line}\u200b\n" for line in lines),
             "# Ansible managed, do not edit\n\n" + "".join(f" {line}\t\n\n" for line in lines),
             *("".join(f"{line}{mark}no text for eve, or http://127.0.0.1:1/old\n" for line in lines)
               for mark in (" # ", "\t#", "# "))]
@@ -91,7 +96,7 @@ def forms_of(*lines):
 def test_all_addresses_of_a_file_get_the_mail():
     cases = [(text, "ann") for text in forms_of("ann")] + [(text, "root") for text in forms_of()]
     cases += [(text, "ann bob@example.org cy") for text in forms_of("ann, bob@example.org", "cy")]
-    cases += [("ann,#bob\ncy#EXT#@example.org", "ann cy#EXT#@example.org")]
+    cases += [("ann,#bob\ncy#EXT#@example.org", "ann cy#EXT#@example.org"), ("ann; bob", "ann bob")]
     with tempfile.TemporaryDirectory() as path:
         sendmail = pathlib.Path(path, "sendmail")
         sendmail.write_text(f'#!/bin/sh\necho "$@" >{path}/words\ncat >{path}/mail\n')
@@ -104,9 +109,42 @@ def test_all_addresses_of_a_file_get_the_mail():
 
 def test_all_urls_of_a_file_get_the_message():
     with webhook() as one, webhook() as other:
-        for lines, media_type in (((), "application/json"), (("text",), "text/plain; charset=utf-8")):
+        for lines, media_type in (((), "application/json"), (("text",), PLAIN), (("Text",), PLAIN),
+                                  (("TEXT", "Json"), "application/json")):
             for text in forms_of(f"{one.url}/a#b", f"{other.url}/c,d", *lines):
                 assert send("alarm-webhook", text, "subject", "text")[0] == 0, text
                 assert (one.posts.pop()[1:3], other.posts.pop()[1:3]) == (("/a", media_type), ("/c,d", media_type)), text
         one.status = 503
         assert send("alarm-webhook", f"{one.url}/\n{other.url}/", "subject", "text")[0] == 1 and len(other.posts) == 1
+
+
+def test_ntfy_posts_text_by_default_and_names_a_misspelt_format():
+    with tempfile.TemporaryDirectory() as path, webhook() as server:
+        ntfy = pathlib.Path(path, "ntfy")
+        ntfy.symlink_to(ROOT / "src/dlockctl/alarm/alarm-webhook")
+        assert send(ntfy, f"{server.url}/\n", "subject", "text")[0] == 0
+        assert server.posts.pop()[2:] == (PLAIN, "subject\n\ntext\n")
+        status, said = send(ntfy, f"{server.url}/\ntxet\n", "subject", "text")
+        assert status == 0 and "expected a URL, json or text" in said and "txet" not in said, said
+
+
+def test_a_program_names_a_file_in_utf_16():
+    for program, line in (("alarm-mail", "ann"), ("alarm-webhook", "http://127.0.0.1:1/")):
+        done = subprocess.run([ROOT / "src/dlockctl/alarm" / program], input=f"{line}\r\n".encode("utf-16"), check=False,
+                              env={"PATH": "/usr/bin", "DLOCK_SUBJECT": "subject", "DLOCK_TEXT": "text"}, capture_output=True)
+        assert done.returncode == 1 and done.stderr.count(b"\n") == 1 and b"UTF-16" in done.stderr, done
+
+
+@needs_more_packages
+def test_a_reader_of_markdown_finds_no_markup_in_a_post():
+    notes = ["[pay here](http://127.0.0.1/x)", "![a](/b)", "[a][1]", "[1]: /target", "**now**", "*a* _b_ __c__ ~~d~~",
+             "```", "# title", "- item", "1. item", "> quote", "<b>x</b>", "===", "***"]
+    with webhook() as server:
+        assert send("alarm-webhook", server.url, ":fire:", "\n\n".join([*notes, COMMAND]))[0] == 0
+        text = json.loads(server.posts[0].body)["text"]
+    # For CommonMark, a hair space is a space. lowdown knows only that of ASCII.
+    page = subprocess.run(["lowdown", "--parse-no-autolink", "--parse-no-metadata"], input=text.replace("\u200a", " "), text=True,
+                          capture_output=True, check=True).stdout
+    assert set(re.findall(r"<(\w+)", page)) <= {"p", "code"} and ":fire:" not in text, page
+    assert html.unescape(re.sub("[\u200a\u200b]", "", text)).split("\n\n")[1:-1] == notes, text
+    assert text.endswith(COMMAND), text

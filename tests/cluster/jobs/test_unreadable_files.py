@@ -132,6 +132,28 @@ def test_an_alarm_without_its_addresses_does_not_count_as_sent() -> None:
 
 
 @needs_root
+def test_an_alarm_takes_its_files_as_an_editor_of_windows_saves_them() -> None:
+    with Site(1) as site:
+        (host,) = site.hosts
+        site.write_alarm("say", "od -An -c | tr -d ' '")
+        file = host.config / "alarm-to/say"
+        file.parent.mkdir()
+        host.ctl("run", "--every=1d", "backup", "false")
+        file.write_text("ann\r\n", encoding="utf-16")
+        status, out, error = host.ctl("jobs", "--alarm")
+        assert (status, out) == (1, "") and f"{file}: a zero byte, as in a file saved as UTF-16" in error, error
+        file.write_text("ann\r\n", encoding="utf-8-sig")
+        assert site.message() == "ann\\n\n"
+
+        url = host.config / "url"
+        url.write_text(" http://127.0.0.1:1/key \r\n", encoding="utf-16")
+        status, said = host.type("dlockctl alarm add webhook <url")
+        assert status == 2 and "UTF-16" in said, said
+        url.write_text(" http://127.0.0.1:1/key \r\n", encoding="utf-8-sig")
+        assert host.type("dlockctl alarm add --print webhook <url")[0] == 0
+
+
+@needs_root
 def test_a_node_takes_no_other_key_if_its_credential_does_not_arrive() -> None:
     with Cluster(followers=1) as cluster:
         other, node = cluster.nodes
