@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "lock/job.h"
+#include "lock/job_users.h"
 #include "lock/quota.h"
 #include "lock/record.h"
 #include "lock/repeat.h"
@@ -277,6 +277,8 @@ static void decide_preempt(const struct lock_table *table, const struct lock_fli
                 refuse(view.slots == request->slots ? LOCK_REENTERED : LOCK_HELD, &view, decision);
         else if (standing == ASKED)
                 refuse(LOCK_LATER, NULL, decision);
+        else if (request->period_ms != 0 && lock_job_is_reserved_for_root(table, &request->name, &request->principal))
+                refuse(LOCK_FOREIGN_JOB, NULL, decision);    /* L33: the grant could use up the period */
         else if ((standing <= RESTING || request->wait) &&
                  lock_table_is_in_vain(table, &request->name, request->period_ms, request->cluster_ms))
                 refuse_too_soon(table, flight, request, decision);
@@ -514,6 +516,8 @@ static bool find_runner(const struct lock_table *table, const struct lock_flight
                 refuse(LOCK_LATER, NULL, decision);
         else if (request->kind == LOCK_CHANGE_DUE && view.slots != 0)
                 refuse(LOCK_NOT_OWNER, NULL, decision);
+        else if (lock_job_is_reserved_for_root(table, &request->name, user_of(table, request)))
+                refuse(LOCK_FOREIGN_JOB, NULL, decision);
         else
                 return true;
         return false;

@@ -8,7 +8,9 @@
  *   a last user, but no job            begin a run
  *   a job without a schedule           begin a run, if it has run the job before
  *   a job with a schedule              run or declare the job with that same schedule, and add its own host
- *   a job that all hosts have removed  also give it any other schedule */
+ *   a job that all hosts have removed  also give it any other schedule
+ *
+ * Root has the same uid everywhere, so no stranger may run a job of root (SAFETY.md L33). */
 #include <string.h>
 
 #include "lock/job_table.h"
@@ -45,6 +47,17 @@ static bool keeps_schedule(const struct lock_job *job, const struct lock_fields 
         const bool adds_again = asked->due.kind == LOCK_DUE_ADD && asked->due.grace_ms == job->state.schedule.grace_ms;
 
         return (runs_or_revives || adds_again) && lock_job_has_schedule_of(job, asked);
+}
+
+/* The root of a guest counts as root here, because a guest may be one of the hosts of root's job. */
+bool lock_job_is_reserved_for_root(const struct lock_table *table, const struct lock_name *name,
+                                   const struct principal *by)
+{
+        struct lock_job job;
+
+        if (principal_is_root(by->text) || !lock_job_read(lock_table_get_period(table, name), &job))
+                return false;
+        return lock_job_get_status(&job) != LOCK_JOB_GONE && strcmp(lock_job_find_owner(&job), PRINCIPAL_ROOT) == 0;
 }
 
 /* Decides whether "by" may run a job for a due time, or declare, amend or remove it. See the table above. */

@@ -1,7 +1,8 @@
 /* job_users.h - says which user owns a job (SAFETY.md L9, L14).
  *
- * A job is a lock that guards a recurring command. Any user who may take the lock can ask to run it. But Bob must not
- * be able to silence the alarm of Alice's job. So only root and the job's owner may change or remove it.
+ * A job is a lock that guards a recurring command. Any user who may take the lock can ask to run it, unless the job is
+ * root's. But Bob must not be able to silence the alarm of Alice's job. So only root and the job's owner may change or
+ * remove it.
  *
  * A "principal" is a user on one host. A job runs on many hosts, so its owner is a user without a host.
  *
@@ -28,6 +29,10 @@ bool lock_job_repeats_for_other_user(const struct lock_table *table, const struc
                                      const struct principal *by);
 /* True if this user has made a recorded run that was not for another user. */
 bool lock_job_has_own_run(const struct lock_job *job, const char *user);
+
+/* True if the lock is a job of root, and "by" is another user. It must neither begin a run, nor use up the period. */
+bool lock_job_is_reserved_for_root(const struct lock_table *table, const struct lock_name *name,
+                                   const struct principal *by);
 
 /* True if "by" may give the job any schedule, or remove it.
  *

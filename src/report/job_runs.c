@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "format/principal.h"
 
 /* A job may leave processes behind in only some of its runs, and the alarm checks only every 5 minutes. So such a run
@@ -61,6 +62,18 @@ static bool has_run_of_root(const struct job *job)
                 if (principal_is_root(job->runs[i].user) && !job->runs[i].is_for_other_user)
                         return true;
         return false;
+}
+
+uint32_t job_user_uid(const char *user)
+{
+        return principal_uid(text_after(user, "guest ") ?: user);
+}
+
+const char *job_find_owner(const struct job *job)
+{
+        if (job->schedule[0] != '\0')
+                return job->user;
+        return has_run_of_root(job) ? PRINCIPAL_ROOT : job->runs[0].user;
 }
 
 bool job_is_of_root(const struct job *job)

@@ -17,8 +17,12 @@ uint64_t job_failing_since(const struct job *job);
 /* Returns a recent run that left background processes behind, which were then killed; or NULL. */
 const struct job_run *job_find_killing_run(const struct job *job);
 
+/* Takes the user of a job or a run, such as "uid:33" or "guest uid:33". Returns PRINCIPAL_NO_UID for "tcp" and "". */
+uint32_t job_user_uid(const char *user);
+/* Returns the user of the schedule. Without one, it is root if root has run the job, or else the last user, or "". */
+const char *job_find_owner(const struct job *job);
 bool job_is_of_root(const struct job *job);
-/* True: root has run this job, and another user began this run. Without a rule, every user can take every name. */
+/* True: root has run this job, and another user began this run. A leader before 1.11.0 has allowed that. */
 bool job_run_is_foreign(const struct job *job, const struct job_run *run);
 
 enum job_output { JOB_IN_TERMINAL, JOB_IN_JOURNAL, JOB_IN_MAIL };

@@ -37,6 +37,8 @@ static const struct folder {
         { .name = "user-job-host/", .topic = TOPIC_JOB_HOST, .is_of_user = true },
         { .name = "processes/", .topic = TOPIC_JOB_PROCESSES },
         { .name = "user-processes/", .topic = TOPIC_JOB_PROCESSES, .is_of_user = true },
+        { .name = "runner/", .topic = TOPIC_JOB_USER },
+        { .name = "user-runner/", .topic = TOPIC_JOB_USER, .is_of_user = true },
 };
 
 static bool belongs_in(const struct folder *folder, const struct problem *problem)

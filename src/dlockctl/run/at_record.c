@@ -99,18 +99,11 @@ void at_declare_job(const struct run_plan *plan)
         if (tool_make_handle(plan->tool, plan->client, &dlock, ignored_error, sizeof(ignored_error)) < 0)
                 return;
 
-        struct dlock_due due = schedule_describe(&plan->schedule, DLOCK_DUE_REVIVE, &times);
+        struct dlock_due due = schedule_describe_undone(&plan->schedule, DLOCK_DUE_REVIVE, &times);
 
         /* A removed job keeps its runs only if the request spells its schedule in the same way. */
         if (jobs_look(dlock, plan->lock, &job))
                 due.schedule = schedule_choose_spelling(&plan->schedule, job.schedule);
-
-        /* The cluster takes the due time of this request as done, and expects a run at the next one. But the run for
-         * the latest due time is missing already, so the request is dated back. For a daily job that fails on Tuesday
-         * at 02:00, it says: */
-        due.due_wall_ms = times.before_wall_ms; /* Monday 02:00 is done, */
-        due.next_wall_ms = times.due_wall_ms;   /* Tuesday 02:00 comes next, */
-        due.now_wall_ms = times.due_wall_ms;    /* and that is now. */
 
         const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = plan->lock, .due = &due };
 

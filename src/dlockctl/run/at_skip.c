@@ -8,14 +8,6 @@ static struct conclusion conclude_not_due(const struct run_plan *plan, const str
                                at_format_time(plan, check->times.next_wall_ms));
 }
 
-static struct conclusion skip_paused_job(const struct run_plan *plan, const struct due_check *check)
-{
-        const struct conclusion skip = conclusion_make(EXIT_SUCCESS, "%s: skipped: the job is paused", plan->label);
-
-        /* This turns the skip into a failure if another user's pause would silently stop a start by root. */
-        return name_conflict_check_pause(&check->job, skip);
-}
-
 static struct conclusion skip_scheduled_job(const struct run_plan *plan, const struct due_check *check)
 {
         const uint64_t own_next_ms = check->times.next_wall_ms;
@@ -58,7 +50,7 @@ static struct conclusion skip_periodic_job(const struct run_plan *plan, const st
 struct conclusion at_explain_skip(const struct run_plan *plan, const struct due_check *check)
 {
         if (check->job.due.is_paused)
-                return skip_paused_job(plan, check);
+                return conclusion_make(EXIT_SUCCESS, "%s: skipped: the job is paused", plan->label);
         if (at_has_schedule(&check->job))
                 return skip_scheduled_job(plan, check);
         return skip_periodic_job(plan, check);

@@ -17,7 +17,7 @@ from receivers import parse_mail, webhook
 
 SECRET = "/hooks/K7Q4M?a=[1]&b=$(id)"
 PLAIN = "text/plain; charset=utf-8"
-COMMAND = "journalctl -u 'dlock-*' -g my_own_job --since 02:30:00"
+COMMAND = "journalctl -u 'dlock-*' -g my_job --since 02:30:00"
 MENTIONS = '@channel <!here> <@U1> x.@ann x@all dlock-x@everyone ```@all "\\ \u00e4'
 
 

@@ -45,28 +45,13 @@ def test_the_table_and_the_json_tell_how_each_job_last_ran():
 
 
 @needs_root
-def test_a_run_of_another_user_in_a_job_of_root_names_that_user():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        run(cluster, "--once-for", "v1", "migrate", "false")
-        for name in ("migrate", "own"):
-            assert tool(cluster, "run", "--once-for", "v1", name, "true", user=33)[0] == 0
-        assert [row[-1] for row in cells(tool(cluster, "jobs")[1])[1:]] == ["ok, by www-data", "ok"]
-        cluster.leader.stop()
-        cluster.leader.start()
-        wait_until(lambda: tool(cluster, "jobs", "--check")[0] == 0, "the node is back")
-        rows = cells(tool(cluster, "jobs", "migrate")[1])
-        assert [row[-1] for row in rows[1:3]] == ["ok, by www-data", "failed, status 1"]
-        assert [each["user"] for each in jobs(cluster)["migrate"]["runs"]] == ["uid:33", "uid:0"]
-
-
-@needs_root
-def test_a_job_of_root_stays_late_if_another_user_resets_a_grant_or_is_evicted():
+def test_a_job_of_root_stays_late_whatever_another_user_tries():
     with Cluster(followers=0, settings=STEADY) as cluster:
         make_late(cluster, "backup", "import")
-        for words in (("lock", "--once-per", "1s", "backup"), ("unlock", "backup"), ("reset-period", "backup"),
-                      ("run", "--once-per", "1s", "import", "false"), ("run", "--every", "1d", "own", "true"),
-                      ("reset-period", "own")):
-            assert tool(cluster, *words, user=1000)[0] == ("false" in words), words
+        for words in (("lock", "--once-per", "1s", "backup"), ("reset-period", "backup"), ("run", "--once-per", "1s", "import", "true")):
+            assert tool(cluster, *words, user=1000)[0] != 0, words
+        for words in (("run", "--every", "1d", "own", "true"), ("reset-period", "own")):
+            assert tool(cluster, *words, user=1000)[0] == 0, words
         assert jobs(cluster)["own"]["expect_ms"] is None
         assert tool(cluster, "run", "--every", "1d", "own", "true", user=1000)[0] == 0
         assert tool(cluster, "evict", "uid:1000", "--reason", "test")[0] == 0
@@ -134,7 +119,7 @@ def test_another_user_cannot_change_a_schedule_and_rules_apply():
         for words in (("job", "remove", "backup"), ("reset-period", "backup")):
             status, _, error = tool(cluster, *words, user=1000)
             assert status != 0 and "user" in error, error
-        assert tool(cluster, "run", *yearly, "backup", "echo", "ran", user=1000)[:2] == (0, "")
+        assert tool(cluster, "run", *yearly, "backup", "echo", "ran", user=1000)[:2] == (125, "")
         assert jobs(cluster)["backup"]["late"]
 
         # A command that is missing declares its job, and asks for no lock.

@@ -403,6 +403,35 @@ TEST(another_user_cannot_give_a_job_its_own_schedule_by_a_run)
         ck_assert_int_eq(ask_due(LOCK_DUE_RUN, acquire()), LOCK_FOREIGN_JOB);
 }
 
+static enum lock_outcome acquire_once_per_second(void)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "c", "job");
+
+        request.period_ms = 1000;
+        return ask(request);
+}
+
+/* Root has only added the job, or has run it by its schedule, or with --every. */
+TEST_LOOP(another_user_takes_no_turn_of_a_job_of_root, 0, 3)
+{
+        if (_i == 0)
+                ck_assert_int_eq(add(), LOCK_ACCEPTED);
+        else
+                ck_assert(_i == 1 ? start(OK) : start_every(OK));
+        at(3, 2);
+        host.user = WWW;
+        ck_assert(!start(OK));
+        ck_assert(!start_every(OK));
+        ck_assert_int_eq(acquire_once_per_second(), LOCK_FOREIGN_JOB);
+
+        host.user = ROOT;
+        ck_assert(_i == 2 ? start_every(OK) : start(OK));
+        ck_assert_int_eq(remove_job(), LOCK_ACCEPTED);
+        at(5, 2);
+        host.user = WWW;
+        ck_assert_int_eq(acquire_once_per_second(), LOCK_ACCEPTED);
+}
+
 TEST(run_needs_an_exclusive_hold_and_a_hold_has_one_run)
 {
         uint64_t token = acquire();
@@ -471,9 +500,10 @@ TEST_LOOP(repeat_with_every_keeps_the_next_night_and_the_lateness, LEVEL_1_1, LE
 
 TEST(line_without_every_drops_the_expectation_of_its_own_job)
 {
+        host.user = WWW;
         ck_assert(start_every(OK));
         at(1, 12);
-        host.user = WWW;
+        host.user = "uid:1000";
         ck_assert(start_line(HOUR_MS, 0, FAILED));
         ck_assert_uint_ne(alarm_ms(), 0);
         at(1, 14);
