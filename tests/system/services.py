@@ -167,8 +167,7 @@ def settle(hosts, service, ill=()):
         if sorted(map(str, names)) != sorted(by_name):
             return None
         marked = {each["host"] for each in entry["next"] if each["ill"]}
-        # Version 1.1.0 has no states.
-        is_ready = entry.get("state", "running") in CLAIMS_TO_RUN and serves(by_name[names[0]], service)
+        is_ready = entry.get("state") in CLAIMS_TO_RUN and serves(by_name[names[0]], service)
         return [by_name[name] for name in names] if is_ready and marked == {host.name for host in ill} else None
     return wait_until(order, f"one of {', '.join(by_name)} to run {service.name}, and the others to wait")
 

@@ -123,7 +123,7 @@ class StandIn:
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
         self.rules, self.users = [], {}
         self.services = {"services": [], "drained": [], "incomplete": False}
-        self.jobs = []                          # None: the node is of version 1.0.0
+        self.jobs = []
         self.times = {}                         # histograms: {name: {limit in seconds: count}}
         self.streams, self.asked, self.server = [], [], None
 
@@ -185,8 +185,6 @@ class StandIn:
                 "queue": self.queues.get(name, []), "index": 12345, "leader_age_ms": 0}
 
     def list_jobs(self, query):
-        if self.jobs is None:
-            return 403, {"status": 403, "title": "Forbidden", "detail": "the node runs an older version"}
         late, limit = [each for each in self.jobs if each["late"]], int(query.get("limit", 1000))
         found = [each for each in (late if "late" in query else self.jobs) if each["job"] > query.get("after", "")]
         found.sort(key=lambda each: each["job"])

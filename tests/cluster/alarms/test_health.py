@@ -59,7 +59,7 @@ def test_a_dead_learner_is_told_once_and_so_is_its_return():
         assert (problem["kind"], problem["subject"]) == ("member-away", learner.name)
         (subject,) = alarms.subjects(**voter)
         assert subject.startswith(f"The node {learner.name}") and alarms.look(**voter) == [], subject
-        # The alarm of 1.4.0 would end whatever it finds in the folder of the voters.
+        # Databases store this name, so it must not change.
         assert f"dlock/alarm/mail/member/{learner.name}" in tool(cluster, "list", "dlock/", server=voters[1].address)[1]
         learner.start()
         wait_for_lists(cluster, cluster.nodes)
