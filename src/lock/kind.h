@@ -49,10 +49,14 @@ enum lock_change_kind {
         LOCK_CHANGE_REMOVE_JOB = 23,
         /* The fixed lease ends ttl_ms after this entry. */
         LOCK_CHANGE_EXTEND = 24,
+        /* 25 and 26 are LOCK_ROLL_CALL_ENTRY and LOCK_RENEWALS_ENTRY. */
 };
 
 /* The kind of an entry that sets a rule. Its body is a struct lock_rule, and not a change. */
 #define LOCK_RULE_ENTRY 20
+/* The kinds of the two entries in roll_call.h. They are no changes either, and need LEVEL_ROLL_CALL. */
+#define LOCK_ROLL_CALL_ENTRY 25
+#define LOCK_RENEWALS_ENTRY 26
 
 /* A request that becomes no change: the session shall last for its time to live from now on. */
 #define LOCK_RENEW ((enum lock_change_kind)64)

@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "lock/record.h"
+#include "lock/roll_call.h"
 
 static int compare_text(const char *a, size_t a_size, const char *b, size_t b_size)
 {
@@ -99,6 +100,7 @@ struct lock_table *lock_table_new(void)
         RB_INIT(&table->waited);
         RB_INIT(&table->clients);
         RB_INIT(&table->sessions);
+        RB_INIT(&table->roll_calls);
         RB_INIT(&table->waiters);
         RB_INIT(&table->queues);
         TAILQ_INIT(&table->held_up);
@@ -128,6 +130,7 @@ struct lock_table *lock_table_free(struct lock_table *table)
 
         if (!table)
                 return NULL;
+        lock_table_forget_roll_calls(table);
         /* What is deleted but still dirty is in no tree any more. */
         while ((record = lock_table_take_dirty(table)))
                 if (record->deleted)
@@ -447,6 +450,11 @@ struct session_record *lock_table_session_after(const struct lock_table *table, 
         struct session_record probe = { .id = id + 1 };
 
         return id == UINT64_MAX ? NULL : RB_NFIND(session_record_tree, (struct session_record_tree *)&table->sessions, &probe);
+}
+
+struct session_record *lock_table_walk_sessions(struct lock_table *table, struct session_record *session)
+{
+        return session ? RB_NEXT(session_record_tree, &table->sessions, session) : RB_MIN(session_record_tree, &table->sessions);
 }
 
 struct waiter_record *lock_table_waiter_after(const struct lock_table *table, uint64_t id)
