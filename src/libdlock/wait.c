@@ -10,8 +10,8 @@
  *
  * The request that the user made is on no list meanwhile; what is asked for it are requests of their own.
  *
- * A cluster that is away ends no wait. A request that got no answer is sent again under its request id. A new leader
- * treats the lease of a waiter as just renewed (T4), so the waiter keeps its place. If the lease has expired all the same,
+ * A cluster that is away ends no wait. A request that got no answer is sent again under its request id. The time without a leader
+ * does not count for the lease of a waiter (T4), so the waiter keeps its place. If the lease has expired all the same,
  * the request is sent as a new one. The caller is told of a grant only when the lease was renewed recently. */
 #include <errno.h>
 #include <stdarg.h>

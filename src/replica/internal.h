@@ -18,6 +18,7 @@
 #include "replica/question.h"
 #include "replica/question_flow.h"
 #include "replica/reach.h"
+#include "replica/renewal.h"
 #include "replica/roster.h"
 
 /* How often a member says again what the leader must hear. */
@@ -98,6 +99,8 @@ struct replica {
         struct due_tree timers_due;
         uint64_t return_next;                /* when a leader that is due to hand back looks at the leases again (T19) */
         uint64_t timed_term;                 /* the term of this node's leadership in which all sessions have a timer; 0: none */
+        size_t unheard_count;                /* of the timers that this leader has inherited, those that no renewal has restarted */
+        struct roll_call roll_call;
         struct chores chores;
         uint64_t freed_last;                 /* the ended session that had its turn last; 0: the first one is next */
         uint64_t expiry_round, expiry_asked; /* the proof of leadership that is waited for, and when it was asked for; ROUND 0: none */

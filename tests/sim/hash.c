@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "lock/record.h"
+#include "lock/roll_call.h"
 #include "sim.h"
 
 static uint64_t mix(uint64_t hash, uint64_t value)
@@ -66,6 +67,10 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix(hash, waiter->slots);
         }
         while (lock_table_next_session(table, session.id, &session)) {
+                uint64_t silent_since_ms;
+
+                if (lock_table_find_silence(table, session.id, &silent_since_ms))
+                        hash = mix(hash, silent_since_ms);
                 hash = mix_text(hash, session.client, strlen(session.client));
                 hash = mix_text(hash, session.principal, strlen(session.principal));
                 hash = mix(mix(mix(mix(hash, session.id), session.ttl_ms), session.delay_ms), session.held);

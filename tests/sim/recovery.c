@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "lock/roll_call.h"
 #include "rare.h"
 
 #define RAISE (UINT64_C(1) << 40)
@@ -102,6 +103,18 @@ static void check_quiet_time(struct sim *sim, const struct replica *replica, int
                 sim_fail(sim, "B8: a recovered node does not wait for %" PRIu64 " ms before it grants", needed_ms);
 }
 
+/* The old cluster may have renewed a session after the copy was made. */
+static void check_no_silence(struct sim *sim, const struct lock_table *table)
+{
+        struct lock_session_view session = { .id = 0 };
+        uint64_t since_ms;
+
+        while (lock_table_next_session(table, session.id, &session))
+                if (lock_table_find_silence(table, session.id, &since_ms))
+                        sim_fail(sim, "T4: a recovered node does not give session %" PRIu64 " its whole time",
+                                 session.id);
+}
+
 void recovery_try(struct sim *sim, const struct sim_node *node)
 {
         struct replica *replica;
@@ -123,6 +136,7 @@ void recovery_try(struct sim *sim, const struct sim_node *node)
         write_anew(disk, replica);
         (void)replica_free(replica);
         replica = load(sim, disk);
+        check_no_silence(sim, replica_table(replica));
         run_alone(sim, disk, replica);
         (void)replica_free(replica);
         (void)replica_free(load(sim, disk));

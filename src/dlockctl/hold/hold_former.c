@@ -3,7 +3,7 @@
  * That process stopped all its units, but reached no majority to release the lock. It left its record in /run, so this
  * process can safely release the lock under the old client id.
  *
- * A new leader gives each lease its whole time again. Without this release, the cluster would say for that time that
+ * A new leader may give the lease its whole time again. Without this release, the cluster would say for that time that
  * the service runs here, and no host could start it. */
 #include "hold.h"
 

@@ -1,0 +1,51 @@
+#include "replica/renewal.h"
+
+#include "base/cleanup.h"
+#include "lock/roll_call.h"
+#include "replica/internal.h"
+
+bool renewal_needs_entry(const struct replica *replica, uint64_t session)
+{
+        /* If this leader is lost now, the next one may commit the roll call, and count from it. */
+        const bool is_call_in_flight = replica->roll_call.index > replica->applied;
+        uint64_t since_ms;
+
+        return is_call_in_flight || lock_table_find_silence(replica->table, session, &since_ms);
+}
+
+/* Appends one entry for the first questions of the queue. Its commit also proves that this node still leads. */
+static void append_renewals(struct replica *replica)
+{
+        const uint64_t index = raft_last(replica->raft) + 1;
+        struct bytes *body = &replica->change_body;
+        struct lock_renewals renewals = { .count = 0 };
+
+        while (renewals.count < ARRAY_SIZE(renewals.sessions)) {
+                struct question *question = question_head(replica, FOR_ENTRY);
+
+                if (!question)
+                        break;
+                renewals.sessions[renewals.count++] = question->number;
+                question_wait(replica, question, FOR_COMMIT, index);
+        }
+        bytes_clear(body);
+        lock_renewals_put(body, &renewals);
+        (void)raft_propose(replica->raft, LOCK_RENEWALS_ENTRY, body->data, body->size);
+}
+
+static bool may_call_roll(const struct replica *replica)
+{
+        /* Below this level, the next leader may be an older program, which renews without an entry. */
+        return replica_may_decide(replica) && raft_configuration(replica->raft)->level >= LEVEL_ROLL_CALL;
+}
+
+void renewals_turn(struct replica *replica)
+{
+        while (question_head(replica, FOR_ENTRY) && replica_may_decide(replica))
+                append_renewals(replica);
+
+        if (replica->roll_call.is_wanted && may_call_roll(replica)) {
+                replica->roll_call.index = raft_propose(replica->raft, LOCK_ROLL_CALL_ENTRY, NULL, 0);
+                replica->roll_call.is_wanted = false;
+        }
+}
