@@ -9,6 +9,7 @@
 #include "replica/directory.h"
 #include "replica/entry.h"
 #include "unit/formats_kit.h"
+#include "unit/old_levels.h"
 
 #define CHANGE(KIND, variant, ...)                                       \
         expect_change("LOCK_CHANGE_" #KIND, variant,                     \

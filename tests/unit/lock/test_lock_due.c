@@ -7,6 +7,7 @@
 #include "lock/job.h"
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
+#include "unit/old_levels.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define HOUR_MS (60 * MINUTE_MS)
@@ -607,7 +608,7 @@ TEST_LOOP(start_with_another_uid_revives_a_job_as_it_was, 2 * LEVEL_JOB_HOSTS, 2
         remove_and_start_as_stranger();
 
         ck_assert_int_eq(ask_due(LOCK_DUE_REVIVE, 0), LOCK_ACCEPTED);
-        ck_assert(job()->state.is_removed == (level < LEVEL_1_9));
+        ck_assert(job()->state.is_removed == (level < LEVEL_REVIVAL));
         ck_assert_uint_eq(job()->pause_id, pause_id);
         ck_assert_uint_eq(job()->run_count, 1);
         ck_assert_uint_eq(job()->state.schedule.grace_ms, HOUR_MS);
@@ -616,7 +617,7 @@ TEST_LOOP(start_with_another_uid_revives_a_job_as_it_was, 2 * LEVEL_JOB_HOSTS, 2
 
 TEST(another_user_cannot_start_a_removed_job_over)
 {
-        lock_table_set_level(table, LEVEL_1_9);
+        lock_table_set_level(table, LEVEL_REVIVAL);
         host.user = WWW;
         ck_assert(start(OK));
         remove_and_start_as_stranger();
