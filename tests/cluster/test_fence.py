@@ -95,6 +95,18 @@ def produce(directory, token, *command, prefix=(), before=None, **options):
     return done.returncode, done.stdout, done.stderr
 
 
+def test_an_empty_input_replaces_nothing():
+    with tempfile.TemporaryDirectory() as directory:
+        report = pathlib.Path(directory, "report")
+        assert produce(directory, 1, input="")[0] == 2 and not report.exists()
+        assert produce(directory, 1, input="precious") == (0, "", "")
+        status, out, error = produce(directory, 1, input="")
+        assert (status, out) == (2, "") and error.count("\n") == 1 and "report is unchanged: the input is empty" in error, error
+        assert report.read_text() == "precious" and sorted(os.listdir(directory)) == ["report", "report.fence"]
+        # The advice works.
+        assert "give true as the COMMAND" in error and produce(directory, 1, "true") == (0, "", "") and report.read_text() == ""
+
+
 def test_only_the_output_of_a_successful_command_replaces_a_file():
     with tempfile.TemporaryDirectory() as directory:
         report = pathlib.Path(directory, "report")

@@ -219,6 +219,9 @@ static int put_into_place(const struct tool *tool, struct fence *fence)
         /* Last, so that a holder that lost the lock meanwhile is refused. */
         if (code == EXIT_YES)
                 code = ask_fence(tool, fence);
+        /* The exit status of a pipe's writer is not known here. But a writer that has failed has often written nothing. */
+        if (code == EXIT_YES && !fence->command && target.written == 0)
+                code = tool_fail(EXIT_USAGE, "%s is unchanged: the input is empty; to empty the file, give true as the COMMAND", options->into);
         /* Neither file may have existed before. */
         if (code == EXIT_YES)
                 code = check_apart(fence->file, options->into);
@@ -271,7 +274,7 @@ static const struct command_option option_table[] = {
                "fencing token of the grant (default: $DLOCK_TOKEN)"),
         OPTION({ "into", VALUE_POINTER, IN(into) }, "PATH",
                "replace PATH with the output of COMMAND, unless that fails or the token is refused; without "
-               "COMMAND, replace it with standard input",
+               "COMMAND, replace it with standard input, unless that is empty",
                .complete = complete_files),
         { .word = "COMMAND...",
           "run COMMAND if the token is accepted, and exit with its status; without --into, no other token"
