@@ -16,6 +16,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/os/file.h"
 #include "base/os/pidfd.h"
 #include "base/text.h"
 
@@ -75,9 +76,14 @@ static bool look(pid_t pid, struct tree_process *ret)
         const char *rest = read_stat(pid, text);
         int threads;
 
-        if (!rest || sscanf(rest, "%c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %d %*d %" SCNu64, &state, &ret->parent,
-                            &threads, &ret->started) != 4)
+        if (!rest || sscanf(rest, "%c %d %d %d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %d %*d %" SCNu64 " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu32 " %" SCNu32,
+                            &state, &ret->parent, &ret->group, &ret->session, &threads, &ret->started, &ret->ignored, &ret->handled) != 8)
                 return false;
+
+        const char *name = strchr(text, '(') + 1;
+
+        (void)snprintf(ret->name, sizeof(ret->name), "%.*s", (int)(rest - strlen(") ") - name), name);
+        ret->state = state;
         ret->pid = pid;
         ret->hidden = false;
         /* The first thread may have ended before the others. */
@@ -216,6 +222,120 @@ static void list_hidden_children(const struct tree_process *parent, struct tree_
                 if (look_again(&children.items[i], &child) && child.hidden)
                         (void)list_add(list, &child);
         list_done(&children);
+}
+
+/* --- looking at any process --- */
+
+bool tree_get_process(pid_t pid, struct tree_process *ret_process)
+{
+        return look(pid, ret_process);
+}
+
+/* These two calls also work for a hidden process. They fail if it is gone. */
+static bool look_at_ids(struct tree_process *process)
+{
+        const pid_t group = getpgid(process->pid), session = getsid(process->pid);
+
+        if (group < 0 || session < 0)
+                return false;
+        process->group = group;
+        process->session = session;
+        return true;
+}
+
+bool tree_refresh(struct tree_process *process)
+{
+        struct tree_process now;
+
+        if (!look(process->pid, &now))
+                return look_at_ids(process);
+        if (!now.alive || (now.started != process->started && !process->hidden))
+                return false;
+        *process = now;
+        return true;
+}
+
+struct tree_list tree_get_children(const struct tree_process *parent)
+{
+        _cleanup_(list_done) struct tree_list listed = { 0 };
+        struct tree_list children = { 0 };
+        struct tree_process child;
+
+        list_children(parent, &listed);
+        for (size_t i = 0; i < listed.count; i++)
+                if (look_again(&listed.items[i], &child) && child.parent == parent->pid && (!child.hidden || look_at_ids(&child)))
+                        (void)list_add(&children, &child);
+        return children;
+}
+
+struct tree_list tree_get_everybody(void)
+{
+        struct tree_list everybody = { 0 };
+
+        list_everybody(&everybody);
+        return everybody;
+}
+
+void tree_list_end(struct tree_list *list)
+{
+        list_done(list);
+}
+
+bool tree_ignores(const struct tree_process *process, int signal_number)
+{
+        return (process->ignored >> (signal_number - 1) & 1) != 0;
+}
+
+bool tree_handles(const struct tree_process *process, int signal_number)
+{
+        return (process->handled >> (signal_number - 1) & 1) != 0;
+}
+
+bool tree_has_no_input(pid_t pid)
+{
+        char path[32], file[sizeof("/dev/null") + 1] = "";
+
+        (void)snprintf(path, sizeof(path), "/proc/%d/fd/0", pid);
+        return readlink(path, file, sizeof(file) - 1) > 0 && strcmp(file, "/dev/null") == 0;
+}
+
+bool tree_has_started_since(const struct tree_process *process, uint64_t boottime_ms)
+{
+        return process->started >= boottime_ms * (uint64_t)sysconf(_SC_CLK_TCK) / 1000;
+}
+
+bool tree_was_killed(const struct tree_process *process, int pidfd)
+{
+        char text[STAT_SIZE];
+        struct tree_process now;
+        int status = 0;
+
+        /* The last field of a zombie is its status for wait(2). */
+        if (read_stat(process->pid, text) && look(process->pid, &now) && now.started == process->started)
+                status = atoi(strrchr(text, ' '));
+        else
+                (void)pidfd_get_status(pidfd, &status);
+        return WIFSIGNALED(status);
+}
+
+#define SLEEPS_KEY "\nvoluntary_ctxt_switches:"
+
+struct tree_sleep tree_get_sleep(pid_t pid)
+{
+        _cleanup_free_ char *function = NULL, *status = NULL;
+        struct tree_sleep sleep = { .kind = TREE_AWAKE_OR_UNKNOWN };
+        char path[32];
+
+        (void)snprintf(path, sizeof(path), "/proc/%d/wchan", pid);
+        if (file_read_text(path, &function) < 0 || strcmp(function, "0") == 0)
+                return sleep;
+        (void)snprintf(path, sizeof(path), "/proc/%d/status", pid);
+        if (file_read_text(path, &status) < 0 || !strstr(status, SLEEPS_KEY) || !strstr(status, "\nState:\tS"))
+                return sleep;
+        sleep.count = strtoull(strstr(status, SLEEPS_KEY) + strlen(SLEEPS_KEY), NULL, 10);
+        /* dash and zsh wait for SIGCHLD in sigsuspend(2). */
+        sleep.kind = strstr(function, "do_wait") || strstr(function, "sigsuspend") ? TREE_WAITS_FOR_CHILD : TREE_WAITS_OTHERWISE;
+        return sleep;
 }
 
 /* --- signals --- */

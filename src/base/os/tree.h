@@ -12,11 +12,15 @@
 
 /* The number alone may belong to another process later. */
 struct tree_process {
-        pid_t pid, parent;
+        pid_t pid, parent, group, session;
         uint64_t started; /* in ticks since boot */
+        uint32_t ignored; /* a bit for each signal that it ignores */
+        uint32_t handled; /* the same for the signals that have a handler */
+        char name[16];    /* of its program, as the kernel has cut it */
+        char state;       /* the letter of proc(5) */
         bool threads;     /* more than one */
         bool alive;       /* no zombie */
-        bool hidden;      /* /proc does not show it to this user, so started and threads are not known */
+        bool hidden;      /* /proc does not show it to this user, so only the four ids are known */
 };
 
 struct tree_list {
@@ -42,6 +46,36 @@ pid_t tree_get_parent(pid_t pid);
 bool tree_is_below(pid_t pid, pid_t ancestor);
 /* The nearest ancestor of this process whose program is dlockctl. 0: there is none. */
 pid_t tree_find_dlockctl(pid_t pid);
+
+/* --- looking at any process, also one that is no descendant --- */
+
+/* Returns false if there is no such process, or /proc hides it. */
+bool tree_get_process(pid_t pid, struct tree_process *ret_process);
+/* Looks at a process again. Returns false if it has ended, and then leaves the struct as it is. */
+bool tree_refresh(struct tree_process *process);
+/* The caller frees these lists with tree_list_end(). Both have zombies too, and the first has hidden processes. */
+struct tree_list tree_get_children(const struct tree_process *parent);
+struct tree_list tree_get_everybody(void);
+void tree_list_end(struct tree_list *list);
+
+bool tree_ignores(const struct tree_process *process, int signal_number);
+bool tree_handles(const struct tree_process *process, int signal_number);
+/* Returns true if its standard input is /dev/null. */
+bool tree_has_no_input(pid_t pid);
+/* The kernel counts in ticks, so this is also true for a process that has started a little earlier. */
+bool tree_has_started_since(const struct tree_process *process, uint64_t boottime_ms);
+/* Takes a process that has ended, and a pidfd of it. Returns true if a signal has killed it. Once the process is
+ * reaped, a kernel before 6.15 no longer tells, and the result is false. */
+bool tree_was_killed(const struct tree_process *process, int pidfd);
+
+struct tree_sleep {
+        enum { TREE_AWAKE_OR_UNKNOWN, TREE_WAITS_FOR_CHILD, TREE_WAITS_OTHERWISE } kind;
+        uint64_t count; /* how often it has gone to sleep */
+};
+
+struct tree_sleep tree_get_sleep(pid_t pid);
+
+/* --- the descendants of this process --- */
 
 /* From now on this process adopts orphans. Its present children do not belong to the tree. 0; -ENOSYS: /proc is not
  * mounted; -errno of prctl(2). */
