@@ -2,7 +2,8 @@
  *
  * Process PID is usually the shell that runs a script, so it is called the script here. dlockctl acquires the lock and
  * exits. But the lock is a lease, which ends at a deadline unless it is renewed. So dlockctl leaves a background
- * process behind, the keeper. It renews the lease, and releases it when the script ends.
+ * process behind, the keeper. It renews the lease, and releases it when the script and its work have
+ * ended (script_work.h).
  *
  * The lock is lost if the renewals fail, or if somebody other than the script releases it. The keeper then sends
  * SIGTERM to the script and its descendants, because a shell runs its trap only when its command has ended. It never
@@ -10,6 +11,7 @@
 #pragma once
 
 #include "lease.h"
+#include "script_work.h"
 
 /* The caller sets the first four fields, and keeper_begin() the others. They do not change afterwards. */
 struct keeper {
@@ -18,7 +20,8 @@ struct keeper {
         pid_t pid;                 /* of the script */
         const char *lock;          /* the name of the lock, or of the first of several */
         struct lease_times times;
-        int process; /* a pidfd of the script, whose number may belong to another process later */
+        int process;              /* a pidfd of the script, whose number may belong to another process later */
+        struct script_work *work; /* in shared memory, for the process that stops the work if the keeper is killed */
 };
 
 /* Finds the script and plans the lease. Returns 0, or the exit status after a line on standard error. */

@@ -26,21 +26,37 @@ static bool is_held(const struct watched_lock *lock)
         return lock->state == WATCHED_HELD || lock->state == WATCHED_ANNOUNCED;
 }
 
+static void answer_question(struct release_watch *watch, const struct unlock_message *question)
+{
+        script_work_look(watch->work);
+
+        const bool is_early = script_work_is_release_early(watch->work, question->sender);
+
+        unlock_notice_answer(watch->notice_fd, question, is_early ? UNLOCK_IS_EARLY : UNLOCK_MAY_BEGIN);
+}
+
+static void take_notice(struct release_watch *watch, const struct unlock_message *message)
+{
+        for (size_t i = 0; i < watch->lock_count; i++) {
+                struct watched_lock *lock = &watch->locks[i];
+
+                /* A second notice takes the first one back if the release has failed. */
+                if (is_held(lock) && strcmp(lock->name, message->lock) == 0)
+                        lock->state = message->notice == UNLOCK_BEGINS ? WATCHED_ANNOUNCED : WATCHED_HELD;
+        }
+}
+
 void release_watch_read_notices(struct release_watch *watch)
 {
-        enum unlock_notice notice;
-        char name[DLOCK_NAME_MAX + 1];
+        struct unlock_message message;
 
         for (int count = 0; count < NOTICES_MAX; count++) {
-                if (!unlock_notice_receive(watch->notice_fd, name, &notice))
+                if (!unlock_notice_receive(watch->notice_fd, &message))
                         return;
-                for (size_t i = 0; i < watch->lock_count; i++) {
-                        struct watched_lock *lock = &watch->locks[i];
-
-                        /* A second notice takes the first one back if the release has failed. */
-                        if (is_held(lock) && strcmp(lock->name, name) == 0)
-                                lock->state = notice == UNLOCK_BEGINS ? WATCHED_ANNOUNCED : WATCHED_HELD;
-                }
+                if (message.notice == UNLOCK_ASKS && message.lock[0] != '\0')
+                        answer_question(watch, &message);
+                else
+                        take_notice(watch, &message);
         }
 }
 

@@ -5,6 +5,7 @@
  * a notice comes from somebody else, and the script must be stopped (SAFETY.md T16). */
 #pragma once
 
+#include "script_work.h"
 #include "terms.h"
 
 struct watched_lock {
@@ -18,10 +19,11 @@ struct watched_lock {
         } state;
 };
 
-/* The caller sets the first two fields, and zeroes the others. The end of the process frees them. */
+/* The caller sets the first three fields, and zeroes the others. The end of the process frees them. */
 struct release_watch {
-        uint64_t token; /* of the grant */
-        int notice_fd;  /* -1: there is no socket, so each release comes from somebody else */
+        uint64_t token;           /* of the grant */
+        int notice_fd;            /* -1: there is no socket, so each release comes from somebody else */
+        struct script_work *work; /* decides whether the script may release yet */
         struct watched_lock locks[DLOCK_LOCKS_MAX];
         size_t lock_count;
 };
@@ -35,7 +37,7 @@ enum releases {
 /* Begins to watch the lock first_lock, and the extra locks of the terms. Returns false if that fails. */
 bool release_watch_begin(struct release_watch *watch, struct dlock *dlock, const struct terms *terms,
                          const char *first_lock);
-/* Call it when notice_fd is readable. It does not wait. */
+/* Call it when notice_fd is readable. It answers the questions of unlock, and does not wait. */
 void release_watch_read_notices(struct release_watch *watch);
 /* Takes the releases that the cluster has reported. It stops waiting for more after a silence of patience_ms. */
 enum releases release_watch_check(struct release_watch *watch, uint32_t patience_ms);

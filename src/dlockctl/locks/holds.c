@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "dlockctl/user_text.h"
+#include "own_holds.h"
 
 #define NAMED_MAX 16
 
@@ -17,12 +18,12 @@ static void add_to_text(struct tool_holds *holds, const struct dlock_row *row, b
                          user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who));
 }
 
-static void add_page(struct tool_holds *holds, const struct dlock_answer *answer, const char *client)
+static void add_page(const struct tool *tool, struct tool_holds *holds, const struct dlock_answer *answer, const char *client)
 {
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
 
-                if (client && strcmp(row->owner, client) != 0)
+                if (client && (strcmp(row->owner, client) != 0 || own_holds_is_of_other_script(tool, row->lock, row->token)))
                         continue;
                 if (holds->count == 0)
                         holds->first = row->token;
@@ -45,7 +46,7 @@ int tool_find_holds(const struct tool *tool, const char *lock, const char *clien
                 code = tool_request(tool, &request, &answer);
                 if (code > EXIT_NO)
                         return code;
-                add_page(ret_holds, &answer, client);
+                add_page(tool, ret_holds, &answer, client);
                 if (answer.count > 0)
                         request.after_token = answer.rows[answer.count - 1].token;
         } while (answer.more);

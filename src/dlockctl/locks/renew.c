@@ -3,6 +3,7 @@
 
 #include "dlockctl/lease/waiting.h"
 #include "locks.h"
+#include "own_holds.h"
 
 struct options {
         uint32_t ttl_ms;
@@ -48,6 +49,8 @@ static uint64_t find_lease(const struct tool *tool, const char *name, uint64_t t
                         request.after_token = row->token;
                         if (row->session == 0 || !self || strcmp(row->owner, self) != 0 || (!name && row->token != token))
                                 continue;
+                        if (name && own_holds_is_of_other_script(tool, name, row->token))
+                                continue;
                         if (lease != 0 && lease != row->session)
                                 tool_die(EXIT_USAGE, "several of your leases match: expected the id of one, such as %" PRIu64 " or %" PRIu64, lease, row->session);
                         lease = row->session;
@@ -91,7 +94,7 @@ const struct command renew_command = {
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Give the name of the lock, or the token that lock --ttl printed. A number is\n"
                  "never read as a name. A lease that has ended cannot be renewed, and another\n"
-                 "client may hold the lock. In a script, use the token: the name can renew the\n"
-                 "lease of another script of the same user.\n",
+                 "client may hold the lock. A script that has asked for the lock renews only its\n"
+                 "own lease, not that of another script of the same user.\n",
         .notes = "--json: renewed, session, ttl_ms, deadline_boottime_ms.\n",
 };

@@ -37,7 +37,9 @@ static void print_message(const struct run_plan *plan, enum command_state comman
 void announce_report(const struct run_plan *plan, const struct mail *mail, enum command_state command,
                      struct run_report *report)
 {
-        if (report->leftovers[0] != '\0')
+        if (report->leftovers[0] != '\0' && report->are_leftovers_an_error)
+                tool_warn("%s", report->leftovers);
+        else if (report->leftovers[0] != '\0')
                 lease_log_quietly(plan->tool, report->leftovers);
         if (report->text[0] == '\0')
                 return;

@@ -58,17 +58,32 @@ void ending_record_own_end(struct ending *ending, struct parent_link *parent, ui
 
 /* To stop leftovers may cut some work short, so the record of a job names them. It leaves out helpers such as
  * ssh-agent, which only wait for their next use. */
-void ending_record_leftovers(struct ending *ending)
+void ending_record_leftovers(struct ending *ending, uint64_t outlived_ms)
 {
         struct tree *tree = &ending->child->tree;
         struct run_end end = atomic_load(&ending->plan->shared->ending);
         const char *workers = leftovers_name_workers(tree, LIMIT_RUN_STATE_BYTES - strlen(NOTE_RUN_KILLED));
 
         tree_list_names(tree, ending->leftovers, sizeof(ending->leftovers));
-        end.killed_processes = workers[0] != '\0' && !ending->plan->options->ignore_leftovers;
-        if (end.killed_processes)
+        ending->outlived_ms = outlived_ms;
+        ending->has_cut_work = workers[0] != '\0' && !ending->plan->options->ignore_leftovers;
+        end.killed_processes = ending->has_cut_work;
+        if (ending->has_cut_work)
                 ending->note = phrase(NOTE_RUN_KILLED "%s", workers);
         atomic_store(&ending->plan->shared->ending, end);
+}
+
+bool ending_must_tell_caller(const struct ending *ending)
+{
+        return ending->has_cut_work && !ending->is_recorded;
+}
+
+/* A command that has failed keeps its own status, which says more (SAFETY.md T33). */
+int ending_get_exit_status(const struct ending *ending)
+{
+        if (ending->child->exit_status == EXIT_SUCCESS && ending_must_tell_caller(ending))
+                return LEASE_EXIT_LOST;
+        return ending->child->exit_status;
 }
 
 const char *ending_describe_leftovers(const struct ending *ending)
@@ -80,7 +95,9 @@ const char *ending_describe_leftovers(const struct ending *ending)
 
         const char *verb =
                 run_could_not_kill(plan, &ending->child->tree) ? "was not permitted to kill all of" : "stopped";
+        const char *advice =
+                ending_must_tell_caller(ending) ? "; end the script with wait, or add --ignore-leftovers" : "";
 
-        return phrase("%s: %s what %s left behind, after %s: %s", plan->label, verb, plan->command[0],
-                      words_duration(ending_get_linger_ms(plan)), ending->leftovers);
+        return phrase("%s: %s what %s left behind, after %s: %s%s", plan->label, verb, plan->command[0],
+                      words_duration(ending->outlived_ms), ending->leftovers, advice);
 }

@@ -18,6 +18,8 @@ struct ending {
 
         const char *note;                    /* a remark for that record, or NULL; it needs no free() */
         char leftovers[RUN_LEFTOVERS_BYTES]; /* the names of the processes that had to be stopped */
+        uint64_t outlived_ms;                /* how long after the end of the command */
+        bool has_cut_work;                   /* one of them was no idle helper, and there is no --ignore-leftovers */
 };
 
 /* Call it just before the command begins. */
@@ -28,7 +30,11 @@ void ending_record_own_end(struct ending *ending, struct parent_link *parent, ui
 
 /* Returns how long other processes may outlive the command. */
 uint64_t ending_get_linger_ms(const struct run_plan *plan);
-/* Call it before they are stopped, when that time is over. */
-void ending_record_leftovers(struct ending *ending);
-/* Returns a message about them, which needs no free(), or NULL. */
+/* Call it before they are stopped. They have outlived the command by outlived_ms then. */
+void ending_record_leftovers(struct ending *ending, uint64_t outlived_ms);
+/* Returns true if work was cut short, and only the caller of dlockctl can be told. For a job, that is a problem. */
+bool ending_must_tell_caller(const struct ending *ending);
+/* Returns the exit status of dlockctl for a command that has ended by itself. */
+int ending_get_exit_status(const struct ending *ending);
+/* Returns a message about the leftovers, which needs no free(), or NULL. */
 const char *ending_describe_leftovers(const struct ending *ending);

@@ -36,6 +36,7 @@ struct supervision {
         struct supervision_setup; /* its fields are used directly, as in run->plan */
 
         enum stage stage;
+        uint64_t ended_at_ms;          /* when the end of the command was seen */
         uint64_t stop_leftovers_at_ms; /* STAGE_RUNNING, after the command has ended */
         uint64_t kill_at_ms;           /* STAGE_STOPPING */
         uint32_t poll_pause_ms;        /* between two checks whether the last processes have ended */
@@ -172,6 +173,13 @@ static void begin_stop(struct supervision *run)
                 child_terminate_all(run->child);
 }
 
+/* If the guardian dies from now on, the parent must not exit with 0 for work that was cut short either. */
+static void note_leftovers(struct supervision *run, uint64_t outlived_ms)
+{
+        ending_record_leftovers(&run->ending, outlived_ms);
+        atomic_store(&run->plan->shared->code, ending_get_exit_status(&run->ending));
+}
+
 /* Shares the latest deadline. If the lock is newly lost, it gets the given state, and the stop begins. */
 static void check_lock(struct supervision *run, enum lock_state state_if_lost)
 {
@@ -181,8 +189,11 @@ static void check_lock(struct supervision *run, enum lock_state state_if_lost)
         run->lock = state_if_lost;
         run->lost_at_ms = clock_boottime_ms();
         (void)snprintf(run->loss_reason, sizeof(run->loss_reason), "%s", dlock_hold_get_reason(run->hold));
-        if (run->stage == STAGE_RUNNING)
-                begin_stop(run);
+        if (run->stage != STAGE_RUNNING)
+                return;
+        if (run->lock == LOCK_LOST_DURING_LEFTOVERS)
+                note_leftovers(run, run->lost_at_ms - run->ended_at_ms);
+        begin_stop(run);
 }
 
 /* Begins the stop for the reasons other than a lost lock. */
@@ -198,7 +209,7 @@ static void stop_if_unwanted(struct supervision *run)
         if (run->parent->stop_signal != SIGNAL_NONE) {
                 begin_stop(run);
         } else if (clock_boottime_ms() >= run->stop_leftovers_at_ms) {
-                ending_record_leftovers(&run->ending);
+                note_leftovers(run, ending_get_linger_ms(run->plan));
                 begin_stop(run);
         }
 }
@@ -221,6 +232,17 @@ static bool is_grace_over(const struct supervision *run)
         return now_ms >= run->kill_at_ms || is_deadline_near;
 }
 
+/* After a signal such as SIGTERM, leftovers are meant to end. But if one needs SIGKILL, its cleanup is cut short, and
+ * the run is no success, even though a trap of the script has exited with 0. */
+static void begin_kill(struct supervision *run)
+{
+        const bool looks_successful = run->own_end == OWN_END_IN_TIME && run->child->exit_status == EXIT_SUCCESS;
+
+        if (looks_successful && !run->is_recorded && run->ending.leftovers[0] == '\0')
+                note_leftovers(run, clock_boottime_ms() - run->ended_at_ms);
+        run->stage = STAGE_KILLING;
+}
+
 /* Moves on to the next stage when its time has come, and sends its signals. One call can pass several stages. */
 static void decide_stage(struct supervision *run)
 {
@@ -230,7 +252,7 @@ static void decide_stage(struct supervision *run)
         if (run->stage == STAGE_STOPPING && run->lock != LOCK_HELD)
                 limit_grace_to_lock_delay(run);
         if (run->stage == STAGE_STOPPING && is_grace_over(run))
-                run->stage = STAGE_KILLING;
+                begin_kill(run);
         if (run->stage == STAGE_KILLING)
                 child_kill_all(run->child);
 }
@@ -254,7 +276,8 @@ static void handle_command_end(struct supervision *run)
         /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. */
         if (run->child->end_signal == SIGKILL)
                 check_lock(run, LOCK_LOST_DURING_COMMAND);
-        run->stop_leftovers_at_ms = clock_boottime_ms() + ending_get_linger_ms(run->plan);
+        run->ended_at_ms = clock_boottime_ms();
+        run->stop_leftovers_at_ms = run->ended_at_ms + ending_get_linger_ms(run->plan);
         if (run->child->exec_error < 0)
                 ending_record_failed_exec(&run->ending);
         else if (run->stage == STAGE_RUNNING)
@@ -299,6 +322,7 @@ static void hold_for_minimum_time(struct supervision *run)
 static struct conclusion conclude(const struct supervision *run, int start_error)
 {
         const struct run_plan *plan = run->plan;
+        const int exit_status = ending_get_exit_status(&run->ending);
 
         if (start_error == -ECANCELED)
                 return conclusion_make(LEASE_EXIT_UNKNOWN, "%s: the lock was granted too late, and nothing was run",
@@ -311,14 +335,13 @@ static struct conclusion conclude(const struct supervision *run, int start_error
                                        run_describe_stop(plan, &run->child->tree),
                                        run->loss_reason[0] != '\0' ? ": " : "", run->loss_reason);
         if (run->lock == LOCK_LOST_DURING_LEFTOVERS)
-                return conclusion_make(run->child->exit_status,
+                return conclusion_make(exit_status,
                                        "%s: the lock was lost, which was noticed only after %s had ended: %s",
                                        plan->label, plan->command[0], run->loss_reason);
         if (run->lock == LOCK_LOST_WHILE_KEPT)
-                return conclusion_make(run->child->exit_status,
-                                       "%s: the lock was lost before --hold-at-least was over: %s", plan->label,
-                                       run->loss_reason);
-        return conclusion_without_text(run->child->exit_status);
+                return conclusion_make(exit_status, "%s: the lock was lost before --hold-at-least was over: %s",
+                                       plan->label, run->loss_reason);
+        return conclusion_without_text(exit_status);
 }
 
 struct run_result supervise_run(const struct supervision_setup *setup)
@@ -346,6 +369,7 @@ struct run_result supervise_run(const struct supervision_setup *setup)
                 .was_kept = run.stage == STAGE_KEEPING,
                 .own_end = run.own_end,
                 .end_note = run.ending.note,
-                .leftovers = ending_describe_leftovers(&run.ending),
+                .leftovers = run.lock == LOCK_LOST_DURING_LEFTOVERS ? NULL : ending_describe_leftovers(&run.ending),
+                .are_leftovers_an_error = ending_must_tell_caller(&run.ending),
         };
 }

@@ -44,6 +44,7 @@ struct run_result {
         enum own_end own_end;
         const char *end_note;  /* a remark for the record of a job, or NULL; it needs no free() */
         const char *leftovers; /* a message about processes that outlived the command, or NULL; it needs no free() */
+        bool are_leftovers_an_error;
 };
 
 /* Returns when all processes have ended, and the lock is no longer needed. The caller then releases it. */

@@ -368,7 +368,7 @@ def test_an_interrupt_and_the_end_of_leftovers_spare_the_tunnel():
 
         logins.configure()
         leaves = "trap '' TERM; sleep 1000 >/dev/null 2>&1 &"
-        assert remote(logins, "run", "--kill-after", "100ms", "db", "--", "sh", "-c", leaves)[0] == 0
+        assert remote(logins, "run", "--kill-after", "100ms", "db", "--", "sh", "-c", leaves)[0] == 120
         assert is_free(cluster) and len(logins.starts()) == 1
         begin = time.monotonic()
         assert remote(logins, "run", "--every", "1h", "job", "true") == (0, "", "")

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 
+from commands import tool
 from job_runs import journal_of
 from kinds import needs_idle_machine, needs_root
 from nodes import DLOCKCTL, PATIENCE, Cluster, for_seconds, wait_until
@@ -52,6 +53,35 @@ def test_what_the_command_leaves_behind_is_stopped_before_the_lock_is_free():
         said = (cluster.directory / "journal").read_text()
         assert all(f"(PID {pid})" in said for pid in job.pids), said
         assert "job: stopped what sh left behind, after 2.0 s: " in said and "sleep (PID" in said, said
+
+
+def test_a_run_that_cuts_background_work_short_says_so_and_fails():
+    leave = ("sh", "-c", "sleep 1000 &")
+    with Cluster(followers=0) as cluster, Run(cluster, "--quiet", "cut", *leave) as cut, \
+            Run(cluster, "--ignore-leftovers", "ignored", *leave) as ignored, \
+            Run(cluster, "agent", "sh", "-c", 'cp /bin/sleep "$D/gpg-agent"; "$D/gpg-agent" 1000 &') as agent, \
+            Run(cluster, "waited", "sh", "-c", "sleep 0.1 & wait") as waited:
+        status, _, error = cut.finish()
+        assert status == LOST and one_line(error) and "sleep (PID" in error and "--ignore-leftovers" in error, (status, error)
+        assert ignored.finish() == agent.finish() == waited.finish() == (0, "", "")
+
+
+def test_background_work_that_loses_its_lock_is_no_success():
+    with Cluster(followers=0) as cluster, Run(cluster, "job", "sh", "-c", 'sleep 1000 & echo $$ >"$PIDS"') as job:
+        job.wait_for_pids(1)
+        wait_until(lambda: state_of(job.pids[0]) == "X", "the guardian has reaped the command")
+        tool(cluster, "break", "--reason", "test", "job")
+        assert job.finish()[0] == LOST
+
+
+def test_after_sigterm_a_run_is_no_success_only_if_its_work_needs_sigkill():
+    for worker_trap, expected in (("-", 0), ('""', LOST)):
+        script = f"""trap 'exit 0' TERM; sh -c 'trap {worker_trap} TERM; echo $$ >"$PIDS"; exec sleep 1000' & wait"""
+        with Cluster(followers=0) as cluster, Run(cluster, "--kill-after", "1s", "job", "sh", "-c", script) as job:
+            job.wait_for_pids(1)
+            job.process.terminate()
+            status, _, error = job.finish()
+            assert status == expected and ("sleep (PID" in error) == (expected == LOST), (status, error)
 
 
 def expect_freed_at_once(kill):

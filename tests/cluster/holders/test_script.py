@@ -1,45 +1,12 @@
 """dlockctl lock --hold-for PID: a lock inside a shell script, which holds it until it ends."""
-import contextlib
 import os
 import signal
-import subprocess
 
 from asking import give_back, shown, take, wait_for_queue
 from commands import tool
 from nodes import PATIENCE, ROOT, Cluster, for_seconds, wait_until
-from runs import below, environment_of, keeps, now_ns, owner, state_of
-
-
-class Script:
-    """A script that runs in the background until it reads a line. It is killed at the end of the context."""
-
-    def __init__(self, cluster, text, shell="sh"):
-        self.process = subprocess.Popen([shell, "-c", text], env=environment_of(cluster), text=True,
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.communicate()
-
-    def line(self):
-        return self.process.stdout.readline().strip()
-
-    def finish(self, text=None):
-        """(status, stdout, stderr), when nobody has these files open any more."""
-        out, error = self.process.communicate(text, timeout=PATIENCE)
-        return self.process.returncode, out, error
-
-    def keepers(self):
-        """The process that renews its lease, behind its parent. None before the command of the script has ended."""
-        found, own = [], below(self.process.pid)
-        for pid in filter(str.isdigit, os.listdir("/proc")):
-            with contextlib.suppress(OSError), open(f"/proc/{pid}/fdinfo/3") as file:      # both have a pidfd of the script there
-                if f"\nPid:\t{self.process.pid}\n" in file.read():
-                    found.append(int(pid))
-        return sorted(set(found) - set(own), key=lambda pid: len(below(pid)), reverse=True)
+from runs import keeps, now_ns, owner, state_of
+from scripts import Script
 
 
 def test_a_script_holds_its_lock_until_it_ends():
@@ -88,11 +55,10 @@ def test_a_script_gives_its_locks_back_and_goes_on():
 def test_a_release_from_outside_the_script_is_a_loss():
     with Cluster(followers=0) as cluster:
         for names in ("job", "a job"):
-            text = f"""trap '"$DLOCKCTL" unlock job' EXIT; "$DLOCKCTL" lock --hold-for $$ --ttl 1h {names} || exit"""
-            with Script(cluster, f"{text}; exec sleep 1000") as first:
+            with Script(cluster, f'"$DLOCKCTL" lock --hold-for $$ --ttl 1h {names} && exec sleep 1000') as first:
                 assert "granted" in first.line()
-                with Script(cluster, text) as second:
-                    assert second.finish()[0] == 1
+                with Script(cluster, '"$DLOCKCTL" unlock job') as second:
+                    assert second.finish()[0] == 0
                 status, _, error = first.finish()
                 assert status == -signal.SIGTERM and "released from outside the script" in error, (status, error)
         wait_until(lambda: owner(cluster, "a") is None, "the other lock is free")

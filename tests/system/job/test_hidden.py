@@ -43,6 +43,32 @@ def a_script_with_hold_for_ends_with_its_sudo(host):
     wait_until(lambda: not runs(host, "sleep 310"), "the end of what the script ran", 10)
 
 
+def the_sudo_of_a_killed_script_keeps_its_lock(host):
+    script = "dlockctl lock --hold-for $$ killed; sudo sleep 311; true"
+    holder = host.start(as_service("-u", "killed", "sh", "-c", script.replace("$", "$$")))
+    wait_until(lambda: runs(host, "sleep 311"), "the script")
+    host.run("systemctl kill --kill-whom=main --signal=KILL killed")
+    assert not host.ok("dlockctl lock --wait=12 killed")
+    host.run(["pkill", "-fx", "sleep 311"])
+    holder.communicate(timeout=60)
+    host.run("dlockctl lock --wait=5 killed")
+
+
+def a_unit_whose_lease_has_expired_does_not_release_that_of_the_next(host):
+    """One unit takes and releases the lock with sudo in a script, and the other with commands of its own."""
+    lock, unlock = "dlockctl lock --wait --lock-delay 0 units --ttl", "dlockctl unlock units"
+    host.run(f"systemd-run -u by-sudo --uid=alice sh -c 'sudo {lock} 1s; sleep 312; sudo {unlock}; touch /tmp/tried'")
+    wait_until(lambda: runs(host, "sleep 312"), "the script")
+    for unit, ttl in (("first", "1s"), ("second", "1h")):
+        host.run(f"systemd-run -u {unit} -p Type=oneshot -p RemainAfterExit=yes -p 'ExecStop=-{unlock}' -E HOME=/root {lock} {ttl}")
+    host.run(["pkill", "-fx", "sleep 312"])
+    wait_until(lambda: host.ok("test -e /tmp/tried"), "the unlock of the script")
+    host.run("systemctl stop first")
+    assert ask(host, "show", "units")[1]["ttl_ms"] == 3600000
+    host.run("systemctl stop second")
+    assert ask(host, "check", "--consistent", "units")[0] == NO
+
+
 def a_command_that_cannot_be_killed_is_not_called_stopped(host):
     command = "sleep 320"
     holder = host.start(as_service("dlockctl", "run", "--ttl", "4s", "deaf", "--", "sudo", "env", "--ignore-signal=TERM", *command.split()))
@@ -71,5 +97,6 @@ def test_commands_under_sudo_end_with_their_lock(labs):
     host.run("mount -o remount,hidepid=2 /proc")
     assert not host.ok("test -e /proc/1", user="alice")
     for step in (commands_end_in_time, a_script_with_hold_for_ends_with_its_sudo, a_hidden_client_that_dies_leaves_the_queue,
+                 the_sudo_of_a_killed_script_keeps_its_lock, a_unit_whose_lease_has_expired_does_not_release_that_of_the_next,
                  a_command_that_cannot_be_killed_is_not_called_stopped):
         step(host)

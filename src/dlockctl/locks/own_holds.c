@@ -1,0 +1,303 @@
+/* own_holds.c - each caller has a file of records, which is named after its process and is deleted after its end. */
+#include "own_holds.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "base/id128.h"
+#include "base/os/file.h"
+#include "base/os/tree.h"
+#include "base/text.h"
+
+#define CALLERS_MAX 32
+/* A full file becomes NAME.old, so a script that runs for years keeps its last 4,096 records at least. */
+#define FILE_BYTES_MAX 65536
+#define OLD ".old"
+/* Whether a process of another host or container still runs is not known here, so its file goes by its age. */
+#define FOREIGN_FILE_SECONDS (30 * 24 * 3600)
+
+struct record {
+        uint64_t key;   /* stands for the cluster, the client and the lock */
+        uint64_t token; /* 0: the lock was not granted */
+};
+
+struct caller {
+        struct tree_process process;
+        const char *invocation; /* if the process is systemd: the start of the unit that it has run us for; or "" */
+};
+
+struct callers {
+        struct caller items[CALLERS_MAX]; /* this process is the first */
+        size_t count;
+};
+
+/* --- the callers --- */
+
+/* Only job control makes a shell ignore these signals. The commands in its $(...) inherit that, but lead no group. */
+static bool is_interactive_shell(const struct tree_process *process)
+{
+        return process->pid == process->group && tree_ignores(process, SIGTSTP) && tree_ignores(process, SIGTTOU);
+}
+
+/* These programs give their command a new session, although it is a part of the calling script. */
+static bool changes_user(const struct tree_process *process)
+{
+        return TEXT_IS_ONE_OF(process->name, "sudo", "su", "runuser");
+}
+
+static bool is_command_of_unit(const struct tree_process *process)
+{
+        const char *pid = getenv("SYSTEMD_EXEC_PID");
+
+        return pid && getenv("INVOCATION_ID") && strcmp(pid, phrase("%d", process->pid)) == 0;
+}
+
+static struct callers find_callers(void)
+{
+        struct callers callers = { .count = 0 };
+        struct tree_process process, parent;
+
+        if (!tree_get_process(getpid(), &process))
+                return callers;
+        /* One place stays free for systemd. */
+        while (callers.count < CALLERS_MAX - 1) {
+                callers.items[callers.count++] = (struct caller){ .process = process, .invocation = "" };
+                if (!tree_get_process(process.parent, &parent))
+                        parent = (struct tree_process){ .pid = process.parent, .session = -1 }; /* with hidepid */
+                if (is_command_of_unit(&process)) {
+                        callers.items[callers.count++] = (struct caller){ parent, getenv("INVOCATION_ID") };
+                        break;
+                }
+                if (is_interactive_shell(&parent) || (parent.session != process.session && !changes_user(&parent)))
+                        break;
+                process = parent;
+        }
+        return callers;
+}
+
+static bool is_caller(const struct callers *callers, pid_t pid)
+{
+        for (size_t i = 0; i < callers->count; i++)
+                if (callers->items[i].process.pid == pid)
+                        return true;
+        return false;
+}
+
+/* --- the files --- */
+
+static bool is_own_directory(const char *path)
+{
+        struct stat status;
+
+        return lstat(path, &status) == 0 && S_ISDIR(status.st_mode) && status.st_uid == geteuid();
+}
+
+/* The files lie beside the client id. A user such as www-data has no place for that. */
+static const char *choose_directory(void)
+{
+        const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+
+        if (state && state[0] == '/' && is_own_directory(phrase("%s/dlock/.", state)))
+                return phrase("%s/dlock/scripts", state);
+        if (home && home[0] == '/' && is_own_directory(phrase("%s/.local/state/dlock/.", home)))
+                return phrase("%s/.local/state/dlock/scripts", home);
+        return phrase("/tmp/dlock-scripts-%u", geteuid());
+}
+
+/* A pid means something only in one boot and one namespace, and several hosts may share a home directory. */
+static const char *make_prefix(void)
+{
+        char boot[ID128_TEXT_BYTES] = "";
+        struct stat namespace = { .st_ino = 0 };
+
+        (void)file_read("/proc/sys/kernel/random/boot_id", boot, sizeof(boot) - 1);
+        (void)stat("/proc/self/ns/pid", &namespace);
+        return phrase("%s.%ju.", boot, (uintmax_t) namespace.st_ino);
+}
+
+static const char *make_path(const char *directory, const struct tree_process *process)
+{
+        return phrase("%s/%s%d.%" PRIu64, directory, make_prefix(), process->pid, process->started);
+}
+
+/* Returns false if the file is of another host, boot or container. */
+static bool parse_file_name(const char *name, const char *prefix, struct tree_process *ret_process)
+{
+        const char *numbers = text_after(name, prefix);
+        char *rest;
+
+        if (!numbers)
+                return false;
+        *ret_process = (struct tree_process){ .pid = (pid_t)strtol(numbers, &rest, 10) };
+        ret_process->started = strtoull(rest + strspn(rest, "."), NULL, 10);
+        ret_process->hidden = ret_process->started == 0;
+        return true;
+}
+
+static bool is_file_obsolete(DIR *directory, const char *name, const char *prefix)
+{
+        struct tree_process process;
+        struct stat status;
+
+        if (parse_file_name(name, prefix, &process))
+                return !tree_refresh(&process);
+        return fstatat(dirfd(directory), name, &status, 0) == 0 && status.st_mtime + FOREIGN_FILE_SECONDS < time(NULL);
+}
+
+static void delete_obsolete_files(const char *path)
+{
+        const char *prefix = make_prefix();
+        DIR *directory = opendir(path);
+
+        if (!directory)
+                return;
+        for (const struct dirent *file; (file = readdir(directory));)
+                if (file->d_name[0] != '.' && is_file_obsolete(directory, file->d_name, prefix))
+                        (void)unlinkat(dirfd(directory), file->d_name, 0);
+        (void)closedir(directory);
+}
+
+/* --- the records --- */
+
+static uint64_t make_key(const struct tool *tool, const char *lock, const char *invocation)
+{
+        char cluster[ID128_TEXT_BYTES];
+        const bool is_pinned = dlock_get_cluster(tool->dlock, cluster, sizeof(cluster)) >= 0;
+        const char *where = is_pinned ? cluster : tool->servers;
+        const char *text = phrase("%s\n%s\n%s\n%s", where ?: "", dlock_get_client(tool->dlock) ?: "", invocation, lock);
+
+        return (uint64_t)hash_text(1, text) << 32 | hash_text(2, text);
+}
+
+/* Several commands of a script may write at once. One short write to the end of a file needs no lock. */
+static void append_record(const char *path, struct record record)
+{
+        _cleanup_close_ int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+
+        if (fd >= 0 && file_write(fd, &record, sizeof(record)) == 0 && lseek(fd, 0, SEEK_CUR) == FILE_BYTES_MAX)
+                (void)rename(path, phrase("%s" OLD, path));
+}
+
+void own_holds_remember(const struct tool *tool, const char *lock, uint64_t token)
+{
+        const struct callers callers = find_callers();
+        const char *directory = choose_directory();
+
+        /* The first caller is this process, which ends now. */
+        if (callers.count < 2)
+                return;
+        (void)mkdir(directory, 0700);
+        if (!is_own_directory(directory))
+                return;
+        delete_obsolete_files(directory);
+        for (size_t i = 1; i < callers.count; i++) {
+                const struct caller *caller = &callers.items[i];
+                const struct record record = { .key = make_key(tool, lock, caller->invocation), .token = token };
+
+                append_record(make_path(directory, &caller->process), record);
+        }
+}
+
+/* What a process has to do with one hold. Each value says more than those before it. */
+enum claim { CLAIM_NEVER_ASKED, CLAIM_WAS_REFUSED, CLAIM_GOT_OTHER_HOLD, CLAIM_GOT_THIS_HOLD };
+
+static enum claim judge_record(struct record record, struct record hold)
+{
+        if (record.key != hold.key)
+                return CLAIM_NEVER_ASKED;
+        if (record.token == 0)
+                return CLAIM_WAS_REFUSED;
+        return record.token == hold.token ? CLAIM_GOT_THIS_HOLD : CLAIM_GOT_OTHER_HOLD;
+}
+
+static enum claim read_claim(const char *path, struct record hold)
+{
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
+        enum claim strongest = CLAIM_NEVER_ASKED;
+        struct record record;
+
+        while (file && fread(&record, sizeof(record), 1, file) == 1) {
+                const enum claim claim = judge_record(record, hold);
+
+                if (claim > strongest)
+                        strongest = claim;
+        }
+        return strongest;
+}
+
+static enum claim find_claim(const char *directory, const struct tree_process *process, struct record hold)
+{
+        const char *path = make_path(directory, process);
+        const enum claim newer = read_claim(path, hold);
+        const enum claim older = read_claim(phrase("%s" OLD, path), hold);
+
+        return newer > older ? newer : older;
+}
+
+/* Returns the claim of the nearest caller that has asked for the lock. */
+static enum claim find_callers_claim(const struct tool *tool, const char *lock, uint64_t token)
+{
+        const struct callers callers = find_callers();
+        const char *directory = choose_directory();
+        enum claim claim = CLAIM_NEVER_ASKED;
+
+        if (!is_own_directory(directory))
+                return CLAIM_NEVER_ASKED;
+        for (size_t i = 0; i < callers.count && claim == CLAIM_NEVER_ASKED; i++) {
+                const struct caller *caller = &callers.items[i];
+                const struct record hold = { .key = make_key(tool, lock, caller->invocation), .token = token };
+
+                claim = find_claim(directory, &caller->process, hold);
+        }
+        return claim;
+}
+
+static bool is_held_by_running_script(const struct tool *tool, const char *lock, uint64_t token)
+{
+        const struct record hold = { .key = make_key(tool, lock, /* invocation= */ ""), .token = token };
+        const struct callers callers = find_callers();
+        const char *path = choose_directory(), *prefix = make_prefix();
+        DIR *directory = opendir(path);
+        struct tree_process process;
+        bool is_found = false;
+
+        if (!directory)
+                return false;
+        for (const struct dirent *file; !is_found && (file = readdir(directory));)
+                if (parse_file_name(file->d_name, prefix, &process) && !is_caller(&callers, process.pid) &&
+                    tree_refresh(&process))
+                        is_found = read_claim(phrase("%s/%s", path, file->d_name), hold) == CLAIM_GOT_THIS_HOLD;
+        (void)closedir(directory);
+        return is_found;
+}
+
+bool own_holds_has_asked(const struct tool *tool, const char *lock)
+{
+        return find_callers_claim(tool, lock, /* token= */ 0) != CLAIM_NEVER_ASKED;
+}
+
+bool own_holds_is_of_other_script(const struct tool *tool, const char *lock, uint64_t token)
+{
+        PHRASE_SCOPE; /* a shared lock may have thousands of holds */
+
+        switch (find_callers_claim(tool, lock, token)) {
+        case CLAIM_WAS_REFUSED:
+                /* Its EXIT trap must not release the lock of the script that came first. But in a cron job,
+                 * "lock --ttl 1h db || renew db" takes up what an earlier run has left. */
+                return is_held_by_running_script(tool, lock, token);
+        case CLAIM_GOT_OTHER_HOLD:
+                return true;
+        case CLAIM_NEVER_ASKED:
+        case CLAIM_GOT_THIS_HOLD:
+                break;
+        }
+        return false;
+}

@@ -1,0 +1,156 @@
+"""All scripts of a user are one client. The name of a lock still leads no script to the hold of another."""
+import json
+import shutil
+
+from asking import shown
+from commands import tool
+from kinds import needs_root
+from nodes import DLOCKCTL, Cluster, pause
+from runs import Terminal, owner
+from scripts import Script
+
+# Runs each line of its input, and prints the exit status.
+OBEY = 'while read -r line; do eval "$line" >/dev/null; echo $?; done'
+
+
+def status_of(script, line):
+    script.say(line)
+    return int(script.line())
+
+
+def start(cluster, shell="sh", **more):
+    return Script(cluster, OBEY, shell, **more)
+
+
+def take_away(cluster):
+    """The lease ends without its script, as by expiry."""
+    assert tool(cluster, "break", "--now", "--reason", "test", "job")[0] == 0
+
+
+def test_a_script_whose_lease_has_expired_cannot_use_that_of_the_next():
+    with Cluster(followers=0) as cluster, start(cluster) as first, start(cluster) as second:
+        assert status_of(first, "$DLOCKCTL lock --ttl 1s --lock-delay 0 job") == 0
+        assert status_of(second, "$DLOCKCTL lock --wait --ttl 1h job") == 0
+        token = shown(cluster, "job")["token"]
+        for command in ("renew", "check --mine", "unlock", "unlock"):
+            assert status_of(first, f"$DLOCKCTL {command} job") == 1, command
+        assert status_of(first, '$DLOCKCTL --json unlock job >"$D/out"') == 1
+        assert json.loads((cluster.directory / "out").read_text())["released"] is False
+        assert shown(cluster, "job")["token"] == token
+        assert status_of(second, "$DLOCKCTL renew job && $DLOCKCTL check --mine job") == 0
+        # The advice works.
+        assert status_of(first, f"$DLOCKCTL unlock --token {token} job") == 0
+        assert f"another script of yours holds it; to release it anyway, add --token {token}" in first.finish()[2]
+
+
+def test_a_script_is_recognized_however_it_calls_dlockctl():
+    calls = ("{}", "token=$({})", "token=$({} | cat; true)", "(timeout 100 {}; exit $?)", "sh -c '{}; exit $?'", "{} & wait $!")
+    with Cluster(followers=0) as cluster:
+        # Under cron, systemd and sshd, a script has a session of its own.
+        for shell, is_alone in (("sh", True), ("bash", False)):
+            for call in calls:
+                with start(cluster, shell, start_new_session=is_alone) as first, start(cluster, shell, start_new_session=is_alone) as second:
+                    lock = call.format("$DLOCKCTL lock --ttl 1h --lock-delay 0 job")
+                    assert status_of(first, lock) == 0
+                    take_away(cluster)
+                    assert status_of(second, lock) == 0
+                    assert status_of(first, "$DLOCKCTL renew job") == 1, call
+                    status_of(first, call.format("$DLOCKCTL unlock job"))
+                    first.finish("trap '$DLOCKCTL unlock job' EXIT\n")
+                    assert status_of(second, "$DLOCKCTL renew job") == 0, call
+                    status_of(second, call.format("$DLOCKCTL unlock job"))
+                    assert owner(cluster) is None, call
+
+
+def test_the_trap_of_a_refused_script_releases_nothing():
+    with Cluster(followers=0) as cluster, start(cluster) as first:
+        assert status_of(first, "$DLOCKCTL lock other job") == 0
+        with Script(cluster, "trap '$DLOCKCTL unlock job' EXIT; $DLOCKCTL lock job || exit") as second:
+            assert second.finish()[0] == 1
+        assert owner(cluster) and status_of(first, "$DLOCKCTL lock job || $DLOCKCTL unlock job other") == 0
+
+
+def test_commands_that_never_had_the_lock_go_on_with_the_hold_of_their_client():
+    """As with cron jobs or ssh commands, one after the other."""
+    with Cluster(followers=0) as cluster:
+        for is_alone in (True, False):
+            for line in ("lock --ttl 1h job", "renew job", "lock --ttl 1h job || $DLOCKCTL renew job", "check --mine job", "unlock job"):
+                with Script(cluster, f"$DLOCKCTL {line}; exit $?", start_new_session=is_alone) as script:
+                    assert script.finish()[0] == 0, line
+
+
+def test_a_person_releases_by_name_what_a_running_script_or_another_terminal_holds():
+    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal, Terminal(cluster) as other, start(cluster) as script:
+        # Earlier holds at this terminal change nothing.
+        terminal.say("$DLOCKCTL lock job; sh -c '$DLOCKCTL unlock job; $DLOCKCTL lock job; $DLOCKCTL unlock job'; echo $((6 * 7))-done\n")
+        terminal.expect("42-done")
+        assert status_of(script, "$DLOCKCTL lock --ttl 1h job") == 0
+        terminal.say("$DLOCKCTL renew job && $DLOCKCTL unlock job\n")
+        terminal.expect("job: released")
+        other.say("$DLOCKCTL lock --ttl 1h job\n")
+        other.expect("job: granted")
+        terminal.say("echo $($DLOCKCTL unlock job)\n")
+        terminal.expect("job: released")
+
+
+def test_each_script_names_its_own_hold_of_a_shared_lock():
+    with Cluster(followers=0) as cluster, start(cluster) as first, start(cluster) as second:
+        for script in (first, second):
+            assert status_of(script, "$DLOCKCTL lock --shared --ttl 1h job") == 0
+        assert status_of(second, "$DLOCKCTL check --mine job && $DLOCKCTL renew job && $DLOCKCTL unlock job") == 0
+        assert status_of(second, "$DLOCKCTL unlock job") == 1
+        assert shown(cluster, "job")["pid"] == first.process.pid
+
+
+def test_the_commands_of_one_start_of_a_unit_are_one_script():
+    """systemd starts each of them in a new session, with these two variables."""
+    def run_for_unit(invocation, command):
+        with Script(cluster, f"INVOCATION_ID={invocation} SYSTEMD_EXEC_PID=$$ exec $DLOCKCTL {command} job", start_new_session=True) as script:
+            return script.finish()[0]
+
+    with Cluster(followers=0) as cluster:
+        assert run_for_unit("a", "lock --ttl 1h --lock-delay 0") == 0
+        take_away(cluster)
+        assert run_for_unit("b", "lock --ttl 1h") == 0
+        assert run_for_unit("a", "unlock") == 1 and run_for_unit("b", "unlock") == 0
+
+
+def test_the_records_of_a_script_are_limited_and_end_with_it():
+    with Cluster(followers=0) as cluster:
+        records = cluster.directory / ".local/state/dlock/scripts"
+        with start(cluster, start_new_session=True) as script:
+            assert status_of(script, "$DLOCKCTL lock job") == 0
+            (file,) = records.iterdir()
+            with file.open("ab") as stream:
+                stream.truncate(65536 - 16)
+            assert status_of(script, "$DLOCKCTL lock a b") == 0 and file.stat().st_size == 16
+            assert status_of(script, "$DLOCKCTL unlock job") == 0
+            with Script(cluster, "$DLOCKCTL lock job; true", start_new_session=True) as other:
+                other.finish()
+            assert status_of(script, "$DLOCKCTL unlock job") == 1
+        with start(cluster, start_new_session=True) as script:
+            assert status_of(script, "$DLOCKCTL lock c") == 0 and len(list(records.iterdir())) == 1
+
+
+@needs_root
+def test_a_user_without_a_home_is_protected_under_runuser_and_su():
+    with Cluster(followers=0) as cluster, start(cluster) as first, start(cluster) as second:
+        cluster.directory.chmod(0o755)
+        program = shutil.copy(DLOCKCTL, cluster.directory)
+        for as_nobody in (f"runuser -u nobody -- {program} --client me {{}}", f"su -s /bin/sh nobody -c '{program} --client me {{}}'"):
+            assert status_of(first, as_nobody.format("lock --ttl 1h --lock-delay 0 job")) == 0
+            take_away(cluster)
+            assert status_of(second, as_nobody.format("lock --ttl 1h job")) == 0
+            assert [status_of(script, as_nobody.format("unlock job")) for script in (first, second)] == [1, 0]
+
+
+def test_a_node_that_is_cut_off_does_not_confirm_a_hold():
+    with Cluster() as cluster:
+        token = tool(cluster, "lock", "-q", "job")[1].strip()
+        guards = (("--mine",), ("--token", token))
+        assert [tool(cluster, "check", *guard, "job")[0] for guard in guards] == [0, 0]
+        pause(cluster.nodes[:-1])
+        for guard in guards:
+            assert tool(cluster, "--timeout", "500ms", "check", *guard, "job")[:2] == (3, ""), guard
+            assert tool(cluster, "check", *guard, "--max-age", "1h", "job")[0] == 0
+        assert tool(cluster, "check", "job")[0] == 0
