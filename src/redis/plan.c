@@ -96,6 +96,15 @@ static bool plan_preempt(const struct keys *keys, struct plan *plan, struct repl
         return true;
 }
 
+/* The cluster never shortens a lease that has several locks, and still says yes (SAFETY.md X2). After "MSETNX a 1 b 1",
+ * "EXPIRE a 10" would thus leave a key that never expires. So a read checks the first TTL of a key. */
+static void plan_extension(struct plan *plan, const struct key *key)
+{
+        add_step(plan, DLOCK_OP_EXTEND, key);
+        if (key->read.left_ms == KEY_NEVER && key->left_ms != KEY_NEVER)
+                add_step(plan, DLOCK_OP_SHOW, key);
+}
+
 bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
 {
         plan->count = 0;
@@ -116,7 +125,7 @@ bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
         /* A command cannot begin again after a release, so the extensions come first. */
         for (size_t i = 0; i < keys->count; i++)
                 if (find_change(&keys->at[i]) == KEY_REWRITTEN)
-                        add_step(plan, DLOCK_OP_EXTEND, &keys->at[i]);
+                        plan_extension(plan, &keys->at[i]);
 
         for (size_t i = 0; i < keys->count; i++)
                 if (find_change(&keys->at[i]) == KEY_DELETED)
@@ -151,6 +160,11 @@ struct dlock_request plan_make_request(const struct plan *plan, const char *cons
                 return request;
         }
 
+        if (step->operation == DLOCK_OP_SHOW) {
+                request.consistent = true;
+                return request;
+        }
+
         /* The token is the number of the grant. So only the hold that was read is changed (SAFETY.md Z1). */
         request.token = key->read.token;
 
@@ -164,8 +178,26 @@ struct dlock_request plan_make_request(const struct plan *plan, const char *cons
         return request;
 }
 
-bool plan_take_answer(struct plan *plan, const struct dlock_answer *answer)
+static void check_first_ttl(struct plan *plan, const struct dlock_answer *answer, struct reply *reply)
 {
+        const struct key *key = plan->steps[plan->steps_done].key;
+        const bool is_same_hold = answer->count > 0 && answer->rows[0].token == key->read.token;
+
+        plan->steps_done++;
+        if (is_same_hold && answer->rows[0].ttl_ms == 0) {
+                reply_fail(reply, "ERR %s was acquired with other keys and without a TTL: it cannot get one now",
+                           key->lock);
+                plan->steps_done = plan->count;
+        }
+}
+
+bool plan_take_answer(struct plan *plan, const struct dlock_answer *answer, struct reply *reply)
+{
+        if (answer->operation == DLOCK_OP_SHOW) {
+                check_first_ttl(plan, answer, reply);
+                return true;
+        }
+
         /* A no means that the hold has changed since the read. But a command that has released another key cannot begin
          * again. Only releases are left then, and a hold that is gone counts as released. */
         if (answer->outcome == DLOCK_NO && !plan->has_released)

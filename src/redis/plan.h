@@ -19,10 +19,10 @@ struct plan_step {
         const struct key *key; /* points into the keys; for a preempt, to the first one */
 };
 
-/* It is empty, or has one preempt, or has extensions and then releases. */
+/* It is empty, or has one preempt, or has extensions and then releases. A read may follow each extension. */
 struct plan {
         size_t count;
-        struct plan_step steps[DLOCK_LOCKS_MAX];
+        struct plan_step steps[2 * DLOCK_LOCKS_MAX];
         size_t steps_done;
         bool has_released; /* one of the steps that are done was a release */
 };
@@ -36,5 +36,6 @@ bool plan_is_done(const struct plan *plan);
  * keys, into "locks", and into the buffer "note". */
 struct dlock_request plan_make_request(const struct plan *plan, const char *const locks[], size_t lock_count,
                                        char note[DLOCK_NOTE_MAX + 1]);
-/* Takes the yes or no to an extension or a release. Returns false if the command must begin again. */
-bool plan_take_answer(struct plan *plan, const struct dlock_answer *answer);
+/* Takes the yes or no to any step but a preempt. Returns false if the command must begin again. If the step shows that
+ * the command has failed, this replaces the reply by an error, and ends the plan. */
+bool plan_take_answer(struct plan *plan, const struct dlock_answer *answer, struct reply *reply);

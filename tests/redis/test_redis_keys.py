@@ -72,6 +72,17 @@ def test_a_ttl_above_the_limit_is_refused_and_changes_nothing():
         assert a("EXPIRE", "held", most) == 1 and most - 3600 < a("TTL", "held") <= most
 
 
+def test_a_key_that_cannot_get_a_ttl_says_so():
+    with two_gateways(followers=0) as (_, first, _):
+        a = first.client()
+        assert a("MSETNX", "one", "me", "two", "me") == 1
+        for words in ("EXPIRE", "one", 3600), ("SET", "one", "me", "XX", "EX", 3600), ("EVAL", "return redis.call('expire', KEYS[1], 3600)", 1, "one"):
+            a.fails("acquired with other keys and without a TTL", *words)
+        assert a("TTL", "one") == a("TTL", "two") == -1
+        assert a("DEL", "two") == a("EXPIRE", "one", 3600) == 1 and 0 < a("TTL", "one") <= 3600
+        assert a("PERSIST", "one") == a("PEXPIRE", "one", 1) == 1
+
+
 def test_a_lock_outlives_its_gateway_and_ends_after_its_time():
     with two_gateways(followers=1) as (_, first, second):
         b, begin = second.client(), time.monotonic()

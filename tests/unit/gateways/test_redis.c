@@ -248,6 +248,8 @@ TEST_LOOP(only_a_command_that_asks_for_less_time_may_shorten_a_lock, 0, 3)
         SEND("PEXPIRE", "a", "500");
         give("show a", (struct dlock_answer){ .outcome = DLOCK_YES, .rows = &row, .count = 1 });
         answer(_i == 0 ? "extend a token=7 ms=500" : "extend a token=7 ms=500 shorter", DLOCK_YES);
+        if (row.expires_ms < 0)
+                answer("show a", DLOCK_NO); /* its first TTL is over already */
         ck_assert_str_eq(replied, ":1");
 }
 
