@@ -8,31 +8,47 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <string.h>
 #include <sys/wait.h>
 
 #include "base/cleanup.h"
 #include "base/os/child.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/phrase.h"
 #include "base/sanitize.h"
+#include "trouble/report.h"
 
 /* The parent waits this much longer than the command's time limit, so that the child has time to kill a command that
  * runs too long. */
 #define SPARE_MS 3000
-/* In the child, this descriptor is the pipe to the parent. The child writes PASSED into it, or the reason for a
- * failure. */
+/* In the child, this descriptor is the pipe to the parent. The child writes one byte into it, and then PASSED or the
+ * reason for a failure. The byte is the exit status of the command if that reason quotes its output, and otherwise 0.
+ */
 #define RESULT_FD 3
 #define PASSED "passed"
+
+static void _printf_(2, 3) write_result(int status, const char *format, ...)
+{
+        char message[CHECK_RESULT_BYTES] = { (char)status };
+        va_list values;
+
+        va_start(values, format);
+        (void)vsnprintf(message + 1, sizeof(message) - 1, format, values);
+        va_end(values);
+        (void)file_write(RESULT_FD, message, 1 + strlen(message + 1));
+}
 
 /* Root has typed the check, so "Permission denied" would be a riddle without the name of the user. */
 static void write_failure(int status, const char *last_line, const struct check_user *user)
 {
         if (strstr(last_line, strerror(EACCES)))
-                (void)dprintf(RESULT_FD, "the check exited with %d as the user %s: %s", status, user->user, last_line);
+                write_result(status, "the check exited with %d as the user %s: %s", status, user->user, last_line);
         else if (last_line[0] != '\0')
-                (void)dprintf(RESULT_FD, "the check exited with %d: %s", status, last_line);
+                write_result(status, "the check exited with %d: %s", status, last_line);
         else
-                (void)dprintf(RESULT_FD, "the check exited with %d", status);
+                write_result(0, "the check exited with %d", status);
 }
 
 /* Runs in the child. If a signal ends the command (-ECANCELED), the child writes nothing. check_finish then reads an
@@ -43,20 +59,20 @@ static void run_command(const char *command, uint64_t limit_ms, const struct che
         int r = check_user_become(user);
 
         if (r < 0) {
-                (void)dprintf(RESULT_FD, "the check cannot run as the user %s: %s", user->user, strerror(-r));
+                write_result(0, "the check cannot run as the user %s: %s", user->user, strerror(-r));
                 return;
         }
         /* The socket for sd_notify(3) belongs to the supervisor, so do not pass it on to the command. */
         (void)unsetenv("NOTIFY_SOCKET");
         r = child_run((const char *const[]){ "/bin/sh", "-c", command, NULL }, (int)limit_ms, last_line);
         if (r == 0)
-                (void)dprintf(RESULT_FD, PASSED);
+                write_result(0, PASSED);
         else if (r > 0)
                 write_failure(r, last_line, user);
         else if (r == -ETIMEDOUT)
-                (void)dprintf(RESULT_FD, "the check timed out");
+                write_result(0, "the check timed out");
         else if (r != -ECANCELED)
-                (void)dprintf(RESULT_FD, "the check cannot start: %s", strerror(-r));
+                write_result(0, "the check cannot start: %s", strerror(-r));
 }
 
 static _Noreturn void run_child(int to_parent, const char *command, uint64_t limit_ms, const struct check_user *user)
@@ -91,24 +107,25 @@ void check_start(struct check *check, const char *command, uint64_t limit_ms, co
 }
 
 /* Returns false if the child has written nothing yet, and still has time. The pipe does not block. */
-static bool read_result(const struct check *check, char result[CHECK_RESULT_BYTES])
+static bool read_result(const struct check *check, struct check_result *ret_result)
 {
-        const ssize_t size = read(check->result_fd, result, CHECK_RESULT_BYTES - 1);
+        char message[CHECK_RESULT_BYTES] = "";
+        const ssize_t size = read(check->result_fd, message, sizeof(message) - 1);
 
         if (size < 0) {
                 if (clock_monotonic_ms() < check->end_ms)
                         return false;
-                (void)strcpy(result, "the check timed out");
+                *ret_result = (struct check_result){ .text = "the check timed out" };
                 return true;
         }
-        if (size == 0) {
-                (void)strcpy(result, "the check was killed");
+        if (size <= 1) {
+                *ret_result = (struct check_result){ .text = "the check was killed" };
                 return true;
         }
-        result[size] = '\0';
-        sanitize_text(result);
-        if (strcmp(result, PASSED) == 0)
-                result[0] = '\0';
+        *ret_result = (struct check_result){ .status_with_output = (uint8_t)message[0] };
+        if (strcmp(message + 1, PASSED) != 0)
+                (void)strcpy(ret_result->text, message + 1);
+        sanitize_text(ret_result->text);
         return true;
 }
 
@@ -121,21 +138,33 @@ static void end_child(pid_t pid)
                 (void)waitpid(pid, NULL, 0);
 }
 
-bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES])
+bool check_finish(struct check *check, struct check_result *ret_result)
 {
         switch (check->state) {
         case CHECK_IDLE:
                 return false;
         case CHECK_RUNNING:
-                if (!read_result(check, result))
+                if (!read_result(check, ret_result))
                         return false;
                 end_child(check->pid);
                 break;
         case CHECK_NOT_FORKED:
-                (void)strcpy(result, "the check cannot start: there are too many processes or files");
+                *ret_result = (struct check_result){
+                        .text = "the check cannot start: there are too many processes or files"
+                };
                 break;
         }
         cleanup_close(&check->result_fd);
         *check = CHECK_INITIAL;
         return true;
+}
+
+const char *check_describe_for_all(const struct check_result *result, const char *supervisor_unit)
+{
+        char command[TROUBLE_COMMAND_BYTES];
+
+        if (result->status_with_output == 0)
+                return phrase("%s", result->text);
+        return phrase("the check exited with %d: see \"%s\"", result->status_with_output,
+                      trouble_command("journalctl -u", supervisor_unit, command));
 }

@@ -29,14 +29,21 @@ struct check {
         uint64_t end_ms; /* from this time on, the check counts as timed out; on the monotonic clock */
 };
 
+struct check_result {
+        /* "" if the check has passed, and otherwise why it has failed. That may quote the last line of its output,
+         * which can hold a password. So only root and the journal may see this text (SAFETY.md V29). */
+        char text[CHECK_RESULT_BYTES];
+        int status_with_output; /* the exit status of the command if the text quotes its output; otherwise 0 */
+};
+
 #define CHECK_INITIAL ((struct check){ .state = CHECK_IDLE, .result_fd = -1 })
 
 /* Starts a shell command that may run for limit_ms. If the caller is root, the command runs as the given user. In any
  * case it has no capabilities. */
 void check_start(struct check *check, const char *command, uint64_t limit_ms, const struct check_user *user);
 /* Tests whether the check has ended, and does not wait for that. Returns false if the check still runs, or if none was
- * started. A check that still runs at end_ms is given up, and counts as ended.
- *
- * If it returns true, the buffer "result" is "" for a check that has passed. For a failed check, the buffer has the
- * reason. */
-bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES]);
+ * started. A check that still runs at end_ms is given up, and counts as ended. */
+bool check_finish(struct check *check, struct check_result *ret_result);
+/* Returns the result for the users of all hosts, as a phrase (base/phrase.h). In place of the check's output, it names
+ * the journal of this unit. It is "" if the check has passed. */
+const char *check_describe_for_all(const struct check_result *result, const char *supervisor_unit);

@@ -30,7 +30,7 @@ static void note_pass(struct check_log *log)
         log->reason[0] = '\0';
 }
 
-/* Keeps the first reason while the check keeps failing. Its output may differ each time, and each new reason would cost
+/* Keeps the first reason while the check keeps failing. Its status may differ each time, and each new reason would cost
  * an entry in the cluster's log. */
 static void note_reason(struct check_log *log, const char *reason)
 {

@@ -29,6 +29,8 @@
 #define SILENCE_MS 5000
 /* On a slow bus, a look must still end before the watchdog of this unit. */
 #define LOOK_US_MAX 25000000
+/* While a check keeps failing, its output is logged once in this time. It may differ at each run. */
+#define OUTPUT_LOG_MS 60000
 #define DPKG_LOCK "/var/lib/dpkg/lock-frontend"
 
 struct look_loop {
@@ -43,6 +45,9 @@ struct look_loop {
         uint64_t answered_ms;    /* when systemd last answered a whole look */
         uint64_t quick_until_ms; /* looks are quick until then */
         uint64_t setup_due_ms;   /* when the settings of the units are read again */
+
+        int logged_status;         /* of the last check, if it had output; otherwise 0 */
+        uint64_t output_logged_ms; /* when the output of a check was last logged */
 };
 
 /* --- the check --- */
@@ -61,6 +66,22 @@ static void start_check(struct look_loop *loop)
 
         if (!loop->systemd->error)
                 check_start(&loop->check, loop->settings->command, loop->supervisor->check.every_ms, &identity);
+}
+
+/* Logs the output of a failed check, and returns the result without it. The rest of the supervisor passes its results
+ * on to the cluster, so it never gets that output (SAFETY.md V29). */
+static const char *keep_output_in_journal(struct look_loop *loop, const struct check_result *result)
+{
+        const uint64_t now_ms = clock_monotonic_ms();
+        const bool is_new_failure = result->status_with_output != loop->logged_status;
+        const bool is_due = is_new_failure || now_ms >= loop->output_logged_ms + OUTPUT_LOG_MS;
+
+        if (result->status_with_output != 0 && is_due) {
+                diag_notice("%s", result->text);
+                loop->output_logged_ms = now_ms;
+        }
+        loop->logged_status = result->status_with_output;
+        return check_describe_for_all(result, phrase("dlock-check@%s", loop->supervisor->name));
 }
 
 /* Sleeps until the check ends, a followed unit changes, or the time is over. */
@@ -191,8 +212,8 @@ static bool is_gate_open(const struct look_loop *loop)
 }
 
 /* Sleeps until the next look is due, the gate changes, or a check ends. was_open says whether the gate was open before
- * the last look. Returns true if a check has ended, and then fills check_result. */
-static bool wait_for_change(struct look_loop *loop, bool was_open, char check_result[CHECK_RESULT_BYTES])
+ * the last look. Returns true if a check has ended, and then fills *ret_result. */
+static bool wait_for_change(struct look_loop *loop, bool was_open, struct check_result *ret_result)
 {
         uint64_t now_ms = clock_monotonic_ms();
         /* This is after now_ms even if the look is overdue. So the loop below runs at least once, and notices the end
@@ -205,7 +226,7 @@ static bool wait_for_change(struct look_loop *loop, bool was_open, char check_re
         for (; now_ms < end_ms; now_ms = clock_monotonic_ms()) {
                 /* A D-Bus signal is no reason for a look. It only makes the two tests below happen at once. */
                 wait_for_event(loop, (int)MIN(end_ms - now_ms, QUICK_MS));
-                if (check_finish(&loop->check, check_result))
+                if (check_finish(&loop->check, ret_result))
                         return true;
                 if (is_gate_open(loop) != was_open) {
                         loop->quick_until_ms = now_ms + QUICK_PHASE_MS;
@@ -229,7 +250,7 @@ _Noreturn void look_loop_run(const struct loop_settings *settings, struct superv
                              struct result_files *files)
 {
         struct look_loop loop = make_loop(settings, supervisor);
-        char result[CHECK_RESULT_BYTES];
+        struct check_result result;
         bool has_result = false;
 
         if (supervisor->check.target == CHECK_SERVICE)
@@ -240,9 +261,9 @@ _Noreturn void look_loop_run(const struct loop_settings *settings, struct superv
                 PHRASE_SCOPE;
                 const bool was_open = is_gate_open(&loop);
 
-                make_one_look(&loop, has_result ? result : NULL);
+                make_one_look(&loop, has_result ? keep_output_in_journal(&loop, &result) : NULL);
                 publish_results(files, supervisor);
-                has_result = wait_for_change(&loop, was_open, result);
+                has_result = wait_for_change(&loop, was_open, &result);
         }
 }
 
@@ -250,14 +271,14 @@ void look_loop_check_once(const struct loop_settings *settings, struct superviso
                           const struct result_files *files)
 {
         struct look_loop loop = make_loop(settings, supervisor);
-        char result[CHECK_RESULT_BYTES];
+        struct check_result result;
 
         start_check(&loop);
         if (loop.check.state == CHECK_IDLE) {
                 result_files_put_tried(files, "systemd does not answer");
                 return;
         }
-        while (!check_finish(&loop.check, result))
+        while (!check_finish(&loop.check, &result))
                 wait_for_event(&loop, QUICK_MS);
-        result_files_put_tried(files, result);
+        result_files_put_tried(files, result.text);
 }

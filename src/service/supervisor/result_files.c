@@ -27,7 +27,8 @@ struct result_files result_files_open(const char *directory, const char *name)
  *
  * This function runs as root, and always creates a new file. It never opens an existing file or link, and does not copy
  * the old file's owner. */
-static void write_file(const struct result_files *files, const char *suffix, const char *line, enum mark_kind kind)
+static void write_file_with_mode(const struct result_files *files, const char *suffix, const char *line,
+                                 enum mark_kind kind, mode_t mode)
 {
         const char *name = phrase("%s%s", files->name, suffix), *unfinished = phrase(".%s", name);
         char text[MARK_BYTES];
@@ -36,9 +37,14 @@ static void write_file(const struct result_files *files, const char *suffix, con
 
         _cleanup_close_ int fd = openat(files->directory, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
-        if (fd < 0 || fchmod(fd, 0644) < 0 || dprintf(fd, "%s", mark_format(line, kind, text)) < 0 ||
+        if (fd < 0 || fchmod(fd, mode) < 0 || dprintf(fd, "%s", mark_format(line, kind, text)) < 0 ||
             renameat(files->directory, unfinished, files->directory, name) < 0)
                 diag_error("cannot write the file %s: %s", name, strerror(errno));
+}
+
+static void write_file(const struct result_files *files, const char *suffix, const char *line, enum mark_kind kind)
+{
+        write_file_with_mode(files, suffix, line, kind, 0644);
 }
 
 bool result_files_put_state(struct result_files *files, const struct service_state *state)
@@ -81,7 +87,8 @@ void result_files_put_mark(const struct result_files *files, const struct mark_c
 
 void result_files_put_tried(const struct result_files *files, const char *check_result)
 {
-        write_file(files, MARK_TRIED, check_result, MARK_KIND_PLAIN);
+        /* It quotes the output of the check, so only root may read it. */
+        write_file_with_mode(files, MARK_TRIED, check_result, MARK_KIND_PLAIN, 0600);
 }
 
 uint64_t result_files_read_allowance(struct result_files *files)

@@ -74,7 +74,8 @@ def test_addresses_move_with_a_service_whose_check_fails(labs):
     wait_until(lambda: here(a) == 200, "a check succeeds")
     a.run("touch /etc/ill")
     wait_until(lambda: serves(c, b), "b serves both addresses")
-    assert reason(a, "my-app").startswith("the check exited with 3: 100% ill"), reason(a, "my-app")
+    assert reason(a, "my-app").startswith("the check exited with 3: see "), reason(a, "my-app")
+    assert "the check exited with 3: 100% ill" in a.messages("dlock-check@my-app.service")
     wait_until(lambda: here(b) == 200, "the check passes on b")
     assert (floating(a), floating(b), here(a)) == ([], [FOUR, SIX], 503)
 

@@ -11,15 +11,16 @@
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 
+static struct check_result last_result;
+
 static const char *run_as(const char *user, const char *command, uint64_t limit_ms)
 {
-        static char result[CHECK_RESULT_BYTES];
         struct check check;
 
         check_start(&check, command, limit_ms, &(struct check_user){ user, "", "" });
-        while (!check_finish(&check, result))
+        while (!check_finish(&check, &last_result))
                 (void)poll(&(struct pollfd){ .fd = check.result_fd, .events = POLLIN }, 1, 100);
-        return result;
+        return last_result.text;
 }
 
 static const char *run_check(const char *command)
@@ -97,6 +98,23 @@ TEST(a_failure_has_the_last_line_without_control_characters)
         ck_assert_str_eq(run_check("printf 'first\\nbad \\033[2J\\n'; exit 7"), "the check exited with 7: bad ?[2J");
         ck_assert_str_eq(run_check("kill -KILL $PPID"), "the check was killed");
         ck_assert_str_eq(run_as("nobody", "sleep 60", 100), "the check timed out");
+}
+
+static const char *describe_for_all(const char *command)
+{
+        (void)run_check(command);
+        return check_describe_for_all(&last_result, "dlock-check@db");
+}
+
+/* V29 */
+TEST(other_users_get_the_status_of_a_check_but_not_its_output)
+{
+        ck_assert_str_eq(describe_for_all("echo postgres://shop:secret@db >&2; exit 200"),
+                         "the check exited with 200: see \"journalctl -u dlock-check@db\"");
+        ck_assert_str_eq(describe_for_all("echo secret: Permission denied; exit 1"),
+                         "the check exited with 1: see \"journalctl -u dlock-check@db\"");
+        ck_assert_str_eq(describe_for_all("exit 3"), "the check exited with 3");
+        ck_assert_str_eq(describe_for_all("echo secret"), "");
 }
 
 TEST(a_check_has_no_descriptor_of_the_supervisor)
