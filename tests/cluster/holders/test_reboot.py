@@ -322,8 +322,11 @@ def test_a_host_that_is_not_healthy_stops_all_others_also_while_it_looks_again()
         with Host(cluster, BROKEN, settings="hosts = 2") as host:
             wait_until(lambda: host.has("looks"), host.log)
             with other:
-                wait_until(lambda: other.has("reboots") or "is not healthy: the check check failed: broken" in other.log(), other.log)
+                wait_until(lambda: other.has("reboots") or "is not healthy: the check check exited with 1" in other.log(), other.log)
                 assert not other.has("reboots")
+                # V29: only the journal of its own host has the output.
+                assert "journalctl -u dlock-reboot" in other.log() and "broken" not in other.log(), other.log()
+                assert "the check check exited with 1: broken" in host.log(), host.log()
 
 
 @needs_root

@@ -61,7 +61,8 @@ def test_hosts_reboot_one_at_a_time_and_wait_for_one_that_does_not_come_back_hea
     come_back(c)
     show = wait_until(lambda: next((show for show in [turns(a)] if show["queue"]), None), "c to say why it is not healthy", PATIENCE)
     assert show["host"] == "c" and show["note"] == "reboot for linux-image-amd64", show
-    assert show["queue"][0]["host"] == "c" and "/srv is not a mountpoint" in show["queue"][0]["note"], show
+    assert show["queue"][0]["host"] == "c" and "the check disk exited with" in show["queue"][0]["note"], show
+    assert "/srv" not in show["queue"][0]["note"] and "/srv is not a mountpoint" in c.out(show["queue"][0]["note"].split('"')[1])
 
     # The others wait, until an operator goes on without it.
     require(a)

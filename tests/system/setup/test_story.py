@@ -353,7 +353,7 @@ def follow_reboot(story):
         type_in(host, now)
         come_back(host)
         if host is first:
-            wait_until(lambda: "/srv is not a mountpoint" in first.out("dlockctl show reboot", check=False), "the host to say what it lacks")
+            wait_until(lambda: "the check disk exited with" in first.out("dlockctl show reboot", check=False), "the host to say what it lacks")
             type_in(first, *section("dlock-reboot", "WHEN A HOST DOES NOT COME BACK"))
             type_in(first, "rm /etc/dlock/reboot.d/disk")
 
