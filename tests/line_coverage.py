@@ -17,7 +17,8 @@ from steps import counted
 
 BUILD = pathlib.Path(sys.argv[1]).resolve()
 PROFILES = BUILD / "profiles"
-PROGRAMS = "dlockd", "dlockctl", "dlock-web", "dlock-redis", "dlock-reboot", "dlock-generator", "dlock-address", "dlock-check", "dlock-disk", "libdlock.so.0"
+PROGRAMS = ("dlockd", "dlockctl", "dlock-web", "dlock-redis", "dlock-reboot", "dlock-generator", "dlock-address",
+            "dlock-check", "dlock-disk", "dlock-gate", "libdlock.so.0")
 # All processes of a program share one file (%m), and count directly into it (%c).
 COUNTERS = f"-fprofile-instr-generate={PROFILES}/%m%c.profraw -fcoverage-mapping -fprofile-update=atomic -Wno-unused-command-line-argument"
 # Some commands have SANITIZE twice, and clang takes the option of -mllvm only once.

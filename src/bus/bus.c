@@ -37,16 +37,10 @@ uint64_t bus_now_us(void)
         return clock_monotonic_ns() / 1000;
 }
 
-/* Waits until the bus has accepted the connection. Otherwise the first sd_bus_call() would do this waiting, and would
- * ignore its timeout meanwhile. */
-int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
+/* Waits until the other side has accepted the connection, unless its start has failed with the error r. Otherwise the
+ * first sd_bus_call() would do this waiting, and would ignore its timeout meanwhile. A failure frees the connection. */
+static int finish_opening(sd_bus *bus, int r, uint64_t end_us, sd_bus **ret_bus)
 {
-        sd_bus *bus = NULL;
-        int r = bus_load();
-
-        if (r < 0)
-                return r;
-        r = of_user ? libsystemd.sd_bus_open_user(&bus) : libsystemd.sd_bus_open_system(&bus);
         while (r >= 0 && end_us != BUS_NO_WAIT && (r = libsystemd.sd_bus_is_ready(bus)) == 0) {
                 uint64_t now = bus_now_us();
 
@@ -61,4 +55,30 @@ int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
         }
         *ret_bus = bus;
         return 0;
+}
+
+int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
+{
+        sd_bus *bus = NULL;
+        int r = bus_load();
+
+        if (r < 0)
+                return r;
+        r = of_user ? libsystemd.sd_bus_open_user(&bus) : libsystemd.sd_bus_open_system(&bus);
+        return finish_opening(bus, r, end_us, ret_bus);
+}
+
+int bus_open_direct(uint64_t end_us, sd_bus **ret_bus)
+{
+        sd_bus *bus = NULL;
+        int r = bus_load();
+
+        if (r < 0)
+                return r;
+        r = libsystemd.sd_bus_new(&bus);
+        if (r >= 0)
+                r = libsystemd.sd_bus_set_address(bus, "unix:path=/run/systemd/private");
+        if (r >= 0)
+                r = libsystemd.sd_bus_start(bus);
+        return finish_opening(bus, r, end_us, ret_bus);
 }

@@ -20,7 +20,8 @@
         DO(sd_bus_message_new_method_call) DO(sd_bus_message_open_container) DO(sd_bus_message_peek_type) \
         DO(sd_bus_message_exit_container) DO(sd_bus_message_read) DO(sd_bus_message_skip) \
         DO(sd_bus_message_unref) DO(sd_bus_open_system) DO(sd_bus_open_user) DO(sd_bus_path_encode) \
-        DO(sd_bus_process) DO(sd_bus_wait) DO(sd_pid_get_slice) DO(sd_pid_get_user_slice)
+        DO(sd_bus_process) DO(sd_bus_wait) DO(sd_pid_get_slice) DO(sd_pid_get_user_slice) \
+        DO(sd_bus_new) DO(sd_bus_set_address) DO(sd_bus_start)
 /* clang-format on */
 
 struct libsystemd {
@@ -39,3 +40,5 @@ uint64_t bus_now_us(void); /* CLOCK_MONOTONIC */
  * does. It gives up when bus_now_us() reaches end_us. Returns 0 or -errno. */
 #define BUS_NO_WAIT 0 /* as end_us, for a caller that makes only asynchronous calls */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus);
+/* The same for systemd's own socket, which systemctl uses too. It admits only root, and needs no system bus. */
+int bus_open_direct(uint64_t end_us, sd_bus **ret_bus);

@@ -73,6 +73,8 @@ static int connect_bus(struct systemd *systemd)
         /* bus_open() cannot run systemd->meanwhile, so the first call does the waiting then. */
         const uint64_t end_us = systemd->meanwhile ? BUS_NO_WAIT : find_end_us(systemd, bus_now_us());
 
+        if (systemd->is_direct)
+                return bus_open_direct(end_us, &systemd->bus);
         return bus_open(/* of_user= */ false, end_us, &systemd->bus);
 }
 
@@ -345,6 +347,17 @@ void systemd_stop_now(struct systemd *systemd, const char *unit)
 void systemd_restart(struct systemd *systemd, const char *unit)
 {
         queue_job(systemd, "RestartUnit", unit, "fail");
+}
+
+void systemd_reload(struct systemd *systemd)
+{
+        _cleanup_message_ sd_bus_message *call = NULL;
+        int r = new_call(systemd, "Reload", &call);
+
+        if (r >= 0)
+                r = send_call(systemd, call, NULL);
+        if (r < 0)
+                systemd->error = r;
 }
 
 void systemd_reset_failed(struct systemd *systemd, const char *unit)

@@ -15,6 +15,7 @@
 struct systemd {
         uint32_t patience_ms; /* how long to wait for each answer */
         uint64_t end_us;      /* a deadline for all calls, on the clock of bus_now_us(); 0: none */
+        bool is_direct;       /* it uses systemd's own socket instead of the system bus, which needs root */
         int error;            /* 0, or the -errno of the call that failed */
         struct sd_bus *bus;
         struct followed_unit *followed; /* the units whose signals this connection receives */
@@ -55,6 +56,9 @@ struct unit_end systemd_follow(struct systemd *systemd, const char *unit);
 /* Handles the signals that have arrived. Returns a descriptor that becomes readable with the next one, or a negative
  * number if none can come. */
 int systemd_take_signals(struct systemd *systemd);
+
+/* Works like "systemctl daemon-reload", and waits for its end. */
+void systemd_reload(struct systemd *systemd);
 
 /* The functions below send a command to systemd, and do not wait until the unit has changed its state. systemd refuses
  * a start that would cancel a pending stop. */

@@ -8,19 +8,6 @@
 #define GRACE_SETTING "Environment=ASSURED_GRACE="
 #define PREFER_LINE "Environment=PREFER=yes\n"
 
-const char *add_double_percent_signs(const char *value)
-{
-        char *text = "";
-
-        for (const char *letter = value; *letter != '\0'; letter++) {
-                if (*letter == '%')
-                        phrase_add(&text, "%%%%");
-                else
-                        phrase_add(&text, "%c", *letter);
-        }
-        return text;
-}
-
 /* Escapes a value for use inside the quotes of Environment=. */
 static const char *escape(const char *value)
 {
@@ -36,7 +23,7 @@ static const char *escape(const char *value)
                 else
                         phrase_add(&text, "%c", *letter);
         }
-        return add_double_percent_signs(text);
+        return unit_double_percent_signs(text);
 }
 
 /* Returns a drop-in that sets one variable, or "" for an empty value. */

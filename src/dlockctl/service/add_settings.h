@@ -18,8 +18,5 @@ const char *add_compose_supervisor(const struct service_options *options, const 
 /* For dlock-address@: --address. */
 const char *add_compose_addresses(const struct service_options *options, const struct setup *setup);
 
-/* In a unit file, a single percent sign begins a specifier such as %i. */
-const char *add_double_percent_signs(const char *value);
-
 /* Returns the --grace in a text of add_compose_supervisor() if that also has --prefer, and otherwise 0. */
 uint64_t add_find_preferred_grace_ms(const char *supervisor_text);

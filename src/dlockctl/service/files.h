@@ -8,9 +8,7 @@
 #pragma once
 
 #include "report/service_words.h"
-#include "service/group.h"
-
-#define SERVICE_HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"
+#include "service/gate.h"
 
 enum part {
         PART_SERVICE, /* NAME.service */

@@ -31,6 +31,8 @@
 #define LOOK_US_MAX 25000000
 /* While a check keeps failing, its output is logged once in this time. It may differ at each run. */
 #define OUTPUT_LOG_MS 60000
+/* If dlock-gate@ fails to add a unit to the group, as on a full disk, it is started again after this time. */
+#define GATE_RETRY_MS 60000
 #define DPKG_LOCK "/var/lib/dpkg/lock-frontend"
 
 struct look_loop {
@@ -45,6 +47,9 @@ struct look_loop {
         uint64_t answered_ms;    /* when systemd last answered a whole look */
         uint64_t quick_until_ms; /* looks are quick until then */
         uint64_t setup_due_ms;   /* when the settings of the units are read again */
+
+        char newcomer[UNIT_NAME_BYTES]; /* the unit for which dlock-gate@ was last started; "": all have their gates */
+        uint64_t gate_retry_ms;         /* when it may be started again for that unit */
 
         int logged_status;         /* of the last check, if it had output; otherwise 0 */
         uint64_t output_logged_ms; /* when the output of a check was last logged */
@@ -112,6 +117,20 @@ static void ensure_mover_runs(struct look_loop *loop)
                 diag_error("cannot start dlockctl: %s", strerror(-loop->mover));
 }
 
+/* The check shares the sandbox of this program, which therefore cannot write to /etc. So another unit writes the gate
+ * of a new member (SAFETY.md V28). On a standby, the next look then stops that member like any other. */
+static void admit_newcomer(struct look_loop *loop, const char *newcomer)
+{
+        const uint64_t now_ms = clock_monotonic_ms();
+        const bool is_due = strcmp(newcomer, loop->newcomer) != 0 || now_ms >= loop->gate_retry_ms;
+
+        (void)snprintf(loop->newcomer, sizeof(loop->newcomer), "%s", newcomer);
+        if (newcomer[0] == '\0' || !is_due)
+                return;
+        systemd_start(loop->systemd, phrase("dlock-gate@%s.service", loop->supervisor->name));
+        loop->gate_retry_ms = now_ms + GATE_RETRY_MS;
+}
+
 /* Reads the faults of the unit files and the floating addresses into the state that this host reports. If systemd does
  * not answer, the old ones stay, and the next look tries again. */
 static void refresh_setup(struct look_loop *loop)
@@ -123,12 +142,14 @@ static void refresh_setup(struct look_loop *loop)
                 return;
 
         const bool has_warned = strncmp(setup.outside, state->faults[FAULT_OUTSIDE], SERVICE_STATE_BYTES - 1) == 0;
+        const bool is_refused = strcmp(setup.outside, setup.newcomer) != 0;
 
-        if (setup.outside[0] != '\0' && !has_warned)
+        if (is_refused && !has_warned)
                 diag_warning(
                         "%s is outside the group of %s, so it may run on several hosts: run "
                         "\"dlockctl service add --again %s\"",
                         setup.outside, loop->supervisor->name, loop->supervisor->name);
+        admit_newcomer(loop, setup.newcomer);
         service_state_set_fault(state, FAULT_OUTSIDE, setup.outside);
         service_state_set_fault(state, FAULT_NO_GATE, setup.ungated);
         service_state_set_fault(state, FAULT_MISSING, setup.missing);

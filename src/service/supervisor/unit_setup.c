@@ -55,6 +55,7 @@ bool unit_setup_read(struct systemd *systemd, const char *name, const struct ser
 
         group_find(systemd, units->service, &group);
         setup.outside = group_find_outside(systemd, &group);
+        setup.newcomer = setup.outside[0] != '\0' ? group_find_newcomer(systemd, &group) : "";
         /* Search for a lost gate only if the other two faults are absent. A unit outside the group has no gate either,
          * and neither has a missing unit. So the search would report the same fault a second time. */
         if (is_loaded && setup.outside[0] == '\0')

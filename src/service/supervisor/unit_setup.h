@@ -17,9 +17,10 @@ struct service_addresses {
 
 /* Each fault is the name of a unit, or "". The names are valid until the PHRASE_SCOPE ends. */
 struct unit_setup {
-        const char *outside; /* it belongs in the group, but has never been added */
-        const char *ungated; /* it is in the group, but has lost its gate */
-        const char *missing; /* it is the service's own unit, and is masked or not installed */
+        const char *outside;  /* it belongs in the group, but has never been added */
+        const char *newcomer; /* the same, and dlock-gate@ can add it */
+        const char *ungated;  /* it is in the group, but has lost its gate */
+        const char *missing;  /* it is the service's own unit, and is masked or not installed */
         struct service_addresses addresses;
 };
 

@@ -1,8 +1,9 @@
 /* Which units move with a service (V2). */
 #include <string.h>
 
+#include "base/phrase.h"
 #include "base/text.h"
-#include "service/group.h"
+#include "service/gate.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
 
@@ -149,4 +150,31 @@ TEST(a_member_without_the_gate_is_outside)
         relate(DB, "Requires", "srv.mount");
         (void)find_members();
         ck_assert_str_eq(group_find_outside(&fake_systemd, &group), "srv.mount");
+}
+
+/* V28 */
+TEST(a_newcomer_is_found_beside_a_unit_that_cannot_join)
+{
+        fake_set(DB, "StopPropagatedFrom", "dlock-hold@db.service");
+        relate(DB, "ConsistsOf", "late.service");
+        relate(DB, "Requires", "srv.mount");
+        fake_set("srv.mount", "Before", "local-fs.target");
+        ck_assert_str_eq(find_members(), DB " late.service");
+        ck_assert_str_eq(group_find_outside(&fake_systemd, &group), "srv.mount");
+        ck_assert_str_eq(group_find_newcomer(&fake_systemd, &group), "late.service");
+}
+
+/* V28 */
+TEST(a_gate_gains_the_lines_that_it_lacks_and_loses_none)
+{
+        const char *head = gate_compose_head("db");
+        const char *with_old = phrase("%sConditionPathIsMountPoint=/srv/old\n", head);
+        const char *with_new = phrase("%sConditionPathIsMountPoint=/srv\n", head);
+
+        ck_assert_str_eq(gate_complete("db", "", with_new), with_new);
+        ck_assert_str_eq(gate_complete("db", with_new, with_new), with_new);
+        ck_assert_str_eq(gate_complete("db", with_old, head), with_old);
+        ck_assert_str_eq(gate_complete("db", with_old, with_new),
+                         phrase("%sConditionPathIsMountPoint=/srv\n", with_old));
+        ck_assert_str_eq(gate_complete("db", gate_compose_head("mail"), with_new), gate_compose_head("mail"));
 }
