@@ -23,6 +23,3 @@ void advise_on_standby_check(struct systemd *systemd, const struct setup *setup,
 
 /* Warns if the supervisor's drop-in has both --prefer and --grace. */
 void advise_on_preference(const struct setup *setup, const char *drop_in);
-
-/* Warns if no rule says who may acquire the lock of the service. On a terminal, it offers to set one. */
-void advise_on_rule(const struct tool *tool, const struct setup *setup);

@@ -130,18 +130,21 @@ void stop_add_host(const struct tool *tool, const struct setup *setup, const cha
                          setup->name);
 }
 
-const char *stop_drop_host(const struct tool *tool, const struct setup *setup, const char *host)
+struct stop_farewell stop_drop_host(const struct tool *tool, const struct setup *setup, const char *host)
 {
         if (!find_recorded_host(tool, setup))
-                return phrase(
-                        " It stays listed as stopped. When no host has it any more, run \"dlockctl service start %s\".",
-                        setup->name);
+                return (struct stop_farewell){ .sentence = phrase(
+                                                       " It stays listed as stopped. When no host has it any more, "
+                                                       "run \"dlockctl service start %s\".",
+                                                       setup->name) };
         break_if_held(tool, lock_of_host(setup, host), "service remove");
 
         const char *other = find_recorded_host(tool, setup);
 
         if (other)
-                return phrase(" It stays listed as stopped until %s removes it too.", other);
+                return (struct stop_farewell){ .sentence = phrase(
+                                                       " It stays listed as stopped until %s removes it too.", other) };
         break_if_held(tool, setup->stop_lock, "service remove");
-        return " No other host has it, so it is no longer listed as stopped.";
+        return (struct stop_farewell){ .was_last_host = true,
+                                       .sentence = " No other host has it, so it is no longer listed as stopped." };
 }

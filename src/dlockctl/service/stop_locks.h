@@ -33,6 +33,11 @@ void stop_end(const struct tool *tool, const struct setup *setup);
 
 /* Records a host that adds a stopped service, unless this stop has no recorded hosts. */
 void stop_add_host(const struct tool *tool, const struct setup *setup, const char *host);
-/* Forgets a host that removes a stopped service, and ends the stop if it was the last one. Returns a space and a
- * sentence about that, which the caller does not free. */
-const char *stop_drop_host(const struct tool *tool, const struct setup *setup, const char *host);
+
+struct stop_farewell {
+        bool was_last_host;
+        const char *sentence; /* for people, with a space in front; the caller does not free it */
+};
+
+/* Forgets a host that removes a stopped service, and ends the stop if it was the last one. */
+struct stop_farewell stop_drop_host(const struct tool *tool, const struct setup *setup, const char *host);

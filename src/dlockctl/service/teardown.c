@@ -30,14 +30,20 @@ static int stop_supervisor_and_address(const struct setup *setup)
 {
         /* The supervisor stops first, or it would report the end of the address as a failure. */
         int code = SYSTEMCTL("stop", setup->units[PART_CHECK]);
+        /* The supervisor may just have started this unit, which would write the gates again. */
+        const char *gate_unit = phrase("dlock-gate@%s.service", setup->name);
 
         if (code == EXIT_YES)
+                code = SYSTEMCTL("stop", gate_unit);
+        if (code == EXIT_YES)
                 code = SYSTEMCTL("stop", setup->units[PART_ADDRESS]);
-        /* If one of the two has stopped too slowly, it is "failed". It never starts again, so it would stay so. */
+        /* If one of them has stopped too slowly, it is "failed". It never starts again, so it would stay so. */
         if (code == EXIT_YES)
                 code = reset_if_failed(setup->units[PART_CHECK]);
         if (code == EXIT_YES)
                 code = reset_if_failed(setup->units[PART_ADDRESS]);
+        if (code == EXIT_YES)
+                code = reset_if_failed(gate_unit);
         return code;
 }
 
@@ -114,12 +120,14 @@ static void delete_drop_in_of_hold(const struct setup *setup)
 /* --- the three ways --- */
 
 /* The hold unit stops while the group is still bound to it, so the service stops too. */
-void teardown_and_stop(const struct setup *setup, const struct drop_ins *files, const struct drop_ins *to_disable)
+void teardown_stop(const struct setup *setup)
 {
         disable_supervisor(setup);
-        for (size_t i = 0; i < to_disable->count; i++)
-                service_require(SYSTEMCTL("disable", to_disable->units[i]));
         stop_hold_unit(setup);
+}
+
+void teardown_unbind_stopped(const struct setup *setup, const struct drop_ins *files)
+{
         unbind_group(setup, files);
         /* This changes nothing, unless something has started the hold unit again meanwhile. */
         stop_hold_unit(setup);

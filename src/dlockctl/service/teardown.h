@@ -10,7 +10,8 @@
  * Drop-ins "bind" the group to the hold unit: when that stops, systemd stops the group too. So the order of two steps
  * decides what becomes of the service:
  *
- *   teardown_and_stop()          stops the hold unit, and then unbinds  the service stops
+ *   teardown_stop(), and then    stops the hold unit, and then unbinds  the service stops
+ *   teardown_unbind_stopped()
  *   teardown_and_keep_running()  unbinds, and then stops the hold unit  it goes on, without the lock
  *   teardown_and_keep_hold()     only unbinds                           it follows the administrator's own binding
  *
@@ -19,8 +20,9 @@
 
 #include "files.h"
 
-/* It also disables the units in to_disable, before the service stops. */
-void teardown_and_stop(const struct setup *setup, const struct drop_ins *files, const struct drop_ins *to_disable);
+/* Between these two, the group has stopped, and its drop-ins still keep it from starting. */
+void teardown_stop(const struct setup *setup);
+void teardown_unbind_stopped(const struct setup *setup, const struct drop_ins *files);
 
 void teardown_and_keep_running(const struct setup *setup, const struct drop_ins *files);
 

@@ -31,7 +31,8 @@ int view_open(struct tool *tool, struct view *ret_view)
         _cleanup_members_ struct members *members = members_ask(tool->dlock);
         const struct member *node = members ? members_find(members, node_name) : NULL;
 
-        ret_view->here = node && node->link.guest ? node_name : host_own_name();
+        ret_view->is_guest = node && node->link.guest;
+        ret_view->here = ret_view->is_guest ? node_name : host_own_name();
         return EXIT_YES;
 }
 

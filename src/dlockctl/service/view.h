@@ -15,6 +15,7 @@
 struct view {
         struct services *services; /* the last reading; view_close() frees it */
         const char *here;          /* the name of this host among holders and waiters */
+        bool is_guest;             /* the node of this host is a guest */
         uint64_t voters;           /* of the cluster, when the view was opened */
 };
 

@@ -116,13 +116,8 @@ def mosquitto_takes_its_data_along(watcher, hosts):
 def a_user_who_takes_the_lock_is_named_and_a_rule_keeps_her_out(_, hosts):
     a, b, c = hosts
     write_units(hosts, app=SLEEP)
-    (rule,) = quoted(add([a], APP), "any user can take app away")
-    assert rule == "dlockctl allow app dlock-hold"
-    a.run(["script", "-qec", "dlockctl service add app", "/dev/null"], stdin="n\n")
-    b.run("dlockctl allow --test app", user="alice")
-    a.run(["script", "-qec", "dlockctl service add app", "/dev/null"], stdin="y\n")
+    add([a], APP)
     refused(b, "dlockctl allow --test app", 125, "refused", user="alice")
-    assert "any user" not in add([a], APP)
     a.run("dlockctl allow --remove app")
 
     alice = b.start("dlockctl run --wait app -- sleep 100", user="alice")
@@ -131,7 +126,7 @@ def a_user_who_takes_the_lock_is_named_and_a_rule_keeps_her_out(_, hosts):
     # That host does not have the service.
     problem = wait_for_problem(c, "service-nowhere", "alice on b holds its lock")
     assert not problem["may_heal"] and "alice@b holds its lock" in c.out("dlockctl service")
-    c.run(f"{rule} --yes && {problem['command']}")
+    c.run(f"dlockctl allow --yes app dlock-hold && {problem['command']}")
     alice.communicate()
     remove([a], APP)
 
@@ -141,8 +136,9 @@ def a_wrong_setup_is_a_problem(_, hosts):
     add(hosts, MOSQUITTO)
 
     write_units([b], helper=f"[Unit]\nPartOf=mosquitto.service\n{SLEEP}")
-    for fault, text in (("systemctl add-wants mosquitto.service helper.service", "helper.service on b is outside"),
-                        (f"rm {UNITS}/helper.service.d/dlock.conf", "helper.service on b has lost its start"),
+    b.run("systemctl add-wants mosquitto.service helper.service")
+    wait_until(lambda: b.unit("helper", "StopPropagatedFrom"), "the new unit to get its gate")
+    for fault, text in ((f"rm {UNITS}/helper.service.d/dlock.conf", "helper.service on b has lost its start"),
                         ("systemctl revert mosquitto", "mosquitto.service on b has lost its start")):
         b.run(fault)
         b.run(wait_for_problem(c, "service-setup", text)["command"])

@@ -1,0 +1,210 @@
+"""What a service does with default settings when its group grows, a host leaves it, or a user wants its lock."""
+import json
+
+from dlock import REFUSED, install, three_hosts
+from lab import wait_until
+from services import (
+    UNITS,
+    add,
+    is_calm,
+    listed,
+    quoted,
+    refused,
+    wait_for_no_problem,
+    wait_for_problem,
+    wait_for_state,
+    write_units,
+)
+from watcher import Service
+
+APP = Service("app")
+FORBIDDEN = 125
+AT_BOOT = "[Install]\nWantedBy=multi-user.target\n"
+# It leaves a trace of each start, however short. /run is empty after a boot.
+TRACED = "[Service]\nExecStartPre=touch /run/started-%n\nExecStart=sleep infinity\n"
+PART = f"[Unit]\nPartOf=app.service\n{TRACED}"
+
+
+def started_since_boot(host):
+    return sorted(host.out("ls /run | sed -n 's/^started-//p'").split())
+
+
+def reboot_as_standby(host, hosts):
+    host.reboot()
+    wait_until(lambda: host.name in [each["host"] for each in listed(hosts[0], APP).get("next", ())], "it to wait again")
+    wait_until(lambda: is_calm(host), "the boot to end")
+
+
+def rules(host):
+    found = map(json.loads, host.out("dlockctl --json allow").splitlines())
+    return {rule["locks"]: rule["who"] for rule in found if not rule["locks"].startswith("dlock/")}
+
+
+# --- V28 -------------------------------------------------------------------------------------------------------------
+
+
+def enlarge_the_group(host):
+    """Adds a unit in each way, and does not reload systemd."""
+    write_units([host], part=PART + AT_BOOT, client=f"[Unit]\nRequires=app.service\n{TRACED}{AT_BOOT}",
+                neighbour=TRACED + AT_BOOT, **{"worker@": PART + "[Install]\nWantedBy=app.service\n"},
+                unlock="[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=touch /run/started-%n\n")
+    host.write(f"{UNITS}/app.service.d/data.conf", "[Unit]\nRequiresMountsFor=/srv/data\n")
+    host.run("echo 'tmpfs /srv/data tmpfs noauto,nofail,x-systemd.requires=unlock.service 0 0' >>/etc/fstab")
+    host.run("systemctl -q enable --no-reload part client neighbour worker@1 && sync")
+
+
+def test_a_unit_that_joins_the_group_later_runs_only_on_the_holder(labs):
+    _, hosts = three_hosts(labs)
+    a, b, _ = hosts
+    members = ["app.service", "client.service", "part.service", "unlock.service", "worker@1.service"]
+    write_units([a, b], app=TRACED + AT_BOOT)
+    for host in (a, b):
+        host.run("systemctl -q enable app")
+    add([a, b], APP)
+
+    # Only the boot can learn of them.
+    b.run(f"systemctl stop {APP.supervisor}")
+    enlarge_the_group(b)
+    reboot_as_standby(b, hosts)
+    assert started_since_boot(b) == ["neighbour.service"] and not b.ok("mountpoint /srv/data")
+    wait_for_no_problem(hosts)
+    a.run("dlockctl service move app b")
+    wait_until(lambda: b.is_active(*members, "srv-data.mount"), "the holder to run the whole group")
+
+    # A package enables and starts its unit on a standby.
+    write_units([a], packaged=PART + AT_BOOT)
+    a.run("systemctl -q enable --now packaged")
+    wait_until(lambda: not a.is_active("packaged"), "the standby to stop the new unit")
+    wait_for_no_problem(hosts)
+    a.run("dlockctl service move app a")
+    wait_until(lambda: a.is_active("packaged"), "the new unit to run on the holder")
+    assert not any(b.is_active(unit) for unit in (*members, "srv-data.mount"))
+
+    # Without its disk, the service must not start on the empty directory.
+    b.run("sed -i /srv.data/d /etc/fstab && sync")
+    reboot_as_standby(b, hosts)
+    assert "ConditionPathIsMountPoint=/srv/data" in b.read(f"{UNITS}/app.service.d/dlock.conf")
+    assert started_since_boot(b) == ["neighbour.service"]
+
+
+# --- V31 -------------------------------------------------------------------------------------------------------------
+
+
+def test_a_removed_service_stays_off_after_a_boot(labs):
+    _, hosts = three_hosts(labs)
+    a, b, c = hosts
+    write_units(hosts, app=TRACED + AT_BOOT, part=PART + AT_BOOT, worker=PART,
+                dump="[Unit]\nRequires=app.service\n[Service]\nType=oneshot\nExecStart=true\n")
+    for host in hosts:
+        host.write(f"{UNITS}/dump.timer", "[Timer]\nOnBootSec=0\n[Install]\nWantedBy=timers.target\n")
+        host.run("systemctl -q enable app part dump.timer && systemctl -q add-wants app.service worker.service")
+    add(hosts, APP)
+    a.write(f"{UNITS}/app.socket", "[Socket]\nListenStream=/run/app.sock\n[Install]\nWantedBy=sockets.target\n")
+    a.run("systemctl -q enable app.socket")
+    write_units([c], front=f"[Unit]\nWants=app.service\n{TRACED}{AT_BOOT}")
+    c.run("systemctl -q enable front")
+
+    # On the holder.
+    said = a.out("dlockctl service remove app")
+    (undo,) = quoted(said, "is stopped here. It is disabled now")
+    assert sorted(undo.split()[2:]) == ["app.service", "app.socket", "dump.timer", "part.service"], said
+    assert not a.ok(f"ls {UNITS}/*.d/dlock.conf")
+    assert wait_for_state(b, APP, "running")["host"] == "b"
+    # On a standby, where another service wants it.
+    unblock = quoted(c.out("dlockctl service remove app"), "front.service would start it")[-1]
+    for host, expected in ((a, []), (c, ["front.service"])):
+        host.reboot()
+        wait_until(lambda host=host: is_calm(host), "the boot to end")
+        assert started_since_boot(host) == expected
+    wait_for_no_problem(hosts)
+
+    assert "goes on running" in b.out("dlockctl service remove app")
+    assert b.is_active("app") and b.unit("app", "UnitFileState") == "enabled"
+    b.run("systemctl stop app")
+    c.run(f"{unblock} && systemctl start app")
+    a.run(f"{undo} && systemctl start app")
+    assert c.is_active("app") and a.is_active("app", "worker")
+
+
+# --- V29 and V30 -----------------------------------------------------------------------------------------------------
+
+
+def add_protects_the_lock(hosts):
+    a, b, c = hosts
+    # She has used the name before, and nobody answers a question.
+    c.run("dlockctl run app true", user="alice")
+    a.run(["script", "-qec", "dlockctl service add app", "/dev/null"], stdin="n\n")
+    add([a, b], APP)
+    assert rules(c) == {"app": ["dlock-hold"]}
+    refused(c, "dlockctl lock --wait=1s app", FORBIDDEN, "refused", user="alice")
+    a.run("dlockctl allow app dlock-hold && dlockctl service move app b")
+
+    # An upgrade protects the services of older versions.
+    a.run("dlockctl allow --remove app")
+    install(a, "--reinstall")
+    assert rules(c) == {"app": ["dlock-hold"]}
+
+    a.run("dlockctl service remove app")
+    assert rules(c) == {"app": ["dlock-hold"]}
+    b.run("dlockctl service remove app && systemctl stop app")
+    assert rules(c) == {}
+    c.run("dlockctl run app true", user="alice")
+
+
+def a_host_that_was_down_starts_no_second_copy(hosts):
+    a, b, c = hosts
+    add([a, b], APP)
+    b.poweroff()
+    wait_until(lambda: listed(a, APP).get("next") == [], "that host to leave the queue")
+    wait_until(lambda: not a.ok("dlockctl status --problems"), "the cluster to miss that host")
+    done = a.run("dlockctl service remove app")
+    assert "goes on running" in done.stdout and "on b is away" in done.stderr, done
+    b.boot()
+    wait_until(lambda: "may not take it" in b.unit(APP.hold, "StatusText"), "its hold unit to be refused")
+    b.run("dlockctl service add --again app")
+    assert started_since_boot(b) == [] and rules(c) == {"app": ["root"]}
+    b.run("dlockctl service remove app")
+    add([a], APP)
+    assert rules(c) == {"app": ["dlock-hold"]}
+    a.run("dlockctl service remove app")
+
+
+def other_rules_are_respected(a):
+    own = {"app": ["alice", "dlock-hold"]}
+    a.run("dlockctl allow app alice dlock-hold")
+    add([a], APP)
+    assert rules(a) == own
+    a.run("dlockctl service remove app")
+    assert rules(a) == own
+
+    a.run("dlockctl allow --remove app && dlockctl allow --yes '*' dlock-hold")
+    add([a], APP)
+    assert rules(a) == {"*": ["dlock-hold"]}
+    a.run("dlockctl allow --yes '*' alice @leader")
+    assert json.loads(a.out("dlockctl --json service add app"))["changed"]
+    assert rules(a) == {"*": ["alice", "@leader"], "app": ["dlock-hold@leader"]}
+    assert not json.loads(a.out("dlockctl --json service add app"))["changed"]
+
+
+def the_output_of_a_check_stays_in_the_journal(a, c):
+    a.write("/usr/local/bin/probe", "#!/bin/sh\ntest -e /run/ill || exit 0\necho postgres://shop:hunter2@db\nexit 3\n", 0o755)
+    a.run("touch /run/ill")
+    refused(a, "dlockctl service add app --check probe", REFUSED, "hunter2")
+    a.run("rm /run/ill && dlockctl service add app --check probe && touch /run/ill")
+    problem = wait_for_problem(c, "service-unhealthy", "the check exited with 3")
+    wait_until(lambda: a.ok("test -e /run/dlock-check/app"), "the host to be marked as unhealthy")
+    for host in (a, c):
+        seen = host.out("exec 2>&1; for words in service 'show app' 'history app' 'status --problems' list; do "
+                        "dlockctl $words; dlockctl --json $words; done; "
+                        "grep -rs . /run/dlock-check /run/dlock-trouble; systemctl show 'dlock-*'", user="alice")
+        assert "the check exited with 3" in seen and "hunter2" not in seen, seen
+    assert "postgres://shop:hunter2@db" in a.out(quoted(problem["text"], "the check exited")[0])
+
+
+def test_other_users_get_neither_the_lock_of_a_service_nor_the_output_of_its_check(labs):
+    _, hosts = three_hosts(labs)
+    write_units(hosts, app=TRACED)
+    add_protects_the_lock(hosts)
+    a_host_that_was_down_starts_no_second_copy(hosts)
+    other_rules_are_respected(hosts[0])
+    the_output_of_a_check_stays_in_the_journal(hosts[0], hosts[2])
