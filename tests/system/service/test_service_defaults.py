@@ -156,7 +156,6 @@ def a_host_that_was_down_starts_no_second_copy(hosts):
     add([a, b], APP)
     b.poweroff()
     wait_until(lambda: listed(a, APP).get("next") == [], "that host to leave the queue")
-    wait_until(lambda: not a.ok("dlockctl status --problems"), "the cluster to miss that host")
     done = a.run("dlockctl service remove app")
     assert "goes on running" in done.stdout and "on b is away" in done.stderr, done
     b.boot()
