@@ -1,6 +1,7 @@
 """What a service does with default settings when its group grows, a host leaves it, or a user wants its lock."""
 import json
 
+import layer
 from dlock import REFUSED, install, three_hosts
 from lab import wait_until
 from services import (
@@ -15,6 +16,7 @@ from services import (
     wait_for_state,
     write_units,
 )
+from shared_disk import DISK, shared_disk
 from watcher import Service
 
 APP = Service("app")
@@ -85,6 +87,32 @@ def test_a_unit_that_joins_the_group_later_runs_only_on_the_holder(labs):
     reboot_as_standby(b, hosts)
     assert "ConditionPathIsMountPoint=/srv/data" in b.read(f"{UNITS}/app.service.d/dlock.conf")
     assert started_since_boot(b) == ["neighbour.service"]
+
+
+@layer.needs("disks")
+def test_a_shared_disk_that_joins_the_group_later_is_left_alone_by_a_standby(labs):
+    lab, hosts = three_hosts(labs)
+    a, b, _ = hosts
+    write_units([a, b], app=TRACED + AT_BOOT)
+    for host in (a, b):
+        host.run("systemctl -q enable app")
+    add([a, b], APP)
+    with shared_disk(lab):
+        a.run(f"mkfs.ext4 -q {DISK}")
+        for host in (a, b):
+            host.write(f"{UNITS}/app.service.d/data.conf", "[Unit]\nRequiresMountsFor=/srv/data\n")
+            host.run(f"echo '{DISK} /srv/data ext4 noauto,nofail 0 2' >>/etc/fstab && sync")
+        a.run("systemctl daemon-reload && systemctl restart app && touch /srv/data/kept")
+        wait_until(lambda: a.is_active("dlock-disk@app"), "the guard of the new disk to start")
+        reboot_as_standby(b, hosts)
+        assert not b.ok("mountpoint /srv/data") and "systemd-fsck[" not in b.out("journalctl -q -b")
+        assert not a.ok(f"ls {UNITS}/systemd-fsck@.service.d") and b.ok(f"ls {UNITS}/systemd-fsck@?*.service.d/dlock.conf")
+
+        said = a.out("dlockctl service remove app")
+        assert "It is disabled now" in said and "/etc/fstab" in said and not a.ok(f"ls {UNITS}/*.d/dlock.conf"), said
+        wait_until(lambda: b.ok("test -e /srv/data/kept"), "the next host to have the data")
+        assert not a.ok("mountpoint /srv/data")
+        b.run("dlockctl service stop app")
 
 
 # --- V31 -------------------------------------------------------------------------------------------------------------
