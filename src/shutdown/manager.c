@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/os/clock.h"
 #include "base/text.h"
 
 #define ADDRESS "unix:path=/run/systemd/private"
@@ -122,6 +123,47 @@ int manager_is_unit_up(struct manager *manager, const char *unit, bool *ret_is_u
                                                &state);
         if (r >= 0)
                 *ret_is_up = TEXT_IS_ONE_OF(state, "active", "reloading");
+        return end_call(manager, r);
+}
+
+int manager_get_age(struct manager *manager, const char *unit, uint64_t *ret_ms)
+{
+        _cleanup_free_ char *path = NULL;
+        uint64_t begin_us = 0;
+        int r = begin_call(manager);
+
+        if (r >= 0)
+                r = sd_bus_path_encode(SYSTEMD_PATH "/unit", unit, &path);
+        if (r >= 0)
+                r = sd_bus_get_property_trivial(manager->bus, SYSTEMD, path, SYSTEMD ".Unit",
+                                                "InactiveExitTimestampMonotonic", NULL, 't', &begin_us);
+        if (r >= 0)
+                *ret_ms = clock_monotonic_ms() - begin_us / 1000;
+        return end_call(manager, r);
+}
+
+static bool is_systemctl(const char *command_line)
+{
+        return text_after(command_line, "systemctl ") || text_after(command_line, "/bin/systemctl ") ||
+               text_after(command_line, "/usr/bin/systemctl ");
+}
+
+int manager_runs_systemctl(struct manager *manager, const char *unit)
+{
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+        int r = begin_call(manager);
+
+        if (r >= 0)
+                r = sd_bus_call_method(manager->bus, TO_MANAGER, "GetUnitProcesses", NULL, &reply, "s", unit);
+        if (r >= 0)
+                r = sd_bus_message_enter_container(reply, 'a', "(sus)");
+        while (r > 0) {
+                const char *command_line;
+
+                r = sd_bus_message_read(reply, "(sus)", NULL, NULL, &command_line);
+                if (r > 0 && is_systemctl(command_line))
+                        return 1;
+        }
         return end_call(manager, r);
 }
 

@@ -38,6 +38,10 @@ int manager_list_jobs_behind(struct manager *manager, uint32_t job, struct manag
 
 /* *ret_is_up is false while the unit starts, stops or waits for its restart. */
 int manager_is_unit_up(struct manager *manager, const char *unit, bool *ret_is_up);
+/* The time since the last start of the unit began. */
+int manager_get_age(struct manager *manager, const char *unit, uint64_t *ret_ms);
+/* Returns 1 if one of the unit's processes is systemctl. */
+int manager_runs_systemctl(struct manager *manager, const char *unit);
 /* Sends a signal to the main process of a service. */
 int manager_signal(struct manager *manager, const char *unit, int signal_number);
 /* These two only queue a job. They fail if another job is in its way, such as one of a new shutdown. */

@@ -1,0 +1,19 @@
+/* scripts.h - decides how long dlock runs on for the scripts of a shutdown, after all other programs have stopped.
+ *
+ * A script may wait for dlock in turn. "systemctl stop docker.socket" is enough, because systemd stops sockets, mounts
+ * and the firewall only after dlock. So a script gets a few seconds in which it can take a lock. After that, dlock runs
+ * on only while this host has a new lock (SAFETY.md M12). */
+#pragma once
+
+#include "shutdown/manager.h"
+
+/* It begins as zero. */
+struct scripts_wait {
+        bool is_needless; /* at the last look, no script had a use for dlock */
+        uint64_t needless_since_ms;
+};
+
+/* "scripts" has the start job of each script that has not ended, and at least one. waited_ms is the time since this
+ * program began. Returns 1 if dlock must run on, 0 if it must stop, or -errno. */
+int scripts_need_dlock(struct scripts_wait *wait, struct manager *manager, const struct manager_jobs *scripts,
+                       uint64_t waited_ms);
