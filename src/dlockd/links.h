@@ -13,9 +13,9 @@
  *
  * Field 17 says for how many milliseconds it has been unable to reach a voter of field 6, or one that is not listed yet
  * because the gap is new. Field 18 is the feature level of the cluster. Field 19 is "shutdown" while the member's host
- * shuts down.
+ * shuts down. Field 20 is "too-old" if the member has no link because its program is below LEVEL_FLOOR.
  *
- * A node knows its own state directly. Other members send theirs as "news", from certain feature levels on. */
+ * A node knows its own state directly. Other members send theirs as "news". */
 #pragma once
 
 #include "dlockd/daemon.h"

@@ -32,6 +32,7 @@ struct member {
         char host[64];    /* the IP address to which its last link led, or "" */
         bool was_exposed; /* at the last renewal, it had a link that should be encrypted, but was not */
         bool is_disk_low; /* as its last news said */
+        bool is_too_old;  /* a program below LEVEL_FLOOR answered when it was last dialled, and no link came up since */
 
         struct dialling dialling;
         struct refusals refusals;

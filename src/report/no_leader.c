@@ -85,6 +85,21 @@ const char *no_leader_find_stall(const struct dlock_status *status, const struct
         return leader ? phrase("%s leads, but no change is completed", members_label(members, leader->name)) : NULL;
 }
 
+const char *no_leader_find_old_voters(const struct members *members)
+{
+        char *names = "";
+
+        for (const struct member *member = members->all; member < members->all + members->count; member++)
+                if (member->voter && member->link.is_too_old)
+                        phrase_join(&names, ", ", members_label(members, member->name));
+        if (names[0] == '\0')
+                return NULL;
+        return phrase(
+                "These voters run a version before 1.9.0, which cannot work with this one: %s. "
+                "Upgrade dlock-server on all hosts now",
+                names);
+}
+
 struct voter_count {
         int all, linked;
 };
@@ -134,7 +149,8 @@ static const char *describe_remedies(const struct members *members)
 
         for (const struct member *member = members->all; member < members->all + members->count; member++)
                 if (member->voter && !member->linked)
-                        phrase_add(&text, " Start %s.", members_label(members, member->name));
+                        phrase_add(&text, " %s %s.", member->link.is_too_old ? "Upgrade" : "Start",
+                                   members_label(members, member->name));
         if (find_abstainer(members, "copy"))
                 phrase_add(&text,
                            " If you know that the copy is the newest, "
@@ -151,8 +167,11 @@ const char *no_leader_explain(const struct dlock_status *status, const struct me
                 return NULL;
         if (!no_leader_is_member(status))
                 return explain_outsider(status, members);
-        if (voters.linked <= voters.all / 2)
-                return NULL;
+        if (voters.linked <= voters.all / 2) {
+                const char *old_voters = no_leader_find_old_voters(members);
+
+                return old_voters ? phrase("%s.", old_voters) : NULL;
+        }
         return phrase("%d of %d voters are connected, but %s%s", voters.linked, voters.all,
                       describe_cause(status, members), describe_remedies(members));
 }

@@ -13,8 +13,10 @@ const char *no_leader_describe_outsider(const struct dlock_status *status, const
 const char *no_leader_find_end_command(const struct dlock_status *status);
 
 /* A phrase with the reason and the remedy, in whole sentences. NULL: the node has a majority, or too few voters are
- * connected to it. */
+ * connected to it for an unknown reason. */
 const char *no_leader_explain(const struct dlock_status *status, const struct members *members);
+/* A phrase that names the voters whose program is too old for a link, and the remedy. NULL: there is none. */
+const char *no_leader_find_old_voters(const struct members *members);
 /* A phrase such as "the disk of follower-1 on web2 hangs". NULL: no disk hangs, no map is damaged, and no leader is
  * known that commits nothing. */
 const char *no_leader_find_stall(const struct dlock_status *status, const struct members *members);

@@ -51,10 +51,16 @@ void problems_find_no_majority(struct problems *problems)
         /* The missing voters are to blame, unless a majority is connected without them. Only then does
          * no_leader_explain name another cause. */
         const char *other_cause = *missing ? no_leader_explain(status, members) : NULL;
+        const char *old_voters = no_leader_find_old_voters(members);
 
         if (status->leader_age_ms >= 0)
                 problem.since_wall_ms = problems_wall_ms_before((uint64_t)status->leader_age_ms);
-        if (*missing && !other_cause) {
+        if (old_voters) {
+                /* The old voters may have a majority of their own. */
+                problem.command = "dlockctl members";
+                problems_add(problems, problem, "No majority: no lock can be acquired and no job runs at %s. %s",
+                             members_label(members, status->node), old_voters);
+        } else if (*missing && !other_cause) {
                 /* The missing voters may have a majority of their own, so the sentence speaks only of this node. */
                 problem.may_heal = status->leader_age_ms >= 0 && status->leader_age_ms < ELECTION_MS;
                 /* The list of members says whom the node misses. Only its journal says why, such as for a wrong key. */
