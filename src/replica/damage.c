@@ -73,8 +73,8 @@ void replica_distrust_disk(struct replica *replica)
 
 /* --- at the start, the node loads its rows one by one, and then verifies them --- */
 
-/* A repair needs another node that leads, which the only voter cannot have. And if the base snapshot has no sum yet,
- * the leader's version may be too old to make repairs. */
+/* A repair needs another node that leads, which the only voter cannot have. A base snapshot from before
+ * LEVEL_SUM is not repaired either. */
 static bool can_be_repaired(const struct replica *replica)
 {
         return base_has_sum(&replica->base) && !is_only_voter(replica);

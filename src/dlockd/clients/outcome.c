@@ -154,7 +154,7 @@ static void explain_delay(const struct daemon *daemon, const struct replica_answ
 }
 
 /* Writes which limit was reached. The code is an enum lock_limit, plus the flag LOCK_LIMIT_OF_USER if the limit is the
- * one for a single user. A leader of an older version sends 0. */
+ * one for a single user. */
 static void explain_limit(uint64_t code, char reason[LIMIT_REASON_BYTES + 1])
 {
         static const char *const names[LOCK_LIMIT_END] = {

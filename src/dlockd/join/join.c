@@ -313,8 +313,7 @@ static int write_database(const struct work *work, const struct with_code_answer
 }
 
 /* Joins, and writes the node's files into the directory "joining". It calls check_node although accept_offer normally
- * has done so, for two reasons. Another host may have got the offered name meanwhile. And leaders of earlier versions
- * make no offer. */
+ * has done so, because another host may have got the offered name meanwhile. */
 static int join_cluster(struct work *work)
 {
         struct tls_key *former = neighbour_former_key(work->join, &work->code);
