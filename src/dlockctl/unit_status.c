@@ -35,10 +35,20 @@ void unit_status_note_run(void)
         has_run = true;
 }
 
+static bool is_own_failure(int code)
+{
+        return code == LEASE_EXIT_UNREACHABLE || code == LEASE_EXIT_FAILED || code == PROGRAM_EXIT_NOT_RUN ||
+               code == PROGRAM_EXIT_NOT_FOUND;
+}
+
+bool unit_status_says_not_begun(int code)
+{
+        return is_own_failure(code) || job_unit_has_not_begun((uint64_t)code);
+}
+
 int unit_status_translate(int code)
 {
-        bool is_failure = code == LEASE_EXIT_UNREACHABLE || code == LEASE_EXIT_FAILED || code == PROGRAM_EXIT_NOT_RUN ||
-                          code == PROGRAM_EXIT_NOT_FOUND;
+        bool is_failure = is_own_failure(code);
 
         /* The command has not run, so the failure is that of dlockctl itself. */
         if (is_job_unit && !has_run && is_failure)

@@ -15,5 +15,7 @@ bool unit_status_is_job(void);
 int unit_status_of_cause(int cause);
 /* Records that "dlockctl run" has run the job's command. */
 void unit_status_note_run(void);
+/* Takes the usual exit status of a start that has not run the command. True if the start has failed. */
+bool unit_status_says_not_begun(int code);
 /* Call it at the end of dlockctl, with the usual exit status. Returns the status to exit with. */
 int unit_status_translate(int code);

@@ -1,4 +1,5 @@
-/* mail.c - with MAILTO, the output of a job goes through pipes to the script job-mail, which mails it as cron would.
+/* mail.c - if a mail is wanted, the output of a job goes through pipes to the script job-mail, which mails it as cron
+ * would.
  *
  * The script gets a socket as its standard input, and keeps the standard output and error of this process. Since
  * child_start() passes only these three descriptors, the two pipes are given as paths in /proc. The script opens them,
@@ -8,6 +9,7 @@
 #include "mail.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <poll.h>
 #include <spawn.h>
 #include <string.h>
@@ -15,9 +17,14 @@
 #include <sys/stat.h>
 
 #include "base/os/child.h"
+#include "base/os/file.h"
 #include "base/phrase.h"
+#include "dlockctl/alarm/alarm.h"
 #include "dlockctl/host/host.h"
+#include "dlockctl/host/job_units.h"
+#include "dlockctl/jobs/units.h"
 #include "dlockctl/unit_status.h"
+#include "report/words.h"
 
 /* The script waits 2 seconds for the end of each stream, and 26 for sendmail. */
 #define SCRIPT_MS 31000
@@ -36,13 +43,44 @@ static const char *describe_descriptor(int fd)
         return phrase("/proc/%d/fd/%d", getpid(), fd);
 }
 
+/* It runs at each start of a job, as the job's user. So it looks at files, and does not ask systemd. */
+static bool has_alarm(void)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+
+        return file_may_exist(UNITS_TIMER_LINKS ALARM_TIMER) &&
+               glob(alarm_config_path(ALARM_PROGRAMS, "*"), 0, NULL, &found) == 0;
+}
+
+/* As under cron, an empty MAILTO turns the mail off. */
+static bool is_mail_off(void)
+{
+        const char *to = getenv("MAILTO");
+
+        return to && to[strspn(to, " \t")] == '\0';
+}
+
+bool mail_stands_in_for_alarm(void)
+{
+        const bool can_send = access("/usr/sbin/sendmail", X_OK) == 0 || access("/usr/local/sbin/sendmail", X_OK) == 0;
+
+        return can_send && !is_mail_off() && !has_alarm();
+}
+
+/* Without MAILTO, the job's user gets the mail, as under cron. An alarm would make that a second message. */
+static bool is_mail_wanted(void)
+{
+        if (!unit_status_is_job() || is_mail_off())
+                return false;
+        return getenv("MAILTO") || mail_stands_in_for_alarm();
+}
+
 struct mail mail_open(void)
 {
-        const char *to = getenv("MAILTO") ?: "";
         int output[2], errors[2], ends[2], r;
 
-        if (!unit_status_is_job() || !to[strspn(to, " \t")] || pipe2(output, O_CLOEXEC) < 0 ||
-            pipe2(errors, O_CLOEXEC) < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+        if (!is_mail_wanted() || pipe2(output, O_CLOEXEC) < 0 || pipe2(errors, O_CLOEXEC) < 0 ||
+            socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
                 return (struct mail){ -1, -1, -1 };
         r = child_wait(child_start((const char *[]){ host_helper("job-mail"), describe_descriptor(output[0]),
                                                      describe_descriptor(errors[0]), NULL },
@@ -62,13 +100,38 @@ void mail_take_output(const struct mail *mail)
         (void)dup2(mail->output, STDOUT_FILENO);
 }
 
-void mail_close(const struct mail *mail, const char *job, int status)
+/* With the subject "", nothing is mailed. */
+static void close_with_subject(const struct mail *mail, const char *subject)
 {
-        const char *subject = status ? phrase("%s failed on %s with status %d\n", job, host_own_name(), status) : "";
-
         (void)close(mail->output);
         (void)close(mail->errors);
         (void)send(mail->socket, subject, strlen(subject), MSG_NOSIGNAL);
         if (shutdown(mail->socket, SHUT_WR) == 0)
                 (void)poll(&(struct pollfd){ .fd = mail->socket, .events = POLLIN }, 1, SCRIPT_MS);
+}
+
+void mail_close(const struct mail *mail, const char *job, int status, bool has_killed_processes)
+{
+        const char *subject = "";
+
+        if (status != 0) {
+                subject = phrase("%s failed on %s with status %d\n", job, host_own_name(), status);
+        } else if (has_killed_processes && mail->socket >= 0 && !has_alarm()) {
+                subject = phrase("%s left processes behind on %s, and they were killed\n", job, host_own_name());
+        }
+        close_with_subject(mail, subject);
+}
+
+void mail_failed_start(const char *job, const char *reason)
+{
+        if (has_alarm())
+                return;
+
+        const struct mail mail = mail_open();
+
+        if (mail.socket < 0)
+                return;
+        (void)dprintf(mail.output, "The command was not started. %s\nMore: journalctl -u %s\n", reason,
+                      words_quote(job_unit(job, "service") ?: "dlock-job-*"));
+        close_with_subject(&mail, phrase("%s could not start on %s\n", job, host_own_name()));
 }

@@ -22,23 +22,24 @@ bool table_variables_are_passed(void)
                file_may_exist(credential_path(JOB_UNIT_ADMIN_VARIABLES));
 }
 
-static _Noreturn void exit_without_variables(const char *credential, int r)
+static int fail_without_variables(const char *credential, int r)
 {
-        tool_die(unit_status_of_cause(JOB_UNIT_EXIT_NO_VARIABLES),
-                 "the job does not run without its variables: cannot read %s: %s%s", credential_path(credential),
-                 strerror(-r), r == -ENOENT ? "; expected no drop-in that empties LoadCredential=" : "");
+        return tool_fail(unit_status_of_cause(JOB_UNIT_EXIT_NO_VARIABLES),
+                         "the job does not run without its variables: cannot read %s: %s%s",
+                         credential_path(credential), strerror(-r),
+                         r == -ENOENT ? "; expected no drop-in that empties LoadCredential=" : "");
 }
 
-void table_variables_load(void)
+int table_variables_load(void)
 {
         struct crontab_variables variables = { .count = 0 };
 
         if (!table_variables_are_passed())
-                return; /* variables_check.c finds out whether the job has any */
+                return 0; /* variables_check.c finds out whether the job has any */
 
         int r = env_file_read(credential_path(JOB_UNIT_TABLE_VARIABLES), &variables);
         if (r < 0)
-                exit_without_variables(JOB_UNIT_TABLE_VARIABLES, r);
+                return fail_without_variables(JOB_UNIT_TABLE_VARIABLES, r);
 
         /* A plain job, too, starts in / if its home is missing. */
         const char *home = crontab_get(&variables, "HOME");
@@ -47,7 +48,7 @@ void table_variables_load(void)
 
         r = variables_drop_overridden(credential_path(JOB_UNIT_ADMIN_VARIABLES), &variables);
         if (r < 0 && r != -ENOENT)
-                exit_without_variables(JOB_UNIT_ADMIN_VARIABLES, r);
+                return fail_without_variables(JOB_UNIT_ADMIN_VARIABLES, r);
 
         for (size_t i = 0; i < variables.count; i++) {
                 char *value = phrase("%s", variables.all[i]);
@@ -55,4 +56,5 @@ void table_variables_load(void)
 
                 tool_setenv(name, value);
         }
+        return 0;
 }

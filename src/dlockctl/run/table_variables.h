@@ -8,6 +8,6 @@
 
 /* True if systemd has passed a credential that only the unit of a job with variables has. */
 bool table_variables_are_passed(void);
-/* Sets the variables in this process. If they include HOME, it also changes to that directory. It ends dlockctl if they
- * cannot all be read. */
-void table_variables_load(void);
+/* Sets the variables in this process. If they include HOME, it also changes to that directory. Returns 0, or the exit
+ * status after a message if they cannot all be read. */
+int table_variables_load(void);

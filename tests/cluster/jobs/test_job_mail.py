@@ -74,6 +74,16 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         assert b"no output is mailed\nran\n" in host.run("alone", "echo ran")[1]
 
 
+def test_a_start_that_fails_is_mailed_once_for_its_due_time():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        status, _, (to, subject, reason, more) = host.run("backup", "true", "--try", DLOCK_SERVER="/nowhere")
+        assert (status, to, subject) == (223, "ann", f"backup could not start on {os.uname().nodename}")
+        assert "/nowhere" in reason and more == "More: journalctl -u dlock-job-backup.service", (reason, more)
+        assert host.run("backup", "true", "--try", DLOCK_SERVER="/nowhere", TRIGGER_UNIT="dlock-job-backup.timer")[::2] == (223, [])
+        assert host.run("backup", "true", "--try", DLOCK_SERVER="/nowhere", MAILTO="")[::2] == (223, [])
+
+
 def test_output_and_errors_stay_apart_if_they_lead_to_different_files():
     with Cluster(followers=0) as cluster, open(cluster.directory / "errors", "w+b") as errors:
         _, output, mail = Host(cluster, f"{RECORD}; echo accepted").run("backup", "echo rows; echo no space >&2; false", errors=errors)
