@@ -79,7 +79,7 @@ def test_addresses_move_with_a_service_whose_check_fails(labs):
     wait_until(lambda: here(b) == 200, "the check passes on b")
     assert (floating(a), floating(b), here(a)) == ([], [FOUR, SIX], 503)
 
-    wait_until(lambda: "a (ill)" in c.out("dlockctl service"), "a waits again")
+    wait_until(lambda: "a (unhealthy)" in c.out("dlockctl service"), "a waits again")
     a.run("rm /etc/ill")
     with frozen(b):
         wait_until(lambda: floating(a), "a takes the service back")

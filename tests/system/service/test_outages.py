@@ -161,7 +161,7 @@ def check_full_run(hosts, app):
     fill = "mount -o remount,size=64m /run && ! cat /dev/zero >/run/fill"
     for host in standbys:
         host.run(fill)
-    wait_until(lambda: holder.out("dlockctl service").count("(ill)") == 2, "both standbys to be unhealthy")
+    wait_until(lambda: holder.out("dlockctl service").count("(unhealthy)") == 2, "both standbys to be unhealthy")
     holder.run(fill)
     wait_for_state(holder, app, "failing", "/run is full")
     assert "/run is full" in standbys[0].run("dlockctl status --problems", check=False).stdout
