@@ -154,7 +154,7 @@ def test_a_removed_service_stays_off_after_a_boot(labs):
     assert c.is_active("app") and a.is_active("app", "worker")
 
 
-# --- V29 and V30 -----------------------------------------------------------------------------------------------------
+# --- V30 -------------------------------------------------------------------------------------------------------------
 
 
 def add_protects_the_lock(hosts):
@@ -213,7 +213,21 @@ def other_rules_are_respected(a):
     assert not json.loads(a.out("dlockctl --json service add app"))["changed"]
 
 
-def the_output_of_a_check_stays_in_the_journal(a, c):
+def test_other_users_cannot_take_the_lock_of_a_service(labs):
+    _, hosts = three_hosts(labs)
+    write_units(hosts, app=TRACED)
+    add_protects_the_lock(hosts)
+    a_host_that_was_down_starts_no_second_copy(hosts)
+    other_rules_are_respected(hosts[0])
+
+
+# --- V29 -------------------------------------------------------------------------------------------------------------
+
+
+def test_the_output_of_a_check_stays_in_the_journal(labs):
+    _, (a, _, c) = three_hosts(labs)
+    write_units([a], app=TRACED)
+    add([a], APP)
     a.write("/usr/local/bin/probe", "#!/bin/sh\ntest -e /run/ill || exit 0\necho postgres://shop:hunter2@db\nexit 3\n", 0o755)
     a.run("touch /run/ill")
     refused(a, "dlockctl service add app --check probe", REFUSED, "hunter2")
@@ -226,12 +240,3 @@ def the_output_of_a_check_stays_in_the_journal(a, c):
                         "grep -rs . /run/dlock-check /run/dlock-trouble; systemctl show 'dlock-*'", user="alice")
         assert "the check exited with 3" in seen and "hunter2" not in seen, seen
     assert "postgres://shop:hunter2@db" in a.out(quoted(problem["text"], "the check exited")[0])
-
-
-def test_other_users_get_neither_the_lock_of_a_service_nor_the_output_of_its_check(labs):
-    _, hosts = three_hosts(labs)
-    write_units(hosts, app=TRACED)
-    add_protects_the_lock(hosts)
-    a_host_that_was_down_starts_no_second_copy(hosts)
-    other_rules_are_respected(hosts[0])
-    the_output_of_a_check_stays_in_the_journal(hosts[0], hosts[2])
