@@ -5,6 +5,7 @@
 #include "base/phrase.h"
 #include "base/text.h"
 #include "group.h"
+#include "trouble/report.h"
 
 /* How a unit is related to a member. */
 enum relation {
@@ -110,8 +111,9 @@ static const char *find_problem(struct systemd *systemd, const struct group *gro
         if (other)
                 return phrase(
                         "%s would be in the groups of both %s and %s: to run them on the same host, run "
-                        "\"dlockctl service remove %s\" first",
-                        unit, service, other, other);
+                        "\"%s\" first",
+                        unit, service, other,
+                        trouble_command("dlockctl service remove", other, (char[TROUBLE_COMMAND_BYTES]){ 0 }));
         if (is_mount && unit_has(systemd, unit, "Before", "local-fs.target"))
                 return phrase(
                         "%s would block the shutdown, because it comes before local-fs.target: give it the "
@@ -154,8 +156,9 @@ void group_find(struct systemd *systemd, const char *service, struct group *ret_
                 *ret_group = (struct group){ .members = { service }, .count = 0, .refused = service };
                 ret_group->problem =
                         phrase("%s is in the group of %s, and moves with it already: to add it by itself, run "
-                               "\"dlockctl service remove %s\" first",
-                               service, owner, owner);
+                               "\"%s\" first",
+                               service, owner,
+                               trouble_command("dlockctl service remove", owner, (char[TROUBLE_COMMAND_BYTES]){ 0 }));
                 return;
         }
         *ret_group = (struct group){ .members = { service }, .count = 1, .refused = "" };

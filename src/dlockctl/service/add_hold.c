@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "report/words.h"
 
 /* How long to wait until the hold has the lock or a place in the queue. */
 #define HOLD_START_MS 30000
@@ -53,7 +54,7 @@ static int wait_for_hold(const struct hold_start *start)
 
                 if (is_late || strcmp(state, "failed") == 0)
                         return tool_fail(EXIT_USAGE, "%s does not wait for its lock: \"journalctl -u %s\" says why",
-                                         start->unit, start->unit);
+                                         start->unit, words_quote(start->unit));
                 (void)poll(NULL, 0, SERVICE_POLL_MS);
         }
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "report/words.h"
 
 /* How long to wait until the cluster shows the supervisor's state. */
 #define STATE_PUBLISH_MS 2000
@@ -128,7 +129,7 @@ static const char *describe_prospect(const struct view *view, const struct add_s
         if (situation->is_drained)
                 return "This host is drained.";
         if (situation->is_stopped)
-                return phrase("It stays off until \"dlockctl service start %s\".", service->name);
+                return phrase("It stays off until \"dlockctl service start %s\".", words_quote(service->name));
         if (waiter && waiter->state.fitness == FITNESS_FAILS)
                 return "This host takes it only when the check passes here, which it does not now.";
         if (waiter && waiter == service_first_host(&service->next))

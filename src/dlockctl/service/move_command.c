@@ -11,6 +11,7 @@
 #include "dlockctl/host/shell.h"
 #include "move.h"
 #include "prefer.h"
+#include "report/words.h"
 #include "service.h"
 #include "stop_locks.h"
 
@@ -48,7 +49,7 @@ static _Noreturn void refuse_host(const struct view *view, const char *host)
         if (host && others[0] != '\0')
                 tool_die(EXIT_NO, "%s does not wait for %s: expected one of %s", host, service->name, others);
         tool_die(EXIT_NO, "no other host waits for %s: run \"dlockctl service add %s\" on one", service->name,
-                 service->name);
+                 words_quote(service->name));
 }
 
 /* Returns the waiter that is to get the service. Exits with a message if the service cannot move there. */
@@ -65,10 +66,10 @@ static const struct service_host *choose_destination(const struct tool *tool, st
         if (to->state.fitness == FITNESS_FAILS)
                 tool_die(EXIT_NO,
                          "%s cannot take %s, because its check fails: \"journalctl -u dlock-check@%s\" there says why",
-                         to->name, service->name, service->name);
+                         to->name, service->name, words_quote(service->name));
         if (service->blocked)
                 tool_die(EXIT_NO, "%s cannot move, because another client waits first: \"dlockctl show %s\" names it",
-                         service->name, service->lock);
+                         service->name, words_quote(service->lock));
         return to;
 }
 
@@ -99,7 +100,8 @@ void service_move(struct tool *tool, char **operands)
 
         const struct service *service = view_open_known(tool, &setup, &view);
         if (service_is_stopped(tool, &setup))
-                tool_die(EXIT_NO, "%s is stopped: run \"dlockctl service start %s\" first", setup.name, setup.name);
+                tool_die(EXIT_NO, "%s is stopped: run \"dlockctl service start %s\" first", setup.name,
+                         words_quote(setup.name));
 
         const struct service_host *there = host ? service_find_host(&service->holders, host) : NULL;
 

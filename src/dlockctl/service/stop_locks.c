@@ -9,6 +9,7 @@
 
 #include "report/requests.h"
 #include "dlockctl/lease/waiting.h"
+#include "report/words.h"
 
 /* "start" waits until the stop has lasted this long, so that even a hold unit that is restarting has seen it. Only a
  * host that has seen the stop lets the last holder take the service back first. */
@@ -136,7 +137,7 @@ struct stop_farewell stop_drop_host(const struct tool *tool, const struct setup 
                 return (struct stop_farewell){ .sentence = phrase(
                                                        " It stays listed as stopped. When no host has it any more, "
                                                        "run \"dlockctl service start %s\".",
-                                                       setup->name) };
+                                                       words_quote(setup->name)) };
         break_if_held(tool, lock_of_host(setup, host), "service remove");
 
         const char *other = find_recorded_host(tool, setup);

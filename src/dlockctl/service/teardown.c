@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "dlockctl/host/marks.h"
+#include "report/words.h"
 #include "service.h"
 
 /* --- the steps --- */
@@ -96,7 +97,7 @@ static void wait_until_hold_has_stopped(const struct setup *setup)
                         service_die(EXIT_NO,
                                     "%s has failed to stop: undo its work, run \"systemctl reset-failed %s\", "
                                     "and then this command again",
-                                    failed_unit, failed_unit);
+                                    failed_unit, words_quote(failed_unit));
                 (void)poll(NULL, 0, SERVICE_POLL_MS);
         }
 }

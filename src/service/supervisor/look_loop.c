@@ -16,6 +16,7 @@
 #include "publish.h"
 #include "service/record.h"
 #include "unit_setup.h"
+#include "trouble/report.h"
 
 /* How often the gate is tested. It is also the time between two "quick" looks. */
 #define QUICK_MS SUPERVISOR_QUICK_MS
@@ -145,10 +146,10 @@ static void refresh_setup(struct look_loop *loop)
         const bool is_refused = strcmp(setup.outside, setup.newcomer) != 0;
 
         if (is_refused && !has_warned)
-                diag_warning(
-                        "%s is outside the group of %s, so it may run on several hosts: run "
-                        "\"dlockctl service add --again %s\"",
-                        setup.outside, loop->supervisor->name, loop->supervisor->name);
+                diag_warning("%s is outside the group of %s, so it may run on several hosts: run \"%s\"", setup.outside,
+                             loop->supervisor->name,
+                             trouble_command("dlockctl service add --again", loop->supervisor->name,
+                                             (char[TROUBLE_COMMAND_BYTES]){ 0 }));
         admit_newcomer(loop, setup.newcomer);
         service_state_set_fault(state, FAULT_OUTSIDE, setup.outside);
         service_state_set_fault(state, FAULT_NO_GATE, setup.ungated);

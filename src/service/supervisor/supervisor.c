@@ -18,6 +18,7 @@
 #include "diagnosis.h"
 #include "format/hold_unit.h"
 #include "own_units.h"
+#include "trouble/report.h"
 
 /* If a start takes longer than this, the reported state names the unit that is still starting. For a quick start the
  * name is left out, because each change of the state costs an entry in the cluster's log. */
@@ -225,8 +226,9 @@ static void tend_dead_unit(struct supervisor *supervisor, struct look *look, con
         if (!has_failed)
                 diag_notice(
                         "starting %s again, because this host holds its lock. To keep it stopped for maintenance, "
-                        "run \"dlockctl service stop %s\"",
-                        supervisor->units.service, supervisor->name);
+                        "run \"%s\"",
+                        supervisor->units.service,
+                        trouble_command("dlockctl service stop", supervisor->name, (char[TROUBLE_COMMAND_BYTES]){ 0 }));
         relapses_note_restart(&supervisor->relapses, find_last_start_ms(supervisor), look->facts->now_ms);
         start_group(supervisor, look);
 }
