@@ -249,7 +249,8 @@ void complete_commands(struct completion *line)
 void complete_verbs(struct completion *line)
 {
         for (const struct command_verb *verb = line->command->verbs; verb->name; verb++)
-                complete_offer(line, verb->name, verb->summary);
+                if (verb->summary)
+                        complete_offer(line, verb->name, verb->summary);
 }
 
 void complete_files(_unused_ struct completion *line)

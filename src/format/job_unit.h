@@ -10,6 +10,13 @@
 #define JOB_UNIT_PREFIX "dlock-job-"
 /* The drop-in that all these units share sets this variable, so no unit needs a line for it. */
 #define JOB_UNIT_VARIABLE "DLOCK_JOB_UNIT"
+/* One of these has the job's command (dlockctl/jobs/command_file.h). The command itself gets neither. */
+#define JOB_UNIT_COMMAND "DLOCK_COMMAND"
+#define JOB_UNIT_ESCAPED_COMMAND "DLOCK_ESCAPED_COMMAND"
+/* Below it are the copies of the administrator's variables that systemd loads (dlockctl/jobs/variables_copy.h). */
+#define JOB_UNIT_COPIES "/run/dlock-variables"
+/* If a service must not start because of its variables, a file with its name says why, in one line for people. */
+#define JOB_UNIT_FAULTS JOB_UNIT_COPIES "/faults"
 /* In a named table, these two credentials have the variables of the applied file, and those in /etc/default. */
 #define JOB_UNIT_TABLE_VARIABLES "dlock-variables"
 #define JOB_UNIT_ADMIN_VARIABLES "dlock-overrides"

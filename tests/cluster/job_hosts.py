@@ -16,7 +16,9 @@ cd /etc/systemd/system
 case $1 in
 show) case "$*" in *.timer*) echo active ;; *) echo inactive ;; esac; exit ;;
 start) [ "$2" != dlock-alarm.service ] || exec "$DLOCKCTL" jobs --alarm
-        sh -c "$(sed -n 's/[\\]x20/" "/g; s/^ExecStart=-://p' "$2")" >>output 2>&1 ;;
+        eval "$(sed -n 's/^EnvironmentFile=\\(.*,command-.*\\)/. \\1/p' "$2" 2>/dev/null)"
+        call=$(sed -n 's/[\\]x20/" "/g; s/[$]DLOCK_COMMAND$//; s/^ExecStart=-:\\?//p' "$2")
+        sh -c "$call$DLOCK_COMMAND" >>output 2>&1 ;;
 esac
 echo "$*" >>calls
 """
@@ -61,9 +63,18 @@ class Host:
         """Types the command that follows these words."""
         return self.type(re.search(f"{before}: (dlockctl .*)", text)[1])
 
+    def start_line(self, job="backup"):
+        """What the service starts, as a line for a shell."""
+        service = self.read(f"dlock-job-{job}.service")
+        call = re.search("^ExecStart=-:?(.*)", service, re.MULTILINE)[1].replace("\\x20", '" "')
+        if file := re.search("^EnvironmentFile=/etc/systemd/system/(.*,command-.*)", service, re.MULTILINE):
+            value = self.read(file[1]).partition('\nDLOCK_COMMAND="')[2].removesuffix('"\n')
+            return call.replace("$DLOCK_COMMAND", re.sub(r"\\(.)", r"\1", value))
+        return call
+
     def fire(self):
         """Starts what the timer starts."""
-        return self.shell(self.read("dlock-job-backup.service").partition("ExecStart=-:")[2].replace("\\x20", '" "'))
+        return self.shell(self.start_line())
 
     def add(self, *options, at=NIGHTLY, command=("echo", "ran")):
         status, out, error = self.job("add", "backup", at, *options, "--", *command)
@@ -71,10 +82,15 @@ class Host:
         return out, error
 
     def files(self):
-        return sorted(file.name for file in self.units.glob("dlock-*"))
+        """The name of a command's file is cut before its hashes."""
+        return sorted(re.sub("(,command)-.*", r"\1", file.name) for file in self.units.glob("dlock-*"))
+
+    def path(self, name):
+        """Takes a name from files()."""
+        return next(self.units.glob(f"{name}-*")) if name.endswith(",command") else self.units / name
 
     def read(self, name):
-        return (self.units / name).read_text()
+        return self.path(name).read_text()
 
 
 class Site(Days):

@@ -73,9 +73,8 @@ def kill_deploy(host: Host, text: str, writes: int, table: str = "shop") -> bool
 
 def start_timers(host: Host) -> subprocess.Popen[str]:
     """Starts the service of each enabled timer."""
-    services = [host.read(f"{timer.stem}.service") for timer in sorted(host.units.glob("timers.target.wants/*"))]
-    lines = [text.partition("ExecStart=-:")[2].splitlines()[0].replace("\\x20", '" "') for text in services]
-    return host.shell("\n".join(lines))
+    jobs = [timer.stem.removeprefix("dlock-job-") for timer in sorted(host.units.glob("timers.target.wants/*"))]
+    return host.shell("\n".join(host.start_line(job) for job in jobs))
 
 
 def work_of(*hosts: Host) -> list[str]:

@@ -16,7 +16,7 @@ struct declaration apply_read_job(const struct tool *tool, const struct apply_st
         struct declaration declaration = { .setup = &step->setup };
 
         declaration.has_same_timer = units_have_text(job_unit_path(name, "timer"), step->timer_text);
-        declaration.has_same_service = units_have_text(job_unit_path(name, "service"), step->service_text);
+        declaration.has_same_service = units_have_service(&step->setup, step->service_text);
         declare_read(tool, &declaration);
 
         return declaration;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "dlockctl/host/job_units.h"
 #include "table/sudo.h"
@@ -49,6 +50,14 @@ static const char *parse_line(const struct job_options *options, struct crontab 
                 file->table = NULL;
                 return "only an export names its tables: expected no such line with --table or --user";
         }
+        /* Root looks at no path from the file of a table (SAFETY.md L28). */
+        if (file->required && (options->table || options->user))
+                return "only an export requires files: expected no such line with --table or --user";
+        if (file->required && !file_may_exist(file->required))
+                return phrase(
+                        "this host lacks %s, so the next job would run without its variables. "
+                        "Copy that file, or create it empty if the job needs none here",
+                        file->required);
         if (!problem && ret_job->name)
                 problem = put_into_table(options, file, ret_job);
         if (problem)

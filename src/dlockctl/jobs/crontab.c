@@ -12,7 +12,9 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "command.h"
+#include "format/job_unit.h"
 #include "shell.h"
+#include "variables.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -152,6 +154,8 @@ static const char *read_assignment(struct crontab *file, const char *name, const
                 value = phrase("%.*s", (int)strlen(value) - 2, value + 1);
         }
 
+        if (TEXT_IS_ONE_OF(name, JOB_UNIT_COMMAND, JOB_UNIT_ESCAPED_COMMAND))
+                return phrase("dlock needs the variable %s for itself: expected another name", name);
         if (!is_clean_utf8(value))
                 return phrase("invalid value of %s: expected UTF-8 without control characters", name);
         /* These two become paths in the job's systemd service. */
@@ -367,6 +371,17 @@ static const char *read_table(struct crontab *file, const char *name)
         return NULL;
 }
 
+static const char *read_requirement(struct crontab *file, const char *path)
+{
+        const char *name = text_after(path, VARIABLES_OF_JOBS "/" JOB_UNIT_PREFIX);
+
+        if (!name || strchr(name, '/'))
+                return "invalid require: expected a file such as " VARIABLES_OF_JOBS "/" JOB_UNIT_PREFIX "backup";
+
+        file->required = path;
+        return NULL;
+}
+
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job)
 {
         const char *line = skip_blanks(text);
@@ -374,10 +389,11 @@ const char *crontab_read_line(struct crontab *file, const char *text, struct job
         const char *rest = skip_blanks(line + strlen(first_word));
 
         *ret_job = (struct job_setup){ .variables = file->variables, .is_applied = true, .sets_shell = true };
+        file->required = NULL;
 
         if (line[0] == '\0' || line[0] == '#')
                 return NULL;
-        if (strlen(line) >= JOB_UNIT_TEXT_BYTES)
+        if (strlen(line) >= JOB_COMMAND_BYTES)
                 return "the line is too long: put it into a script";
 
         if (rest[0] == '=')
@@ -386,6 +402,8 @@ const char *crontab_read_line(struct crontab *file, const char *text, struct job
                 return read_unset(file, trim_blanks(rest));
         if (strcmp(first_word, "table") == 0 && is_blank(line[strlen(first_word)]))
                 return read_table(file, trim_blanks(rest));
+        if (strcmp(first_word, "require") == 0 && is_blank(line[strlen(first_word)]))
+                return read_requirement(file, trim_blanks(rest));
         return read_job(file, line, ret_job);
 }
 

@@ -10,6 +10,7 @@
  * prints jobs that came from several files.
  *
  * An export also has the jobs of named tables. They follow a line such as "table shop", which ends all variables.
+ * Before a job with variables in /etc/default, it has a line such as "require /etc/default/dlock-job-backup".
  *
  * This module knows nothing of the host but its time zones, and never ends dlockctl. All strings that it makes are
  * phrases, which nobody frees (base/phrase.h). */
@@ -27,6 +28,7 @@ struct crontab {
         unsigned number;                    /* of the last line that was read, from 1 */
         const char *zone;                   /* the value of the last line CRON_TZ=ZONE, or NULL */
         const char *table;                  /* the name in the last line "table NAME", or NULL */
+        const char *required;               /* the path, if the last line was "require PATH"; or NULL */
         struct crontab_variables variables; /* those that the lines so far have set */
 };
 

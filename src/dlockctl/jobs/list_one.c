@@ -197,7 +197,9 @@ static void print_advice(const struct job *job)
 /* Returns false if this host lacks the job, or only root may read its command. */
 static bool read_own_setup(const struct job *job, struct job_setup *ret_setup)
 {
-        return job_has_units(job->name) && units_try_read(job_unit_path(job->name, "service"), ret_setup) == UNITS_READ;
+        if (!job_has_units(job->name) || units_try_read(job_unit_path(job->name, "service"), ret_setup) != UNITS_READ)
+                return false;
+        return ret_setup->command_error == 0;
 }
 
 void list_one_print(const struct job *job)

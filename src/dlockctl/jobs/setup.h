@@ -26,10 +26,12 @@ struct job_setup {
         struct job_options options;
         struct crontab_variables variables;
         const char *line;       /* the command, for the job's shell */
-        const char *exec_words; /* the program and its arguments, as ExecStart= has them */
+        const char *exec_words; /* the program and its arguments, quoted as for ExecStart= */
         bool is_applied;        /* it belongs to "job apply" */
         bool sets_shell;        /* SHELL is CRONTAB_SHELL by default, as under cron, and not the user's login shell */
         int variables_error;    /* -errno if it is installed with variables, but these cannot be read */
+        bool has_command_file;  /* it is installed so. Versions up to 1.10.0 have put the command into the service */
+        int command_error; /* -errno if that file cannot be read, as by all users but root. The command is then "" */
 };
 
 /* Returns a hash of the user and the command, which is never 0. Hosts compare these hashes (SAFETY.md L20), so every

@@ -7,8 +7,7 @@
 #include "base/phrase.h"
 
 #define DIGITS "0123456789"
-#define UPPER_CASE_NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ_" DIGITS
-#define NAME_LETTERS UPPER_CASE_NAME_LETTERS "abcdefghijklmnopqrstuvwxyz"
+#define NAME_LETTERS DIGITS "_ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 /* list has a space before and after each word. */
 static bool is_one_of(const char *word, const char *list)
@@ -48,20 +47,6 @@ bool shell_is_assignment(const char *text)
         const size_t name_length = strspn(text, NAME_LETTERS);
 
         return name_length > 0 && text[name_length] == '=';
-}
-
-bool shell_has_upper_case_assignment(const char *text)
-{
-        for (const char *at = text; *at != '\0'; at++) {
-                const bool begins_word = at == text || strchr(SHELL_DELIMITERS, at[-1]);
-
-                if (!begins_word || !isupper((unsigned char)*at))
-                        continue;
-                if (at[strspn(at, UPPER_CASE_NAME_LETTERS)] == '=')
-                        return true;
-        }
-
-        return false;
 }
 
 /* next is the first character after the word and its blanks. */

@@ -21,9 +21,6 @@ bool shell_is_relative_path(const char *word);
 bool shell_is_variable_name(const char *word);
 /* Returns true if the text begins with "NAME=". */
 bool shell_is_assignment(const char *text);
-/* Returns true if a word of the text begins with "NAME=" in upper case: "cd /srv; TOKEN=x sync", but not
- * "dd if=disk". */
-bool shell_has_upper_case_assignment(const char *text);
 
 /* The line "dump -a | gzip" has the program "dump", and the rest "-a | gzip". */
 struct shell_start {

@@ -9,6 +9,7 @@
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/variables.h"
+#include "dlockctl/jobs/variables_copy.h"
 #include "dlockctl/unit_status.h"
 #include "report/services.h"
 #include "table_variables.h"
@@ -66,11 +67,12 @@ static const char *judge_plain_job(const char *name)
 static const char *judge_file_of_admin(const char *name)
 {
         const char *path = variables_admin_path(name);
-        const char *fault = judge_file(path);
+        const char *fault = variables_copy_get_fault(name) ?: judge_file(path);
 
         if (fault || access(path, F_OK) < 0)
                 return fault;
-        return judge_setting(name, path, "/etc/default");
+        /* The path of the copy ends like that of the file. */
+        return judge_setting(name, path, VARIABLES_OF_JOBS);
 }
 
 static const char *judge_job_of_table(const char *name)

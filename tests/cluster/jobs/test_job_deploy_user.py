@@ -70,5 +70,5 @@ def test_a_unit_has_no_noncharacter_for_which_systemd_would_refuse_it() -> None:
     with Days() as days:
         host = Host(days)
         host.add(command=("echo", "é", *map(chr, codes)))
-        assert [letter for letter in host.read("dlock-job-backup.service") if not letter.isascii()] == ["é"]
+        assert [letter for letter in host.read("dlock-job-backup,command") if not letter.isascii()] == ["é"]
         assert set(map(chr, codes)) <= set(host.job("export")[1])

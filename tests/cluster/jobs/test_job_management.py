@@ -95,15 +95,15 @@ def test_add_reads_the_variables_as_systemd_does():
         host, files = site.hosts[0], site.directory / "default"
         (files / "bin").mkdir(parents=True)
         (files / "bin/only-here").symlink_to("/bin/true")
-        (files / "environment").write_text("# export A=1\nexport B=1\nPATH=$PATH:/opt/bin\nC=1 # one\nD='a\\b'\n")
+        (files / "environment").write_text("# export A=1\nexport B=1\nPATH=$PATH:/opt/bin\nC=1#one\nD='a\\b'\n")
         (files / "dlock-job-backup").write_text(f'E=se\\cret\nF="se\\cret"\nG="se\\\\cret"\nH="se" cret\nPATH="{files}/bin"\n')
         mount(host, files, "/etc/default")
         mount(host, files / "environment", "/etc/environment")
         for command in ("only-here", "only-here --full"):
             error = host.add(command=[command])[1]
             assert re.findall(r"warning: /etc/(\S+), line (\d)", error) == \
-                [("environment", line) for line in "234"] + [("default/dlock-job-backup", line) for line in "134"], error
-            assert error.count("warning: ") == 6 and "cret" not in error, error
+                [("environment", line) for line in "34"] + [("default/dlock-job-backup", line) for line in "134"], error
+            assert error.count("warning: ") == 5 and "cret" not in error, error
 
         (files / "environment").write_text("")
         (files / "dlock-job-backup").write_text("SHELL=/bin/bash\n")

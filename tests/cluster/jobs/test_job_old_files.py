@@ -51,3 +51,18 @@ def test_the_command_that_installed_a_job_brings_it_up_to_date():
             for host in old, new:
                 done(host, installed.TYPED[sample.kind])
             assert texts_of(old) == texts_of(new), sample.version
+
+
+@needs_root
+def test_an_upgrade_makes_the_command_of_each_release_private():
+    for sample in installed.samples("add", "apply", "table"):
+        with Days("Etc/UTC") as days:
+            old, new = Host(days, "old"), Host(days, "new")
+            plant(old, sample)
+            exported = export(old)
+            done(new, installed.TYPED[sample.kind])
+            old.systemctl.write_text("#!/bin/sh\necho EnvironmentFiles=/run/dlock-variables/etc/default\n")
+            assert done(old, "dlockctl job upgrade") == "" and export(old) == exported, sample.version
+            (file,) = (file for file in old.units.iterdir() if ">/var/tmp/" in file.read_text())
+            assert file.stat().st_mode & 0o777 == 0o600 and file.read_text() == new.read(file.name), sample.version
+            assert f"\nEnvironmentFile={UNITS}{file.name}\n" in next(old.units.glob("*.service")).read_text()

@@ -193,6 +193,6 @@ def test_a_start_that_a_deploy_has_overtaken_records_no_old_command() -> None:
     with Days() as days:
         host = Host(days)
         deployed(host, OLD)
-        start = host.read("dlock-job-shop::bill.service").partition("ExecStart=-:")[2].splitlines()[0].replace("\\x20", '" "')
+        start = host.start_line("shop::bill")
         deployed(host, NEW)
         assert host.type(start)[0] == 0 and problems_of(host) == []

@@ -31,12 +31,13 @@ def test_no_export_or_removal_overlooks_an_unreadable_job() -> None:
         host = Host(days)
         for table in None, "shop":
             deployed(host, TIDY, table=table)
-            for name in (name for name in host.files() if not name.endswith(".timer")):
+            for name in (host.path(name).name for name in host.files() if not name.endswith(".timer")):
                 for target in "/proc/self/mem", name:
                     with unreadable(host.units / name, target):
                         removal = [deploy(host, "", table=table)] if name.endswith(".service") else []
                         for status, out, error in host.job("export"), *removal:
-                            assert (status, out) == (2, "") and f"cannot read /etc/systemd/system/{name}" in error, error
+                            what = "the command of" if ",command" in name else f"/etc/systemd/system/{name}"
+                            assert (status, out) == (2, "") and f"cannot read {what}" in error, error
             (job,) = jobs_of(host)
             with unreadable(host.units / f"dlock-job-{job}.service"):
                 assert host.ctl("jobs", job)[0] == 0 and host.job("remove", job)[0] == 0 and not host.files()
@@ -72,8 +73,7 @@ def test_a_damaged_file_blocks_neither_its_repair_nor_another_table() -> None:
 
 def start(host: Host, job: str, variables: str = "", prepare: str = "true") -> tuple[int, str]:
     """As systemd does it."""
-    line = host.read(f"dlock-job-{job}.service").partition("ExecStart=-:")[2].splitlines()[0].replace("\\x20", '" "')
-    return host.type(f"{prepare} && exec env DLOCK_JOB_UNIT=1 SYSTEMD_EXEC_PID=$$ {variables} {line}")
+    return host.type(f"{prepare} && exec env DLOCK_JOB_UNIT=1 SYSTEMD_EXEC_PID=$$ {variables} {host.start_line(job)}")
 
 
 @needs_root

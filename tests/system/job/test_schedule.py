@@ -287,7 +287,7 @@ def test_systemd_gives_the_command_its_words_and_its_user(labs):
         assert ": ok, on a" in host.out(["dlockctl", "job", "run", "--", name])
         assert host.read("/home/ann/words").split("\0")[:-1] == ["ann", "/home/ann", *words]
         host.run("rm /home/ann/words")
-    verified = host.run("systemd-analyze verify --man=no /etc/systemd/system/dlock-job-*", check=False)
+    verified = host.run("systemd-analyze verify --man=no /etc/systemd/system/dlock-job-*.*", check=False)
     assert verified.returncode == 0 and not verified.stdout + verified.stderr, verified.stdout + verified.stderr
     assert host.run("dlockctl job remove backup", check=False, user="ann").stderr.startswith("dlockctl: only root")
     # A second add replaces the first, also in the running timer.
@@ -299,7 +299,7 @@ def test_systemd_gives_the_command_its_words_and_its_user(labs):
     host.run("for i in 1 2 3 4 5 6; do dlockctl job run backup; done 2>&1 | grep -c 'status 3' | grep -x 6")
     assert host.out("systemctl is-system-running") == "running"
     host.run(["dlockctl", "job", "remove", "db/it's 100%"])
-    assert host.out("ls /etc/systemd/system/dlock-job-* | wc -l") == "4"
+    assert host.out("ls /etc/systemd/system/dlock-job-* | wc -l") == "6"
 
 
 def test_without_dlockctl_no_timer_fails(labs):

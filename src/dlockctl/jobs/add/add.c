@@ -2,7 +2,7 @@
  *
  * A job is a command that runs on a schedule, each time on only one of several hosts. It is stored in two places:
  *
- *   - Each host has two systemd units for it: a timer, and a service with the command.
+ *   - Each host has two systemd units for it: a timer, and a service. The command is in a private file.
  *   - The cluster has a record with its schedule and its hosts. To "declare" the job means to send that schedule.
  *
  * install() brings both up to date, so the command can be repeated at any time. With --print, nothing is changed.
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "dlockctl/host/systemctl.h"
+#include "dlockctl/jobs/command_file.h"
 #include "dlockctl/jobs/declare.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/table/way_back.h"
@@ -32,7 +33,7 @@ static struct old_units compare_units(const struct new_job *job)
         const char *name = job->setup.name;
         const bool exist = job_has_units(name);
         const bool has_same_timer = units_have_text(job_unit_path(name, "timer"), job->timer_text);
-        const bool has_same_service = units_have_text(job_unit_path(name, "service"), job->service_text);
+        const bool has_same_service = units_have_service(&job->setup, job->service_text);
 
         return (struct old_units){
                 .exist = exist,
@@ -56,7 +57,8 @@ static void write_and_start_units(const struct new_job *job)
 {
         const char *name = job->setup.name;
 
-        units_write(job_unit_path(name, "service"), job->service_text, /* is_private= */ job->may_have_secret);
+        command_file_write(&job->setup);
+        units_write(job_unit_path(name, "service"), job->service_text, /* is_private= */ false);
         units_write(job_unit_path(name, "timer"), job->timer_text, /* is_private= */ false);
 
         /* This also makes systemd reload the units. */
@@ -65,6 +67,9 @@ static void write_and_start_units(const struct new_job *job)
         /* Flush to disk before looking at the status: the timer may be enabled although its start has failed. */
         systemctl_sync();
         tool_require(status);
+
+        _cleanup_(globfree) glob_t command_files = command_file_list();
+        command_file_delete_others(&command_files, name, command_file_path(&job->setup));
 }
 
 /* Adds this host to the cluster's record of the job, and refreshes *record. A failure is ignored, because each start

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "dlockctl/jobs/command_file.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/units.h"
-#include "dlockctl/jobs/variables.h"
 #include "dlockctl/lease/times.h"
 
 #define DUE_TIMES_SHOWN 3
@@ -69,6 +69,7 @@ void add_print_units(const struct new_job *job, const char *remark)
 {
         (void)printf("# %s\n%s\n", job_unit_path(job->setup.name, "timer"), job->timer_text);
         (void)printf("# %s\n%s\n", job_unit_path(job->setup.name, "service"), job->service_text);
+        (void)printf("# %s\n%s\n", command_file_path(&job->setup), command_file_compose(&job->setup));
         (void)printf("%s ", remark);
         add_print_due_times(job);
 }
@@ -174,10 +175,6 @@ void add_print_warnings(struct dlock *dlock, const struct new_job *job, const st
 {
         const char *name = job->setup.name;
 
-        if (job->may_have_secret)
-                tool_warn(
-                        "every user can see this command with systemctl; put a secret variable into %s, with mode 600",
-                        variables_admin_path(name));
         if (result->record.due.is_paused)
                 tool_warn("%s stays paused; to end the pause: dlockctl job resume %s", name, jobs_quote(name));
         if (do_hosts_differ(&result->record))

@@ -9,6 +9,7 @@
 #include "dlockctl/jobs/exec_words.h"
 #include "dlockctl/jobs/schedule.h"
 #include "dlockctl/jobs/units.h"
+#include "dlockctl/jobs/variables_owner.h"
 #include "dlockctl/suggest.h"
 #include "typed_command.h"
 #include "dlockctl/retype.h"
@@ -49,6 +50,14 @@ static void require_root_and_systemd(void)
         if (!systemd_runs())
                 tool_die(EXIT_USAGE,
                          "cannot add a job: systemd does not run on this host; a crontab can use dlockctl run --at");
+}
+
+static void refuse_shared_variables(const char *name)
+{
+        const char *problem = variables_owner_judge_name(name);
+
+        if (problem)
+                tool_die(EXIT_USAGE, "%s", problem);
 }
 
 /* "dlockctl job apply FILE" is the other way to set up jobs. Its jobs must be changed in that file. */
@@ -160,7 +169,6 @@ static struct new_job compose_job(const struct tool *tool, const struct operands
                 .service_text = units_compose_service(&setup),
                 .command_text = job_command_format(command, words_quote),
                 .directory = directory,
-                .may_have_secret = job_command_sets_variable(command),
         };
 
         if (!job.service_text)
@@ -176,6 +184,7 @@ struct new_job new_job_from_command_line(const struct tool *tool, char **operand
 
         if (!options->print)
                 require_root_and_systemd();
+        refuse_shared_variables(parsed.name);
         refuse_job_from_file(parsed.name);
 
         const struct typed_command typed = describe_command(tool, &parsed);
@@ -187,5 +196,9 @@ struct new_job new_job_from_command_line(const struct tool *tool, char **operand
         /* Only the checks above need the working directory. It may be on a disk that a service must unmount. */
         tool_leave_directory();
 
-        return compose_job(tool, &parsed, &typed, &command);
+        const struct new_job job = compose_job(tool, &parsed, &typed, &command);
+
+        if (!variables_owner_check_job(&job.setup))
+                tool_die(EXIT_USAGE, "nothing was changed");
+        return job;
 }

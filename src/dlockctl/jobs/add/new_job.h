@@ -12,7 +12,6 @@ struct new_job {
         const char *service_text; /* the contents of its systemd service */
         const char *command_text; /* the command, as a person would type it */
         const char *directory;    /* where the command starts */
-        bool may_have_secret;     /* the command has a word like NAME=VALUE, which may be a password */
 };
 
 /* operands has the name, the schedule, the words of the command, and then NULL.

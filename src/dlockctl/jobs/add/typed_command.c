@@ -127,7 +127,7 @@ static const char *unescape_percent(const char *from)
 
 static struct job_command make_shell_command(const struct typed_command *typed)
 {
-        if (strlen(typed->words[0]) >= JOB_UNIT_TEXT_BYTES)
+        if (strlen(typed->words[0]) >= JOB_COMMAND_BYTES)
                 tool_die(EXIT_USAGE, JOB_COMMAND_TOO_LONG);
 
         const char *line = unescape_percent(typed->words[0]);

@@ -12,15 +12,17 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/os/file.h"
 #include "convert.h"
 #include "dlockctl/jobs/cron.h"
 #include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/exec_words.h"
 #include "dlockctl/jobs/units.h"
+#include "dlockctl/jobs/variables.h"
 #include "report/job_tables.h"
 
 /* Patterns for the files that an administrator may have added to a job. */
-#define VARIABLE_FILES "/etc/default/" JOB_UNIT_PREFIX "*"
+#define VARIABLE_FILES VARIABLES_OF_JOBS "/" JOB_UNIT_PREFIX "*"
 #define DROP_IN_FILES SERVICES_UNITS "/" JOB_UNIT_PREFIX "*.d/*.conf"
 
 /* --- reading the jobs --- */
@@ -60,6 +62,8 @@ static bool read_job(const struct tool *tool, const char *path, struct job_setup
 {
         if (!units_read(path, ret_job))
                 return false;
+        if (ret_job->command_error < 0)
+                tool_die(EXIT_USAGE, UNITS_NO_COMMAND, ret_job->name, strerror(-ret_job->command_error));
         if (ret_job->variables_error < 0)
                 tool_die(EXIT_USAGE, "cannot read %s, with the variables of %s: %s; apply its file again",
                          env_file_path_of(ret_job), ret_job->name, strerror(-ret_job->variables_error));
@@ -126,6 +130,14 @@ static int compare_jobs(const void *one, const void *other)
         return strverscmp(a->name, b->name);
 }
 
+/* The export lacks them, and must not give another host the job alone (SAFETY.md L39). */
+static bool has_variables_of_admin(const struct job_setup *job)
+{
+        const char *path = variables_admin_path(job->name);
+
+        return file_may_exist(path) && !file_has_text(path, "");
+}
+
 static void print_jobs(const struct job_setup *jobs, size_t count)
 {
         const struct crontab_variables no_variables = { .count = 0 };
@@ -137,6 +149,8 @@ static void print_jobs(const struct job_setup *jobs, size_t count)
                         (void)printf("\ntable %s\n", jobs[i].table);
                         before = &no_variables;
                 }
+                if (has_variables_of_admin(&jobs[i]))
+                        (void)printf("require %s\n", variables_admin_path(jobs[i].name));
                 (void)fputs(crontab_format(before, &jobs[i]), stdout);
                 before = &jobs[i].variables;
         }

@@ -1,6 +1,7 @@
 #include "same_work.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/user_text_lookup.h"
@@ -23,7 +24,11 @@ bool same_work_has_hash(const struct job *job, uint32_t hash)
 
 bool same_work_read_installed(const struct job *job, struct job_setup *ret_setup)
 {
-        return job_has_units(job->name) && units_read(job_unit_path(job->name, "service"), ret_setup);
+        if (!job_has_units(job->name) || !units_read(job_unit_path(job->name, "service"), ret_setup))
+                return false;
+        if (ret_setup->command_error < 0 && geteuid() == 0)
+                tool_die(EXIT_USAGE, UNITS_NO_COMMAND, job->name, strerror(-ret_setup->command_error));
+        return true;
 }
 
 /* The cluster has only a uid, which comes from one of the job's hosts, and may belong to another user here. So those

@@ -1,0 +1,152 @@
+#include "variables_copy.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os/file.h"
+#include "base/text.h"
+#include "dlockctl/host/job_units.h"
+#include "jobs.h"
+#include "variables.h"
+#include "variables_file.h"
+
+#define LOCALE_FILE "/etc/default/locale"
+
+/* What systemd gets. It loads the variables of "job apply" between the two texts. */
+struct copies {
+        char *of_host, *of_job;
+        const char *fault; /* NULL if all variables are there */
+};
+
+/* --- reading the originals --- */
+
+static bool is_link(const char *path)
+{
+        struct stat status;
+
+        return lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
+}
+
+/* Appends the assignments of a file to *text. Returns its first fault, or NULL. */
+static const char *append_file(char **text, const char *path, enum variables_file_kind kind)
+{
+        struct variables_file file;
+        struct assignment assignment;
+        const int r = variables_file_load(path, kind, &file);
+
+        /* Debian 13 has the link to the locale even where no locale is set. */
+        if (r == -ENOENT && is_link(path) && strcmp(path, LOCALE_FILE) != 0)
+                return phrase("%s is a link to a file that does not exist", path);
+        if (r == -ENOENT)
+                return NULL;
+        if (r == -EBADMSG)
+                return phrase("%s, line %u: expected UTF-8 without null bytes, and no UTF-16", path,
+                              variables_file_find_null_byte(path));
+        if (r < 0)
+                return phrase("cannot read %s: %s", path, strerror(-r));
+
+        while (variables_file_next(&file, &assignment)) {
+                if (assignment.fault)
+                        return phrase("%s, line %u: %s", path, assignment.line_number, assignment.fault);
+                /* A file may end with a backslash, which swallows one of the line ends. */
+                phrase_add(text, "%s\n\n", assignment.clean_text);
+        }
+        return NULL;
+}
+
+static struct copies make_copies(const char *service)
+{
+        struct copies copies = { .of_host = "", .of_job = "" };
+
+        copies.fault = append_file(&copies.of_host, VARIABLES_OF_HOST, VARIABLES_FILE_OF_HOST);
+        if (!copies.fault)
+                copies.fault = append_file(&copies.of_host, LOCALE_FILE, VARIABLES_FILE_OF_HOST);
+        if (!copies.fault)
+                copies.fault = append_file(&copies.of_job, variables_path_of_service(service), VARIABLES_FILE_OF_JOB);
+        return copies;
+}
+
+/* --- the files below /run --- */
+
+/* The suffix keeps the draft NAME.new of one job from being the file of another. */
+static const char *format_copy_path(const char *original, const char *service)
+{
+        return phrase(JOB_UNIT_COPIES "%s/%s.env", original, basename(variables_path_of_service(service)));
+}
+
+static const char *format_fault_path(const char *service)
+{
+        return phrase(JOB_UNIT_FAULTS "/%s", service);
+}
+
+/* Returns 0 or -errno. Without a text, there is no file. */
+static int update_file(const char *path, const char *text, mode_t mode)
+{
+        const char *name = basename(path);
+        const char *directory = phrase("%.*s", (int)(name - path), path);
+
+        if (text[0] == '\0')
+                return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+        if (file_has_text(path, text))
+                return 0;
+
+        const int r = file_make_directory(directory, 0755);
+        if (r < 0)
+                return r;
+        return file_replace(directory, name, text, strlen(text), mode);
+}
+
+static void update_or_exit(const char *path, const char *text, mode_t mode)
+{
+        const int r = update_file(path, text, mode);
+
+        if (r < 0)
+                tool_die(EXIT_USAGE, "cannot write %s: %s", path, strerror(-r));
+}
+
+/* --- the interface --- */
+
+/* A fault in a file is no failure of this command, because a failed unit would hold up reboots. */
+void job_copy_variables(_unused_ struct tool *tool, char **operands)
+{
+        const char *service = operands[0];
+        const char *suffix = strrchr(service, '.') ?: "";
+
+        if (!text_after(service, JOB_UNIT_PREFIX) || strchr(service, '/') || strcmp(suffix, ".service") != 0)
+                tool_die(EXIT_USAGE, "expected the service of a job, such as " JOB_UNIT_PREFIX "backup.service");
+
+        const struct copies copies = make_copies(service);
+
+        update_or_exit(format_fault_path(service), copies.fault ?: "", 0644);
+        update_or_exit(format_copy_path(VARIABLES_OF_HOST, service), copies.of_host, 0600);
+        update_or_exit(format_copy_path(VARIABLES_OF_JOBS, service), copies.of_job, 0600);
+}
+
+const char *variables_copy_get_fault(const char *job_name)
+{
+        _cleanup_free_ char *text = NULL;
+        const char *path = format_fault_path(job_unit(job_name, "service"));
+        const int r = file_read_text(path, &text);
+
+        if (r == -ENOENT)
+                return NULL;
+        if (r < 0)
+                return phrase("cannot read %s: %s", path, strerror(-r));
+        return phrase("%s", text);
+}
+
+const char *variables_copy_predict_fault(const char *job_name)
+{
+        return make_copies(job_unit(job_name, "service")).fault;
+}
+
+void variables_copy_delete(const char *job_name)
+{
+        const char *service = job_unit(job_name, "service");
+
+        (void)unlink(format_fault_path(service));
+        (void)unlink(format_copy_path(VARIABLES_OF_HOST, service));
+        (void)unlink(format_copy_path(VARIABLES_OF_JOBS, service));
+}

@@ -1,0 +1,276 @@
+/* variables_file.c - finds where each assignment begins and ends. What its quotes and backslashes mean is left to
+ * systemd. */
+#include "variables_file.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unictype.h>
+#include <unistr.h>
+
+#include "base/os/file.h"
+#include "base/phrase.h"
+#include "base/text.h"
+#include "format/job_unit.h"
+#include "shell.h"
+
+#define BLANKS " \t"
+#define LINE_ENDS "\r\n"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+/* By default, the kernel passes a program no more than this. */
+#define FILE_BYTES_MAX (2 * 1024 * 1024)
+
+/* --- the whole text --- */
+
+static void replace_crlf(char *text)
+{
+        char *end = text;
+
+        for (const char *at = text; *at != '\0'; at++)
+                if (!text_after(at, "\r\n"))
+                        *end++ = *at;
+        *end = '\0';
+}
+
+int variables_file_load(const char *path, enum variables_file_kind kind, struct variables_file *ret_file)
+{
+        _cleanup_free_ char *text = NULL;
+        struct stat status;
+
+        if (stat(path, &status) < 0)
+                return -errno;
+        /* A named pipe would block until somebody writes to it. */
+        if (S_ISFIFO(status.st_mode))
+                return -ESPIPE;
+        if (status.st_size > FILE_BYTES_MAX)
+                return -EFBIG;
+
+        const int r = file_read_text(path, &text);
+        if (r < 0)
+                return r;
+
+        replace_crlf(text);
+        *ret_file = (struct variables_file){ .kind = kind, .rest = phrase("%s", text), .line_number = 1 };
+        return 0;
+}
+
+unsigned variables_file_find_null_byte(const char *path)
+{
+        _cleanup_fclose_ FILE *file = fopen(path, "re");
+        unsigned line_number = 1;
+
+        for (int byte = file ? getc(file) : EOF; byte != EOF && byte != '\0'; byte = getc(file))
+                if (byte == '\n')
+                        line_number++;
+        return line_number;
+}
+
+bool variables_file_is_utf8(const char *text)
+{
+        ucs4_t letter;
+
+        for (const uint8_t *at = (const uint8_t *)text; (at = u8_next(&letter, at));)
+                if (uc_is_property_not_a_character(letter))
+                        return false;
+        return letter == 0; /* otherwise the loop has stopped at an invalid byte */
+}
+
+/* --- pieces of a line --- */
+
+static const char *skip_blanks(const char *text)
+{
+        return text + strspn(text, BLANKS);
+}
+
+static bool is_one_of(char letter, const char *letters)
+{
+        return letter != '\0' && strchr(letters, letter);
+}
+
+/* Returns the first of these letters that no backslash escapes, or else the end of the text. */
+static const char *find_unescaped(const char *text, const char *letters)
+{
+        while (*text != '\0' && !is_one_of(*text, letters))
+                text += text[0] == '\\' && text[1] != '\0' ? 2 : 1;
+        return text;
+}
+
+const char *variables_file_skip_quotes(const char *text)
+{
+        const char *closing = text[0] == '"' ? find_unescaped(text + 1, "\"") : strchrnul(text + 1, '\'');
+
+        return *closing != '\0' ? closing + 1 : NULL;
+}
+
+/* Returns what follows this word and its blanks, or NULL if the text begins otherwise. */
+static const char *skip_word(const char *text, const char *word)
+{
+        const char *rest = text_after(text, word);
+
+        return rest && is_one_of(*rest, BLANKS) ? skip_blanks(rest) : NULL;
+}
+
+static const char *copy_trimmed(const char *begin, const char *end)
+{
+        while (end > begin && is_one_of(end[-1], BLANKS))
+                end--;
+        return phrase("%.*s", (int)(end - begin), begin);
+}
+
+/* --- the value --- */
+
+/* For systemd, quotes count only at the beginning of a value. In   A="one" 'two' three # four   the parts are:
+ *
+ *   quoted    "one" 'two'
+ *   bare      three
+ *   comment   # four        systemd would take that for more of the bare part */
+struct value {
+        const char *begin, *bare, *comment, *end; /* each part reaches to the next one, and may be empty */
+};
+
+static const char *find_comment(const char *bare, const char *end)
+{
+        for (const char *at = find_unescaped(bare, "#\r\n"); at < end; at = find_unescaped(at + 1, "#\r\n"))
+                if (is_one_of(at[-1], BLANKS))
+                        return at;
+        return end;
+}
+
+/* text follows the "=". Returns false if a quote is not closed. */
+static bool split_value(const char *text, struct value *ret_value)
+{
+        const char *begin = skip_blanks(text), *bare = begin;
+
+        while (is_one_of(*bare, "\"'")) {
+                bare = variables_file_skip_quotes(bare);
+                if (!bare)
+                        return false;
+                bare = skip_blanks(bare);
+        }
+
+        const char *end = find_unescaped(bare, LINE_ENDS);
+        const char *comment = find_comment(bare, end);
+
+        /* A quote that was left open ends at the first quote of a later line, in the middle of that line. */
+        if (memchr(begin, '\n', (size_t)(bare - begin)) && bare < comment)
+                return false;
+        /* A backslash continues no comment. */
+        if (comment < end)
+                end = comment + strcspn(comment, LINE_ENDS);
+
+        *ret_value = (struct value){ .begin = begin, .bare = bare, .comment = comment, .end = end };
+        return true;
+}
+
+/* A line with "export" was written for a shell. Returns true if systemd gives it the value that a shell would. */
+static bool is_same_in_shell(const char *value)
+{
+        if (!is_one_of(value[0], "\"'"))
+                return value[0] != '~' && *find_unescaped(value, BLANKS "\"'$`;") == '\0';
+        if (*variables_file_skip_quotes(value) != '\0')
+                return false;
+        return value[0] == '\'' || *find_unescaped(value, "$`") == '\0';
+}
+
+/* Returns true for   1; export A   and for a backslash that would swallow the assignment of the next line. */
+static bool hides_statement(const char *bare)
+{
+        for (const char *at = strpbrk(bare, ";\n"); at; at = strpbrk(at + 1, ";\n")) {
+                if (skip_word(skip_blanks(at + 1), "export"))
+                        return true;
+                if (*at == '\n' && shell_is_assignment(at + 1))
+                        return true;
+        }
+        return false;
+}
+
+/* Returns the fault, or NULL. */
+static const char *judge_value(const struct variables_file *file, const struct value *value, bool has_export)
+{
+        const char *text = copy_trimmed(value->begin, value->comment);
+        const bool is_all_quoted = value->begin < value->bare && value->bare == value->comment;
+        const bool allows_comment = is_all_quoted || has_export || file->kind == VARIABLES_FILE_OF_HOST;
+
+        if (!variables_file_is_utf8(text))
+                return "the value is not UTF-8";
+        if (value->comment < value->end && !allows_comment)
+                return "# may begin a comment; expected the value in single quotes";
+        if (hides_statement(copy_trimmed(value->bare, value->comment)))
+                return "the value runs into another statement; expected it in single quotes";
+        if (has_export && !is_same_in_shell(text))
+                return "no shell reads this file; expected one value, written out, in single quotes";
+        return NULL;
+}
+
+/* --- the line --- */
+
+static void advance(struct variables_file *file, const char *to)
+{
+        for (; file->rest < to; file->rest++)
+                if (is_one_of(*file->rest, LINE_ENDS))
+                        file->line_number++;
+}
+
+/* Reads an assignment whose value begins at this text. */
+static struct assignment read_assignment(struct variables_file *file, const char *name, const char *text,
+                                         bool has_export)
+{
+        const unsigned line_number = file->line_number;
+        struct value value;
+
+        if (!split_value(text, &value))
+                return (struct assignment){ .line_number = line_number, .fault = "a quote is not closed" };
+        advance(file, value.end);
+
+        const char *fault = judge_value(file, &value, has_export);
+        if (TEXT_IS_ONE_OF(name, JOB_UNIT_COMMAND, JOB_UNIT_ESCAPED_COMMAND))
+                fault = "dlock needs this variable for itself; expected another name";
+        if (fault)
+                return (struct assignment){ .line_number = line_number, .fault = fault };
+
+        return (struct assignment){
+                .line_number = line_number,
+                .name = name,
+                .value = copy_trimmed(value.begin, value.comment),
+                .clean_text = phrase("%s=%.*s", name, (int)(value.comment - value.begin), value.begin),
+        };
+}
+
+/* Lines such as "export A" and "set -a" are harmless in a file that a shell reads too. */
+static bool is_harmless(const struct variables_file *file, const char *line)
+{
+        if (line[0] == '\0' || is_one_of(line[0], "#;") || file->kind == VARIABLES_FILE_OF_HOST)
+                return true;
+        return !strchr(line, '=') && (skip_word(line, "export") || skip_word(line, "set"));
+}
+
+bool variables_file_next(struct variables_file *file, struct assignment *ret_assignment)
+{
+        for (;;) {
+                advance(file, file->rest + strspn(file->rest, LINE_ENDS));
+                if (*file->rest == '\0')
+                        return false;
+
+                const char *begin = skip_blanks(text_after(file->rest, BYTE_ORDER_MARK) ?: file->rest);
+                const char *end = begin + strcspn(begin, LINE_ENDS);
+                const char *after_export = skip_word(begin, "export");
+                const char *name_begin = after_export ?: begin;
+                const char *equals = name_begin + strcspn(name_begin, "=" LINE_ENDS);
+                const char *name = copy_trimmed(name_begin, equals);
+
+                if (*equals == '=' && shell_is_variable_name(name)) {
+                        *ret_assignment = read_assignment(file, name, equals + 1, after_export != NULL);
+                        advance(file, end);
+                        return true;
+                }
+
+                advance(file, end);
+                if (!is_harmless(file, copy_trimmed(begin, end))) {
+                        *ret_assignment = (struct assignment){
+                                .line_number = file->line_number,
+                                .fault = "expected NAME=VALUE, with letters, digits and _ in the name",
+                        };
+                        return true;
+                }
+        }
+}
