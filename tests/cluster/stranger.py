@@ -66,11 +66,11 @@ def peer_frame(kind, body):
     return struct.pack("<IB", 1 + len(body), kind) + body
 
 
-def hello(kind, identity, name, protocol=2):
+def hello(kind, identity, name, protocol=2, level=99):
+    """By default, it is that of a program which knows all that this cluster may use."""
     cluster, number, incarnation = identity
     body = struct.pack("<IHH", 0x506B6C64, 1, protocol) + cluster + struct.pack("<Q", number) + incarnation
-    # Of a program that knows all that this cluster may use.
-    return peer_frame(kind, body + struct.pack("<QH", 0, 99) + wire.text8(name) + struct.pack("<H", 0))
+    return peer_frame(kind, body + struct.pack("<QH", 0, level) + wire.text8(name) + struct.pack("<H", 0))
 
 
 class Link:

@@ -1,6 +1,7 @@
 """Real nodes of releases before 1.9.0 meet this tree. It links with none of them, and goes on from all that they have stored (SAFETY.md M11)."""
 import contextlib
 import json
+import socket
 import threading
 
 import wire
@@ -8,8 +9,9 @@ from builds import own_level, programs_of, released
 from commands import tool
 from damage import wait_for_equal_rows
 from kinds import takes_long
-from nodes import DLOCKD, Cluster, empty, pause, wait_until
+from nodes import DLOCKD, PATIENCE, Cluster, empty, pause, wait_until
 from rescues import dlockd
+from stranger import HELLO, REFUSAL, WELCOME, Link, hello, identity_of
 from workers import check_history, finish, run_load
 
 TOO_OLD = "a dlockd before 1.9.0 cannot work with one after 1.10.0"
@@ -152,6 +154,32 @@ def expect_advice_to_upgrade(cluster, node, old_nodes):
     (problem,) = wait_until(problems, lambda: tool(cluster, "status", "--problems", server=node.address))
     assert problem["kind"] == "no-majority", problem
     assert has_advice(status_of(cluster, node)["no_leader"])
+
+
+def test_a_voter_counts_as_too_old_only_by_the_answer_at_its_address_and_until_it_links():
+    with Cluster(followers=1) as cluster:
+        leader, old = cluster.nodes
+        identity = identity_of(old)
+
+        def marks():
+            with leader.client() as client:
+                return [fields[-1] for fields in client.links()]
+        old.kill()
+        with Link(leader.peer) as caller:
+            caller.socket.sendall(hello(HELLO, identity, old.name, level=9))
+            assert caller.receive()[0] == REFUSAL
+        assert marks() == ["-", "-"]
+
+        with socket.create_server(("127.0.0.1", old.peer_port)) as server:
+            server.settimeout(PATIENCE)
+            with server.accept()[0] as connection:
+                connection.sendall(hello(WELCOME, identity, old.name, level=9))
+                expect_advice_to_upgrade(cluster, leader, [old])
+        assert marks() == ["-", "too-old"]
+        old.bring_up()
+        old.kill()
+        wait_until(lambda: not leader.is_ready(), "the majority is lost")
+        assert marks() == ["-", "-"]
 
 
 def upgrade_host_by_host(program):
