@@ -1,6 +1,5 @@
 #include "retype.h"
 
-#include <ctype.h>
 #include <string.h>
 
 static const struct typed_option *typed_options;
@@ -12,31 +11,13 @@ void retype_begin(const struct command_line *line)
         typed_count = line->typed_count;
 }
 
-const char *retype_escape_controls(const char *quoted)
-{
-        char *text = "";
-
-        for (const unsigned char *at = (const unsigned char *)quoted; *at != '\0'; at++) {
-                if (iscntrl(*at))
-                        phrase_add(&text, "'$'\\x%02x''", *at);
-                else
-                        phrase_add(&text, "%c", *at);
-        }
-        return text;
-}
-
-static const char *quote(const char *word)
-{
-        return retype_escape_controls(words_quote(word));
-}
-
 const char *retype_as_option(const char *word)
 {
         const char *equals = strchr(word, '=');
 
         if (!equals)
                 return phrase("--%s", word);
-        return phrase("--%.*s=%s", (int)(equals - word), word, quote(equals + 1));
+        return phrase("--%.*s=%s", (int)(equals - word), word, words_quote(equals + 1));
 }
 
 const char *retype_words(char *const *words)
@@ -44,7 +25,7 @@ const char *retype_words(char *const *words)
         char *text = "";
 
         for (size_t i = 0; words[i]; i++)
-                phrase_add(&text, " %s", quote(words[i]));
+                phrase_add(&text, " %s", words_quote(words[i]));
         return text;
 }
 
@@ -55,8 +36,8 @@ const char *retype_option(const struct typed_option *typed)
         if (!typed->value)
                 return phrase(" --%s", name);
         if (typed->option->may_lack_value)
-                return phrase(" --%s=%s", name, quote(typed->value));
-        return phrase(" --%s %s", name, quote(typed->value));
+                return phrase(" --%s=%s", name, words_quote(typed->value));
+        return phrase(" --%s %s", name, words_quote(typed->value));
 }
 
 const char *retype_options_named(const char *name)

@@ -11,9 +11,6 @@
 /* The functions for several options read this line from now on. It must outlive their calls. */
 void retype_begin(const struct command_line *line);
 
-/* A message cannot show a line break or a tab. This takes words from words_quote(), and writes such a character as
- * bash reads it: 'a'$'\x0a''b'. The other functions do that themselves. */
-const char *retype_escape_controls(const char *quoted);
 /* Returns --note='a b' for the word "note=a b". */
 const char *retype_as_option(const char *word);
 

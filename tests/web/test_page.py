@@ -4,6 +4,7 @@ import json
 from dashboard import HOSTILE, opened
 from kinds import needs_browser
 from nodes import wait_until
+from pasting import NAMES, as_operand, assert_pasted
 from stand_in import Many, hold, node, problem, waiter
 
 
@@ -151,6 +152,26 @@ def test_texts_from_outside_stay_texts():
         # Nothing was made of them but text, and nothing is wider than the window.
         assert page.run("document.querySelectorAll('img, i, u, script:not([type])').length") == 0
         assert page.run("document.documentElement.scrollWidth") <= 360
+
+
+@needs_browser
+def test_a_copied_command_names_its_lock_in_each_shell():
+    def change(web):
+        web.locks = [hold(name, number) for number, name in enumerate(NAMES, 1)]
+        web.problems = [problem("job-failed", "a  b", "it failed", "dlockctl jobs 'a  b'")]
+
+    def copy(selector):
+        return page.run(f"getSelection().selectAllChildren(document.querySelector('{selector}')), getSelection().toString()")
+
+    with opened(change) as (_, page):
+        page.wait_for("#problems code", "dlockctl jobs")
+        assert_pasted(copy("#problems code"), "jobs", "a  b")
+        for name in NAMES:
+            page.run(f"location.hash = encodeURIComponent({json.dumps(name)})")
+            page.wait_for("dialog[open] code", "dlockctl history")
+            assert_pasted(copy("dialog code"), "history", *as_operand(name))
+            page.run("document.querySelector('dialog button').click()")
+            page.wait_without("dialog[open]", "dlockctl history")
 
 
 @needs_browser

@@ -411,8 +411,10 @@ const char *crontab_format(const struct crontab_variables *before, const struct 
 {
         char *text = phrase("%s", format_variables(before, &job->variables));
 
-        phrase_add(&text, "%s: %s %s", words_quote(job->name), job->calendar.text, words_quote(job->user));
-        phrase_add(&text, "%s %s\n", job_format_options(&job->options, words_quote), format_command(job->line));
+        phrase_add(&text, "%s: %s %s", words_quote_for_file(job->name), job->calendar.text,
+                   words_quote_for_file(job->user));
+        phrase_add(&text, "%s %s\n", job_format_options(&job->options, words_quote_for_file),
+                   format_command(job->line));
 
         return text;
 }

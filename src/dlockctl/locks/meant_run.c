@@ -64,7 +64,7 @@ static const char *format_command(const struct command_line *line, char **progra
                         phrase_add(&arguments, " %s", words_quote(*word));
 
         if (suggest_is_program(*program))
-                return retype_escape_controls(phrase(" %s%s", words_quote(*program), arguments));
+                return phrase(" %s%s", words_quote(*program), arguments);
         /* sh would ignore arguments that stand after its line. */
         return retype_words((char *[]){ "sh", "-c", phrase("%s%s", *program, arguments), NULL });
 }

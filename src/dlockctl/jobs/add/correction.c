@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "dlockctl/retype.h"
 #include "dlockctl/tool.h"
 
 const char *correction_quote(const char *const *words)
@@ -31,8 +30,8 @@ const char *correction_format_as(const struct typed_command *typed, const char *
 
         /* A name that looks like an option needs a "--" of its own. */
         if (typed->job_name[0] == '-')
-                return phrase("dlockctl job add%s -- %s -- %s", options, operands, retype_escape_controls(command));
-        return phrase("dlockctl job add %s%s -- %s", operands, options, retype_escape_controls(command));
+                return phrase("dlockctl job add%s -- %s -- %s", options, operands, command);
+        return phrase("dlockctl job add %s%s -- %s", operands, options, command);
 }
 
 const char *correction_format(const struct typed_command *typed, const char *command)
