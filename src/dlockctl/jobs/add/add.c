@@ -76,8 +76,11 @@ static void write_and_start_units(const struct new_job *job)
  * of the job tries the same. */
 static void register_host(struct dlock *dlock, const struct new_job *job, struct job *record)
 {
-        if (jobs_look(dlock, job->setup.name, record))
-                (void)hosts_record_command(dlock, record, &job->setup.calendar, /* hash= */ 0);
+        struct job_setup setup = job->setup;
+
+        setup.line = units_format_shell_line(&setup);
+        if (jobs_look(dlock, setup.name, record))
+                (void)hosts_record_command(dlock, record, &setup.calendar, job_hash_command(&setup));
 
         /* Read it again, so that it lists this host too. */
         (void)jobs_look(dlock, job->setup.name, record);

@@ -20,7 +20,7 @@ static bool is_twin(const struct job *plain, const struct job_setup *wanted)
         return same_work_are_namesakes(plain->name, wanted->name) && same_work_has_user_and_schedule(plain, wanted);
 }
 
-/* "job add" and cron tell the cluster no hash. Here and below, "installed" is NULL if this host lacks the plain job. */
+/* A crontab tells the cluster no hash. Here and below, "installed" is NULL if this host lacks the plain job. */
 static bool is_command_known(const struct job *plain, const struct job_setup *installed)
 {
         return installed || (plain->host_count > 0 && !same_work_has_hash(plain, 0));
