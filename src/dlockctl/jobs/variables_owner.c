@@ -131,15 +131,6 @@ static bool changes_table(const struct job_setup *installed, const struct job_se
         return strcmp(get_short_name(installed), get_short_name(wanted)) == 0 && apply_is_same_work(installed, wanted);
 }
 
-/* A command often has the folder of a release, and so changes in the very deploy that renames its job. */
-static bool may_be_renamed(const struct job_setup *removed, const struct job_setup *wanted)
-{
-        if (strcmp(removed->user, wanted->user) != 0)
-                return false;
-        return calendar_same_schedule(removed->calendar.text, wanted->calendar.text) ||
-               apply_is_same_work(removed, wanted);
-}
-
 /* This saves the reading of most services. */
 static bool has_own_files(const char *service_path)
 {
@@ -162,7 +153,7 @@ static bool check_installed_job(const char *path, const struct apply_steps *adde
 
         for (size_t i = 0; i < added->count; i++) {
                 const struct job_setup *wanted = &added->all[i].setup;
-                const bool is_renamed = goes && may_be_renamed(&installed, wanted);
+                const bool is_renamed = goes && apply_is_same_work(&installed, wanted);
                 const bool moves = crosses_table(&installed, wanted) || changes_table(&installed, wanted);
 
                 if ((is_renamed || moves) && !check_copies(installed.name, wanted->name))

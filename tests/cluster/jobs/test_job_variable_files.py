@@ -136,12 +136,13 @@ def test_a_renamed_job_takes_its_variables_and_drop_ins_along() -> None:
             drop_ins = host.units / (prefix + old.replace("/", "\\x2f") + ".service.d")
             drop_ins.mkdir()
             (drop_ins / "nice.conf").touch()
-            renamed = f"{new}: @hourly root echo {new}" if table else f"{new}: @daily root echo edited"
+            renamed = f"{new}: @hourly root echo {new}"
             follow_refusal(host, deploy(host, renamed, table=table))
             deployed(host, renamed, table=table)
             assert (files / f"{prefix}{new}").is_symlink() and (host.units / f"{prefix}{new}.service.d/nice.conf").exists()
         follow_refusal(host, deploy(host, "tidy: @hourly root echo tidy", table="web"))
         deployed(host, "tidy: @hourly root echo tidy", table="web")
+        assert "applies only to the name shop::tidy" in deployed(host, "other: @hourly root echo other")
 
 
 @needs_root
