@@ -119,14 +119,52 @@ static bool disk_fails(void)
                 return disk_fails() ? (type)-1 : next(__VA_ARGS__);                               \
         }
 
-ON_THIS_DISK(int, fsync, (int fd), fd)
-ON_THIS_DISK(int, fdatasync, (int fd), fd)
 ON_THIS_DISK(int, ftruncate64, (int fd, off64_t size), fd, size)
 ON_THIS_DISK(ssize_t, pwrite64, (int fd, const void *data, size_t size, off64_t offset), fd, data, size, offset)
 /* With that macro, pwrite is another name for pwrite64. */
 #ifndef _FILE_OFFSET_BITS
 ON_THIS_DISK(ssize_t, pwrite, (int fd, const void *data, size_t size, off_t offset), fd, data, size, offset)
 #endif
+
+void (*instead_of_sync)(int fd);
+
+static int sync_on_this_disk(const char *name, int fd)
+{
+        __typeof__(fsync) *next = (__typeof__(fsync) *)dlsym(RTLD_NEXT, name);
+
+        if (disk_fails())
+                return -1;
+        if (!instead_of_sync)
+                return next(fd);
+        instead_of_sync(fd);
+        return 0;
+}
+
+static atomic_int fsyncs_until_failure = -1; /* negative: none fails, or it has failed */
+
+void break_one_fsync(int sound_calls)
+{
+        fsyncs_until_failure = sound_calls;
+}
+
+bool mend_fsync(void)
+{
+        return atomic_exchange(&fsyncs_until_failure, -1) < 0;
+}
+
+__attribute__((visibility("default"))) int fsync(int fd)
+{
+        if (fsyncs_until_failure-- == 0) {
+                errno = EIO;
+                return -1;
+        }
+        return sync_on_this_disk("fsync", fd);
+}
+
+__attribute__((visibility("default"))) int fdatasync(int fd)
+{
+        return sync_on_this_disk("fdatasync", fd);
+}
 
 /* --- toy entries --------------------------------------------------------------------- */
 

@@ -45,6 +45,11 @@ off_t size_of(const char *name);
 void break_disk(int sound_calls, bool once);
 /* Whether one has failed. */
 bool mend_disk(void);
+/* The same for one call of fsync. SQLite calls fdatasync instead, and ignores its failure for a directory. */
+void break_one_fsync(int sound_calls);
+bool mend_fsync(void);
+/* If it is set, it takes the place of each sync that does not fail. Any thread may call it. */
+extern void (*instead_of_sync)(int fd);
 struct raft_entry *entry_new(uint64_t index, uint64_t term, unsigned kind, const char *lock, const char *client, uint64_t token);
 extern const struct store_kinds kit_kinds;
 void keep(void *context, const struct store_event *event);
