@@ -11,6 +11,7 @@
 #include "base/os/retire_state.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/copy_check.h"
+#include "replica/damage.h"
 #include "store/backup.h"
 #include "trouble/report.h"
 
@@ -46,10 +47,49 @@ static void report_lost_history(struct daemon *daemon)
                        daemon->config.name);
 }
 
+static const char *make_rows_key(const struct daemon *daemon, char key[KEY_BYTES])
+{
+        (void)snprintf(key, KEY_BYTES, "map-of-%s", daemon->config.name);
+        return key;
+}
+
+static void end_problem_of_rows(struct daemon *daemon)
+{
+        char key[KEY_BYTES];
+
+        daemon->salvage.has_bad_rows = false;
+        trouble_end(make_rows_key(daemon, key));
+}
+
+void salvage_note_bad_rows(struct daemon *daemon)
+{
+        char key[KEY_BYTES];
+        const struct trouble_report report = { .key = make_rows_key(daemon, key),
+                                               .command = "man dlock-troubleshooting" };
+
+        /* A node that waits for its repair has a problem of another kind. */
+        replica_distrust_disk(daemon->replica);
+        if (replica_damage(daemon->replica) != DAMAGE_NONE) {
+                end_problem_of_rows(daemon);
+                return;
+        }
+        daemon->salvage.has_bad_rows = true;
+        trouble_report(report, "the database of %s is damaged, so it makes no backup, and would not start again",
+                       daemon->config.name);
+}
+
+void salvage_note_sound_rows(struct daemon *daemon)
+{
+        end_problem_of_rows(daemon);
+}
+
 void salvage_tick(struct daemon *daemon)
 {
         char key[KEY_BYTES];
 
+        /* Another node may have got a vote meanwhile. */
+        if (daemon->salvage.has_bad_rows)
+                salvage_note_bad_rows(daemon);
         if (daemon->salvage.shown_until_ms == 0 || daemon->now < daemon->salvage.shown_until_ms)
                 return;
         daemon->salvage.shown_until_ms = 0;
@@ -69,8 +109,8 @@ static int replace_database(struct daemon *daemon, struct store_content *ret_con
                             char error[ERROR_BYTES])
 {
         const struct config *config = &daemon->config;
-        int r = store_salvage_open(config->directory, config->name, &daemon_kinds, /* rescues= */ false,
-                                   &daemon->store, error);
+        int r = store_salvage_open(config->directory, config->name, &daemon_kinds, /* rescues= */ false, &daemon->store,
+                                   error);
 
         if (r < 0)
                 return r;

@@ -15,6 +15,7 @@ struct daemon;
 /* This is daemon->salvage. Only salvage.c uses it. */
 struct salvage {
         bool has_tried;
+        bool has_bad_rows;       /* see salvage_note_bad_rows */
         uint64_t shown_until_ms; /* when the problem about lost history ends; 0 if no such problem is listed */
 };
 
@@ -24,5 +25,10 @@ struct salvage {
 int salvage_database(struct daemon *daemon, char error[ERROR_BYTES]);
 /* Call it if the running node finds damage that is still in the file. The problem is listed until the node restarts. */
 void salvage_ask_for_restart(struct daemon *daemon);
-/* A successful salvage is listed as a problem for one day. This ends that problem when its day is over. */
+/* Call it if the running node finds that the rows of its map are damaged. It asks the other voters for a repair. The
+ * only voter goes on with its table in memory, and lists a problem until it has another voter (SAFETY.md U11). */
+void salvage_note_bad_rows(struct daemon *daemon);
+/* Call it when a backup has read all those rows, and found them sound. */
+void salvage_note_sound_rows(struct daemon *daemon);
+/* Ends the problems that are over. A successful salvage is listed for one day. */
 void salvage_tick(struct daemon *daemon);
