@@ -20,6 +20,7 @@ static const char *const motives[] = {
         [RAFT_MOTIVE_DAMAGE] = "this node's map of locks needs a repair",
         [RAFT_MOTIVE_PREFERRED] = "that node is the preferred leader",
         [RAFT_MOTIVE_WITNESS] = "this node is a witness",
+        [RAFT_MOTIVE_DISK] = "this node's disk holds the others up",
 };
 
 static const char *const verdicts[] = {

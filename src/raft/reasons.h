@@ -22,6 +22,7 @@ enum raft_motive {
         RAFT_MOTIVE_DAMAGE,
         RAFT_MOTIVE_PREFERRED, /* the preferred leader is back */
         RAFT_MOTIVE_WITNESS,
+        RAFT_MOTIVE_DISK, /* the cluster waits for this leader's disk */
 };
 
 /* The words in quotes are fields of struct raft_loss. */

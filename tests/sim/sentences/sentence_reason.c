@@ -29,6 +29,7 @@ static bool has_motive(_unused_ struct sim *sim, const struct words *words)
                 [RAFT_MOTIVE_OPERATOR] = "operator",   [RAFT_MOTIVE_STOP] = "stop",
                 [RAFT_MOTIVE_REMOVAL] = "removal",     [RAFT_MOTIVE_DAMAGE] = "damage",
                 [RAFT_MOTIVE_PREFERRED] = "preferred", [RAFT_MOTIVE_WITNESS] = "witness",
+                [RAFT_MOTIVE_DISK] = "disk",
         };
         const struct raft_loss *loss = &words->n->reasons.last_loss;
 
