@@ -46,6 +46,7 @@ void raft_log_append(struct raft_log *log, struct raft_entry *entry)
         assert(entry->term >= raft_log_last_term(log));
         if (log->last + 1 - log->first == log->capacity)
                 grow(log);
+        assert(log->last + 1 - log->first < log->capacity);
         log->last++;
         *slot(log, log->last) = entry;
         log->bytes += sizeof(*entry) + entry->size;
@@ -53,6 +54,7 @@ void raft_log_append(struct raft_log *log, struct raft_entry *entry)
 
 static void drop(struct raft_log *log, struct raft_entry *entry)
 {
+        assert(log->bytes >= sizeof(*entry) + entry->size);
         log->bytes -= sizeof(*entry) + entry->size;
         free(entry);
 }

@@ -1,6 +1,8 @@
 /* laps.c - counts the laps of users, and those of the entries that are not committed yet. */
 #include "replica/laps.h"
 
+#include <assert.h>
+
 #include "base/cleanup.h"
 #include "format/principal.h"
 
@@ -16,6 +18,7 @@ unsigned laps_hash_user(const struct laps *laps, const struct principal *princip
 
 void laps_enter(struct laps *laps, unsigned user, uint64_t now_ms)
 {
+        assert(user != LAPS_NO_USER && user < ARRAY_SIZE(laps->users));
         if (laps->last_user != LAPS_NO_USER && laps->last_user != user)
                 laps->company_until_ms = now_ms + LIMIT_COMPANY_MS;
         laps->last_user = user;
@@ -24,6 +27,7 @@ void laps_enter(struct laps *laps, unsigned user, uint64_t now_ms)
 
 void laps_leave(struct laps *laps, unsigned user)
 {
+        assert(laps->users[user].waiting > 0);
         laps->users[user].waiting--;
 }
 

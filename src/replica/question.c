@@ -4,6 +4,8 @@
  * sorted by who asked, so that the questions of a closed connection are easy to find. */
 #include "replica/question.h"
 
+#include <assert.h>
+
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
@@ -58,10 +60,14 @@ void *question_add(struct replica *replica, const struct question_kind *kind, si
 
 void question_wait(struct replica *replica, struct question *question, enum waits_for waits, uint64_t number)
 {
+        assert(waits < FOR_END);
         RB_REMOVE(number_tree, &replica->waiting[question->waits], question);
         question->waits = waits;
         question->number = number;
-        (void)RB_INSERT(number_tree, &replica->waiting[waits], question);
+
+        /* A question that is in no queue would never be answered. */
+        const struct question *twin = RB_INSERT(number_tree, &replica->waiting[waits], question);
+        assert(!twin);
 }
 
 uint64_t question_queue(struct replica *replica, struct question *question, enum waits_for waits)
