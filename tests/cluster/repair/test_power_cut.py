@@ -141,3 +141,46 @@ def test_a_voter_whose_syncs_hang_gives_no_vote():
         assert "this node leads" not in candidate.log() + voter.log()
         disk.heal()
         wait_until(candidate.is_ready, "the two have a leader")
+
+
+def begin_preempt(client, lock):
+    client.send(wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, lock, os.urandom(16), 1))
+
+
+def test_the_end_of_one_write_does_not_acknowledge_the_next():
+    cluster = Cluster(followers=0)
+    node, disks = cluster.leader, give_disks(cluster)
+    with cluster, node.client("ann") as ann, node.client("bob") as bob:
+        wait_for_base(node)
+        disk, last, syncs = disks[node], node.status()["log_last"], disks[node].get("syncs")
+        disk.stall(3600)
+        begin_preempt(ann, "first")
+        wait_until(lambda: disk.get("syncs") > syncs, "the first write waits for its sync")
+        begin_preempt(bob, "second")
+        wait_until(lambda: node.status()["log_last"] >= last + 2, "the second write waits behind it")
+        disk.set("sync_ns", 500_000_000)
+        disk.stall(0)
+        answer = wire.Result(wire.Reader(bob.receive()[2]))
+        node.kill()
+        disk.cut_power(random.Random(0), "all is lost")
+        assert node.sql("SELECT idx FROM log WHERE lock = 'second'") == [(answer.token,)], answer
+
+
+def test_an_entry_that_the_next_leader_has_replaced_does_not_come_back():
+    cluster = Cluster()
+    disks, old = give_disks(cluster), cluster.leader
+    with cluster, old.client("ann") as ann:
+        for node in cluster.followers:
+            node.kill()
+        begin_preempt(ann, "lock-0")
+        wait_until(lambda: old.sql("SELECT idx FROM log WHERE lock = 'lock-0'"), "only the leader has the entry")
+        old.kill()
+        for node in cluster.followers:
+            node.start()
+        wait_until(cluster.followers[0].is_ready, "the others have a leader")
+        holds = holds_of(cluster.followers[0])
+        assert holds_of(old.bring_up()) == holds
+        wait_for_base(old)
+        cut_power(disks, random.Random(0))
+        assert not old.sql("SELECT idx FROM log WHERE lock = 'lock-0'")
+        assert_loads(cluster, holds, seed=0)

@@ -121,6 +121,9 @@ TEST_LOOP(after_random_changes_and_a_power_cut_it_loads_what_it_has_acknowledged
                 store = open_after_power_cut(&model, (unsigned)rand_r(&dice) % POWER_CUT_KINDS);
         }
         store_close(store);
+        /* A row without a checksum loads too, because older versions wrote none. */
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(checksum) FROM meta"), 1);
+        ck_assert_int_eq(ask("dlock.db", "SELECT count(*) - count(checksum) FROM log"), 0);
 }
 
 /* --- each statement fails in turn --- */
@@ -200,6 +203,17 @@ static void vote(struct store *store, struct model *model, uint64_t node)
         ck_assert_int_eq(store_flush(store), 0);
 }
 
+/* Stands for another program. Its read lasts until the caller closes the result. */
+static sqlite3 *begin_reading(void)
+{
+        sqlite3 *reader = NULL;
+        char path[128];
+
+        ck_assert_int_eq(sqlite3_open_v2(path_of("dlock.db", path), &reader, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
+        ck_assert_int_eq(sqlite3_exec(reader, "BEGIN; SELECT * FROM meta", NULL, NULL, NULL), SQLITE_OK);
+        return reader;
+}
+
 /* A process dies between the write of a vote and its sync. In the second run, another program reads the database
  * during the next start, which then cannot empty the WAL. */
 TEST_LOOP(what_a_start_has_loaded_survives_a_power_cut, 0, 2)
@@ -207,13 +221,8 @@ TEST_LOOP(what_a_start_has_loaded_survives_a_power_cut, 0, 2)
         static struct model model;
         __typeof__(instead_of_sync) record_sync = instead_of_sync;
         struct store *store = open_new(&model);
-        sqlite3 *reader = NULL;
-        char path[128];
+        sqlite3 *reader = _i == 1 ? begin_reading() : NULL;
 
-        if (_i == 1) {
-                ck_assert_int_eq(sqlite3_open_v2(path_of("dlock.db", path), &reader, SQLITE_OPEN_READONLY, NULL), 0);
-                ck_assert_int_eq(sqlite3_exec(reader, "BEGIN; SELECT * FROM meta", NULL, NULL, NULL), SQLITE_OK);
-        }
         vote(store, &model, 1);
         instead_of_sync = ignore_sync;
         vote(store, &model, 2);
@@ -225,6 +234,40 @@ TEST_LOOP(what_a_start_has_loaded_survives_a_power_cut, 0, 2)
         (void)kill_store(store);
         (void)sqlite3_close(reader);
         store_close(open_after_power_cut(&model, KEEPS_NOTHING));
+}
+
+static uint64_t written_at_last_sync;
+
+/* By all threads of this process. */
+static uint64_t count_written_bytes(void)
+{
+        char text[256] = "";
+        _cleanup_close_ int fd = open("/proc/self/io", O_RDONLY | O_CLOEXEC);
+
+        ck_assert_int_gt(read(fd, text, sizeof(text) - 1), 0);
+        return strtoull(strstr(text, "wchar:") + strlen("wchar:"), NULL, 10);
+}
+
+static void note_written_bytes(int fd _unused_)
+{
+        written_at_last_sync = count_written_bytes();
+}
+
+/* After a failed sync, the kernel takes the lost pages for written. So another sync alone would not save them. */
+TEST(a_start_that_cannot_empty_the_wal_writes_and_syncs_all_of_it_again)
+{
+        struct store *store = open_store();
+        sqlite3 *reader = begin_reading();
+
+        (void)append(store, 1, 1, 4000, NULL);
+        (void)kill_store(store);
+
+        const uint64_t wal_bytes = (uint64_t)size_of("dlock.db-wal"), before = count_written_bytes();
+        instead_of_sync = note_written_bytes;
+        store = open_store();
+        ck_assert_uint_ge(written_at_last_sync, before + wal_bytes);
+        store_close(store);
+        (void)sqlite3_close(reader);
 }
 
 /* Somebody has just copied the database into place, so only the kernel's memory has it. */
