@@ -10,26 +10,12 @@
  * restart does not make the wait begin again. */
 #define IDLE_ENTRY_MS (10 * 60 * 1000)
 #define QUIET_ENTRY_MS 10000
-/* The time of a silent session must not begin again either (SAFETY.md T4). While the leader has one, it appends an
- * entry after a sixteenth of the time that it has led: after 250 ms at first, and after 4 minutes when it has led for
- * an hour. So a restart loses only that share, and a lease of a day costs fewer than 150 more entries. */
-#define SILENT_ENTRY_SHARE 16
-#define SILENT_ENTRY_MIN_MS 250
-
-static uint64_t choose_entry_interval_ms(const struct replica *replica)
-{
-        const bool waits_for_old_leases = replica_cluster_ms(replica) < lock_table_quiet_until(replica->table);
-        const uint64_t interval_ms = waits_for_old_leases ? QUIET_ENTRY_MS : IDLE_ENTRY_MS;
-        const uint64_t share_ms = (replica->now - replica->led_since) / SILENT_ENTRY_SHARE;
-        const uint64_t silent_interval_ms = MAX(share_ms, (uint64_t)SILENT_ENTRY_MIN_MS);
-
-        return replica->unheard_count > 0 ? MIN(interval_ms, silent_interval_ms) : interval_ms;
-}
 
 void replica_keep_time(struct replica *replica)
 {
         const uint64_t cluster_ms = replica_cluster_ms(replica);
-        const uint64_t interval_ms = choose_entry_interval_ms(replica);
+        const bool waits_for_old_leases = cluster_ms < lock_table_quiet_until(replica->table);
+        const uint64_t interval_ms = waits_for_old_leases ? QUIET_ENTRY_MS : IDLE_ENTRY_MS;
         const bool is_idle_leader = replica_may_decide(replica) && replica->applied == raft_last(replica->raft);
 
         if (is_idle_leader && cluster_ms - replica->applied_cluster_ms >= interval_ms)
