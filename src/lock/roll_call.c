@@ -18,7 +18,7 @@ bool lock_renewals_get(const void *body, size_t size, struct lock_renewals *ret_
         struct bytes_reader reader = bytes_reader_of(body, size);
         struct lock_renewals renewals = { .count = size / sizeof(uint64_t) };
 
-        if (renewals.count == 0 || renewals.count > ARRAY_SIZE(renewals.sessions))
+        if (renewals.count > ARRAY_SIZE(renewals.sessions))
                 return false;
         for (size_t i = 0; i < renewals.count; i++)
                 renewals.sessions[i] = bytes_get_u64(&reader);

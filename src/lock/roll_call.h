@@ -19,7 +19,7 @@
 
 /* The body of an entry that ends the silence of some sessions. */
 struct lock_renewals {
-        size_t count; /* at least 1 */
+        size_t count; /* 0: the entry only stores the cluster time */
         uint64_t sessions[LIMIT_ENTRY_RECORDS];
 };
 

@@ -188,12 +188,12 @@ TEST(rows_have_their_released_bytes_and_keep_the_silence)
         ck_assert_uint_eq(silent_since_ms(alive), 0);
 }
 
-TEST(body_of_renewals_has_one_whole_session_at_least_and_a_limit)
+TEST(body_of_renewals_has_whole_sessions_and_a_limit)
 {
         static const uint8_t body[8 * (LIMIT_ENTRY_RECORDS + 1)];
         struct lock_renewals renewals;
 
-        ck_assert(!lock_renewals_get(body, 0, &renewals));
+        ck_assert(lock_renewals_get(body, 0, &renewals));
         ck_assert(!lock_renewals_get(body, 9, &renewals));
         ck_assert(!lock_renewals_get(body, sizeof(body), &renewals));
         ck_assert(lock_renewals_get(body, sizeof(body) - 8, &renewals));
