@@ -28,14 +28,14 @@ def send(program, destination, subject, text, path=os.environ["PATH"]):
     return done.returncode, done.stdout + done.stderr
 
 
-def check_webhook(client):
-    """The program finds only this client, which also notes its command line."""
+def test_the_webhook_mentions_nobody_and_keeps_its_url_secret():
+    """Its curl also notes its command line."""
     with tempfile.TemporaryDirectory() as path, webhook() as server:
         for name in ("cat", "head", "mktemp", "rm", "sed", "tail", "tr"):
             pathlib.Path(path, name).symlink_to(shutil.which(name))
-        pathlib.Path(path, client).write_text(f'#!/bin/sh\necho "$@" >>{path}/seen\nexport >>{path}/seen\n'
-                                              f'exec {shutil.which(client)} "$@"\n')
-        pathlib.Path(path, client).chmod(0o755)
+        pathlib.Path(path, "curl").write_text(f'#!/bin/sh\necho "$@" >>{path}/seen\nexport >>{path}/seen\n'
+                                              f'exec {shutil.which("curl")} "$@"\n')
+        pathlib.Path(path, "curl").chmod(0o755)
 
         def post(kind, subject, text="text"):
             status, said = send("alarm-webhook", f"{server.url}{SECRET}\n{kind}\n", subject, text, path)
@@ -54,15 +54,8 @@ def check_webhook(client):
         for server.status in (302, 404, 503):
             assert post("json", "down") == (1, f"the webhook refused the message with status {server.status}\n")
         assert len(server.refused) == 3
-
-
-def test_the_webhook_mentions_nobody_and_keeps_its_url_secret():
-    check_webhook("curl")
-
-
-@needs_more_packages
-def test_the_webhook_works_with_wget():
-    check_webhook("wget")
+        pathlib.Path(path, "curl").unlink()
+        assert post("json", "down") == (1, "curl is missing: install it\n")
 
 
 def test_no_name_adds_a_header_to_a_mail():
