@@ -203,6 +203,24 @@ static void vote(struct store *store, struct model *model, uint64_t node)
         ck_assert_int_eq(store_flush(store), 0);
 }
 
+/* The next write overwrites the WAL, and the power fails at one of its first calls. */
+TEST_LOOP(the_wal_starts_over_only_after_the_checkpointer_has_synced_the_file, 0, 6)
+{
+        static struct model model;
+        struct store *store = open_new(&model);
+        unsigned dice = 1;
+
+        vote(store, &model, 1);
+        store->writer.checkpoint_at = 1;
+        (void)model_change_all(&model, store, &dice);
+        ck_assert_int_eq(store_flush(store), 0);
+        wait_for_checkpointer(store);
+        break_disk(_i, false);
+        store_probe(store);
+        (void)kill_store(store);
+        store_close(open_after_power_cut(&model, KEEPS_NOTHING));
+}
+
 /* Stands for another program. Its read lasts until the caller closes the result. */
 static sqlite3 *begin_reading(void)
 {
