@@ -4,6 +4,7 @@
 
 #include "base/message.h"
 #include "base/os/clock.h"
+#include "dlockctl/jobs/failure_mail.h"
 #include "dlockctl/unit_status.h"
 
 /* Returns true if another client held the lock. A command that has started may have the same status by chance. */
@@ -19,7 +20,7 @@ static void print_message(const struct run_plan *plan, enum command_state comman
         const bool is_lost = report->code == LEASE_EXIT_LOST;
         const bool is_skipped = report->code == EXIT_SUCCESS && command == COMMAND_NOT_STARTED;
         const bool is_outage = is_lost || report->code == LEASE_EXIT_UNKNOWN;
-        const bool is_matter_for_alarm = is_outage ? !mail_stands_in_for_alarm() : report->is_routine;
+        const bool is_matter_for_alarm = is_outage ? !failure_mail_stands_in_for_alarm() : report->is_routine;
         /* --quiet hides a refusal, but no error. */
         const bool is_hidden = plan->tool->quiet && is_refusal(command, report);
 

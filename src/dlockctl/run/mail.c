@@ -9,7 +9,6 @@
 #include "mail.h"
 
 #include <fcntl.h>
-#include <glob.h>
 #include <poll.h>
 #include <spawn.h>
 #include <string.h>
@@ -19,9 +18,9 @@
 #include "base/os/child.h"
 #include "base/os/file.h"
 #include "base/phrase.h"
-#include "dlockctl/alarm/alarm.h"
 #include "dlockctl/host/host.h"
 #include "dlockctl/host/job_units.h"
+#include "dlockctl/jobs/failure_mail.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/unit_status.h"
 #include "report/words.h"
@@ -43,36 +42,12 @@ static const char *describe_descriptor(int fd)
         return phrase("/proc/%d/fd/%d", getpid(), fd);
 }
 
-/* It runs at each start of a job, as the job's user. So it looks at files, and does not ask systemd. */
-static bool has_alarm(void)
-{
-        _cleanup_(globfree) glob_t found = { 0 };
-
-        return file_may_exist(UNITS_TIMER_LINKS ALARM_TIMER) &&
-               glob(alarm_config_path(ALARM_PROGRAMS, "*"), 0, NULL, &found) == 0;
-}
-
-/* As under cron, an empty MAILTO turns the mail off. */
-static bool is_mail_off(void)
-{
-        const char *to = getenv("MAILTO");
-
-        return to && to[strspn(to, " \t")] == '\0';
-}
-
-bool mail_stands_in_for_alarm(void)
-{
-        const bool can_send = access("/usr/sbin/sendmail", X_OK) == 0 || access("/usr/local/sbin/sendmail", X_OK) == 0;
-
-        return can_send && !is_mail_off() && !has_alarm();
-}
-
 /* Without MAILTO, the job's user gets the mail, as under cron. An alarm would make that a second message. */
 static bool is_mail_wanted(void)
 {
-        if (!unit_status_is_job() || is_mail_off())
+        if (!unit_status_is_job() || failure_mail_is_off())
                 return false;
-        return getenv("MAILTO") || mail_stands_in_for_alarm();
+        return getenv("MAILTO") || failure_mail_stands_in_for_alarm();
 }
 
 struct mail mail_open(void)
@@ -116,7 +91,7 @@ void mail_close(const struct mail *mail, const char *job, int status, bool has_k
 
         if (status != 0) {
                 subject = phrase("%s failed on %s with status %d\n", job, host_own_name(), status);
-        } else if (has_killed_processes && mail->socket >= 0 && !has_alarm()) {
+        } else if (has_killed_processes && mail->socket >= 0 && !failure_mail_has_alarm()) {
                 subject = phrase("%s left processes behind on %s, and they were killed\n", job, host_own_name());
         }
         close_with_subject(mail, subject);
@@ -124,7 +99,7 @@ void mail_close(const struct mail *mail, const char *job, int status, bool has_k
 
 void mail_failed_start(const char *job, const char *reason)
 {
-        if (has_alarm())
+        if (failure_mail_has_alarm())
                 return;
 
         const struct mail mail = mail_open();

@@ -14,8 +14,6 @@ struct mail {
         int socket;         /* takes the subject, and closes when the script ends */
 };
 
-/* True if this host can send mail, has no alarm, and MAILTO is not empty. */
-bool mail_stands_in_for_alarm(void);
 /* Call it before this process adopts orphans, so that the script does not count as a part of the command. */
 struct mail mail_open(void);
 /* In the guardian: its output, and so that of the command, goes to the script from now on. */
