@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -100,6 +101,11 @@ static bool is_own_directory(const char *path)
         return lstat(path, &status) == 0 && S_ISDIR(status.st_mode) && status.st_uid == geteuid();
 }
 
+static bool has_state_in_home(const char *home)
+{
+        return home && home[0] == '/' && is_own_directory(phrase("%s/.local/state/dlock/.", home));
+}
+
 /* The files lie beside the client id. A user such as www-data has no place for that. */
 static const char *choose_directory(void)
 {
@@ -107,8 +113,14 @@ static const char *choose_directory(void)
 
         if (state && state[0] == '/' && is_own_directory(phrase("%s/dlock/.", state)))
                 return phrase("%s/dlock/scripts", state);
-        if (home && home[0] == '/' && is_own_directory(phrase("%s/.local/state/dlock/.", home)))
+        if (has_state_in_home(home))
                 return phrase("%s/.local/state/dlock/scripts", home);
+
+        /* Without HOME, as after "env -i", the library still finds the same client id. */
+        const struct passwd *user = getpwuid(geteuid());
+
+        if (user && has_state_in_home(user->pw_dir))
+                return phrase("%s/.local/state/dlock/scripts", user->pw_dir);
         return phrase("/tmp/dlock-scripts-%u", geteuid());
 }
 

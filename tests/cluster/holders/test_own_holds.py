@@ -43,6 +43,19 @@ def test_a_script_whose_lease_has_expired_cannot_use_that_of_the_next():
         assert f"another script of yours holds it; to release it anyway, add --token {token}" in first.finish()[2]
 
 
+@needs_root
+def test_a_script_is_recognized_without_the_variable_of_its_home():
+    with Cluster(followers=0) as cluster:
+        (cluster.directory / "passwd").write_text(f"root:x:0:0::{cluster.directory}:/bin/sh\n")
+        obey = f"""unshare --mount sh -c 'mount --bind "$D/passwd" /etc/passwd; unset XDG_STATE_HOME; export HOME=$D; {OBEY}'"""
+        with Script(cluster, obey) as first, Script(cluster, obey) as second:
+            assert status_of(first, "$DLOCKCTL lock --ttl 1h --lock-delay 0 job") == 0
+            take_away(cluster)
+            assert status_of(second, "$DLOCKCTL lock --ttl 1h job") == 0
+            assert status_of(first, "env -u HOME $DLOCKCTL unlock job") == 1
+            assert status_of(second, "env -u HOME $DLOCKCTL unlock job") == 0
+
+
 def test_a_script_is_recognized_however_it_calls_dlockctl():
     calls = ("{}", "token=$({})", "token=$({} | cat; true)", "(timeout 100 {}; exit $?)", "sh -c '{}; exit $?'", "{} & wait $!")
     with Cluster(followers=0) as cluster:
