@@ -1,6 +1,7 @@
 #include "at_record.h"
 
 #include "base/cleanup.h"
+#include "name_conflict.h"
 #include "report/job_tables.h"
 
 /* Limits the work after a very long outage. */
@@ -42,6 +43,13 @@ static struct step send_run(const struct start *start, uint64_t token, const str
                 return step_end(start_conclude_not_run(start, LEASE_EXIT_FAILED, dlock_get_error(start->lease->dlock)));
         if (answer.outcome == DLOCK_REJECTED)
                 return step_end(start_conclude_not_run(start, LEASE_EXIT_FAILED, answer.reason));
+        if (answer.cause == DLOCK_CAUSE_TOO_SOON) {
+                const struct conclusion conflict =
+                        name_conflict_check_period(start, conclusion_without_text(EXIT_SUCCESS));
+
+                if (conflict.code != EXIT_SUCCESS)
+                        return step_end(conflict);
+        }
         /* After a no or an outage, the next attempt finds out whether the job is still due. */
         if (answer.outcome != DLOCK_YES)
                 return step_again(start_conclude_not_run(start, LEASE_EXIT_UNKNOWN, answer.reason));

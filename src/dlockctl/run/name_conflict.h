@@ -14,6 +14,8 @@ struct conclusion name_conflict_check_skip(const struct start *start, struct con
  * could take the name first, run or pause the job, and so silently stop a job in root's crontab (SAFETY.md L33). */
 struct conclusion name_conflict_check_skip_of_root(const struct start *start, const struct job *job,
                                                    struct conclusion skip);
+/* The same before the name has a job. Another user's "lock --once-per" may then have begun the period. */
+struct conclusion name_conflict_check_period(const struct start *start, struct conclusion skip);
 /* Ends the start if the job is root's, and another user has started it. The leader would refuse its run, but is not
  * asked about a start that skips. */
 struct step name_conflict_check_owner(const struct start *start, const struct job *job);

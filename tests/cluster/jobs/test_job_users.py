@@ -62,6 +62,19 @@ def test_no_other_user_takes_the_turn_of_a_job_of_root() -> None:
 
 
 @needs_root
+def test_a_period_of_another_user_does_not_stop_the_first_run_of_root_in_silence() -> None:
+    with Site(1) as site:
+        (host,) = site.hosts
+        for name, option in (("every", EVERY), ("until", f"{EVERY} --until-success"), ("at", AT)):
+            assert type_as(host, 33, f"--client www lock --once-per 1d {name}")[0] == 0
+            assert type_as(host, 33, f"--client www unlock {name}")[0] == 0
+            status, said = run_as(host, 0, option, name)
+            assert status == 125 and "another user has used up this turn" in said, (name, status, said)
+            assert host.follow(said, "root's")[0] == 0
+            assert run_as(host, 0, option, name) == (0, "ran\n"), name
+
+
+@needs_root
 def test_a_name_passes_to_another_user_after_its_removal() -> None:
     with Site(1) as site:
         (host,) = site.hosts
