@@ -302,7 +302,8 @@ static void watch_table(struct sim *sim, struct sim_node *node)
         if (applied == node->hashed || applied == 0)
                 return;
         node->hashed = applied;
-        if (raft_configuration_at(replica_raft(node->replica), 1)->level < sim->first_level)
+        /* The first entry of an older cluster does not tell its level. */
+        if (sim->first_level >= LEVEL_TOLD && raft_configuration_at(replica_raft(node->replica), 1)->level < sim->first_level)
                 sim_fail(sim, "M8: node %u applies entries below the level at which the cluster began", node->number + 1);
         if (table_hash(replica_table(node->replica)) != sim->truth_hash[applied])
                 sim_fail(sim, "the table of node %u at %" PRIu64 " differs from that of the log", node->number + 1, applied);
