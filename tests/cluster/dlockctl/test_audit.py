@@ -58,7 +58,8 @@ def test_history_names_every_waiter_that_got_a_lock_before_and_after_a_restart()
         told(cluster, "--client=next", "lock", "--wait", "--note=expired", "expired")
 
         def everything():
-            return [told(cluster, *form, *lock) for lock in ((), ("closed",))
+            """Without the padding of columns, which a later entry may widen."""
+            return [" ".join(told(cluster, *form, *lock).split()) for lock in ((), ("closed",))
                     for form in (("history",), ("history", "--wide"), ("--json", "history"))], grants(cluster)
         before = everything()
         assert [(kind, lock) for kind, lock, _, _ in before[1]][:6] == [
