@@ -210,8 +210,7 @@ void due_commit(struct sim *sim, const struct raft_entry *entry)
         struct lock_view hold;
         bool was_late = due->alarm_ms != 0 && due->alarm_ms <= sim->history->ages[entry->index], may_be_well = false;
 
-        if (!lock_change_exists(entry->kind) ||
-            !lock_change_get(entry->kind, entry->body, entry->size, &change))
+        if (!lock_change_exists(entry->kind) || !lock_change_get(entry->kind, entry->body, entry->size, &change))
                 return;
         (void)lock_table_find_job(sim->truth, &due_name, 0, &view);
         if ((change.kind == LOCK_CHANGE_REMOVE_JOB || lock_due_amends(change.due.kind)) &&
