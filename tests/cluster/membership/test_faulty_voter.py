@@ -18,10 +18,11 @@ from collections.abc import Callable, Iterator
 import wire
 from builds import last_dlockd
 from commands import tool
+from damage import lead
 from disk import Disk
 from kinds import needs_history, takes_long
 from machines import Machine, Machines, make_cluster
-from nodes import DISK, PATIENCE, Cluster, Node, wait_until
+from nodes import DISK, DLOCKD, PATIENCE, Cluster, Node, wait_until
 
 PROMISED_GAP_S = 3
 SLOW_WRITE_NS = 1_500_000_000  # the election timeout is 1 s
@@ -165,8 +166,16 @@ def test_a_leader_that_stops_passes_a_faulty_voter_over() -> None:
 def test_a_follower_of_the_last_release_gets_the_refusals_and_its_transfer() -> None:
     cluster, disk = make_nodes()
     leader, old, victim = cluster.nodes
-    old.program = last_dlockd()
+    # A cluster that this version creates has a feature level that the last release lacks.
+    for node in cluster.nodes:
+        node.program = last_dlockd()
     with cluster:
+        for node in victim, leader:
+            node.stop()
+            node.program = DLOCKD
+            node.bring_up()
+        lead(leader)
+        cluster.wait_until_equal()
         with faulty("hung", victim.process.pid, disk), served(old.address, "an old follower"):
             assert tool(cluster, "transfer", victim.name, server=old.address)[0] == 3
             assert tool(cluster, "remove", old.name, server=old.address)[0] == 2

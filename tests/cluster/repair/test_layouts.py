@@ -135,18 +135,18 @@ def test_both_layouts_are_backed_up_restored_and_salvaged():
 
 
 @takes_long
-def test_1_9_0_and_this_version_use_the_databases_of_each_other():
+def test_1_9_0_and_this_version_use_the_databases_of_each_other_until_all_are_upgraded():
     programs = [programs_of("1.9.0") / "dlockd", DLOCKD]
     cluster = Cluster(settings=SETTINGS)
-    cluster.leader.program = programs[0]
+    # The third node keeps the cluster at the feature level of 1.9.0.
+    cluster.leader.program = cluster.nodes[2].program = programs[0]
     with cluster:
         check_snapshots(cluster, programs, random.Random(3))
-    for creator, layout in zip(programs, (BY_NAME, APPENDED)):
-        cluster = Cluster(followers=0)
-        cluster.leader.program = creator
-        with cluster:
-            assert layout_of(cluster.leader) == layout
-            check_rescues(cluster, programs, random.Random(4))
+    cluster = Cluster(followers=0)
+    cluster.leader.program = programs[0]
+    with cluster:
+        assert layout_of(cluster.leader) == BY_NAME
+        check_rescues(cluster, [DLOCKD], random.Random(4))
 
 
 def flip_name(node, kind):
@@ -194,8 +194,11 @@ def test_a_second_row_that_a_wrong_index_has_let_in_costs_no_lock():
 
 @takes_long
 def test_a_backup_of_1_9_0_with_a_wrong_index_is_restored():
-    with Cluster(followers=0) as cluster:
-        node = cluster.leader
+    cluster = Cluster(followers=0)
+    node = cluster.leader
+    # Its database has an index, and 1.9.0 can still use it.
+    node.program = programs_of("1.10.0") / "dlockd"
+    with cluster:
         take_locks(node, "db/one", "db/two")
         wait_for_base(node)
         held = held_by(restart(node, programs_of("1.9.0") / "dlockd"))
