@@ -63,7 +63,8 @@ def test_a_host_says_why_it_is_not_healthy_whatever_its_checks_print():
     with Cluster(followers=0) as cluster:
         assert tool(cluster, "--client", client_of(MACHINE), "lock", "reboot")[0] == 0
         with Host(cluster, r'printf "disk\t\033[31m %0188d \303\244\303\n" 0; exit 1') as host:
-            wait_until(lambda: "disk??[31m" in tool(cluster, "show", "reboot")[1], host.log)
+            wait_until(lambda: "exited with 1: see" in tool(cluster, "show", "reboot")[1], host.log)
+            assert "disk??[31m" in host.log() and "disk" not in tool(cluster, "show", "reboot")[1].partition("exited with 1")[2]
 
 
 @needs_root

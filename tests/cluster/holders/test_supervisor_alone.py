@@ -69,6 +69,6 @@ def test_the_supervisor_runs_and_checks_its_service_only_while_the_hold_is_activ
             broken.write_text("no space left\n")
             wait_for_state("failing")
             wait_until(mark.exists, "this host counts as unhealthy")
-            assert "no space left" in mark.read_text()
+            assert "exited with 1" in mark.read_text() and "no space left" not in mark.read_text(), mark.read_text()
             bus.properties[HOLD, "ActiveState"] = "activating"
             wait_until(lambda: ("StopUnit", APP) in bus.orders, "the standby stops the service")
