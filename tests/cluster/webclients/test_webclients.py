@@ -271,13 +271,13 @@ def test_the_work_stops_in_time_if_its_gateway_is_frozen(languages=LANGUAGES):
 def test_the_lease_counts_from_the_request_if_its_answer_is_late(languages=LANGUAGES):
     def delay_one_renewal(relay, method):
         """Later requests do not reach the gateway."""
-        if method == "POST":
+        if method == "POST" and all_wait.is_set():
             relay.web = frozen
             time.sleep(TTL_MS / 4 / 1000)
         return True
 
     with gateway() as (stack, cluster, web):
-        frozen, programs = gateway_of(stack, cluster, cluster.leader), []
+        frozen, programs, all_wait = gateway_of(stack, cluster, cluster.leader), [], threading.Event()
         pause([frozen])
         for language in languages:
             relay = Relay(stack, web)
@@ -285,7 +285,7 @@ def test_the_lease_counts_from_the_request_if_its_answer_is_late(languages=LANGU
             programs.append(Program(stack, language, url_of(relay), ttl=TTL_MS))
         for program in programs:
             program.wait_for_lock()
-        check_stop_in_time(cluster, web, programs, lambda: None)
+        check_stop_in_time(cluster, web, programs, all_wait.set)
 
 
 @needs_more_packages
