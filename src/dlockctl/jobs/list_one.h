@@ -14,8 +14,3 @@
 void list_one_print(const struct job *job);
 /* Prints the job as JSON, with its command if this host has that. */
 void list_one_print_json(const struct job *job);
-
-/* Returns the text of the column RESULT, which nobody frees. It may ask a node for the name of a user. */
-const char *list_describe_result(const struct job *job, const struct job_run *run);
-/* Returns true if the job's hosts disagree about its schedule, time zone or command. */
-bool list_hosts_differ(const struct job *job);
