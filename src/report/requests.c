@@ -1,10 +1,27 @@
 #include "report/requests.h"
 
+#include <string.h>
+
+#include "base/run.h"
+#include "format/note.h"
+
 struct dlock_request request_defer_period(struct dlock_request preempt)
 {
         if (preempt.period_ms != 0)
                 preempt.period_ms |= DLOCK_PERIOD_AT_BEGIN;
         return preempt;
+}
+
+struct dlock_request request_for_task(struct dlock_request preempt, uint64_t every_ms)
+{
+        preempt.period_ms = run_period_ms(RUN_EVERY, every_ms);
+        preempt.state = NOTE_RUN_TASK;
+        return request_defer_period(preempt);
+}
+
+bool answer_shows_task(const struct dlock_answer *answer)
+{
+        return answer->count > 0 && strcmp(dlock_answer_state(answer, /* row= */ 0), NOTE_RUN_TASK) == 0;
 }
 
 struct dlock_request request_begin_run(const char *lock, uint64_t token, const struct run_rhythm *rhythm)

@@ -40,6 +40,10 @@ struct invite_terms {
 
 /* The same preempt, but its grant does not use up the period. The holder's begin does. */
 struct dlock_request request_defer_period(struct dlock_request preempt);
+/* The same preempt, for a task with this interval. Its grant does not use up the period either. */
+struct dlock_request request_for_task(struct dlock_request preempt, uint64_t every_ms);
+/* For a yes to a SHOW: the holder in its first row has the lock for a task. */
+bool answer_shows_task(const struct dlock_answer *answer);
 struct dlock_request request_begin_run(const char *lock, uint64_t token, const struct run_rhythm *rhythm);
 struct dlock_request request_release(const char *lock, uint64_t token, struct run_end end);
 /* A full page of the locks that have waiters. */

@@ -18,7 +18,7 @@ def table(heading):
 
 
 def test_two_workers_that_copy_an_example_do_not_both_get_the_lock():
-    acquisitions = [example for example in re.findall(r"^```sh\n(.*?)^```$", MANUAL, re.M | re.S) if "PUT" in example]
+    acquisitions = [example for example in re.findall(r"^```sh\n(.*?)^```$", MANUAL, re.M | re.S) if "-X PUT --json" in example]
     assert len(acquisitions) == 2
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         for example in acquisitions:
@@ -26,6 +26,20 @@ def test_two_workers_that_copy_an_example_do_not_both_get_the_lock():
             first, second = (json.loads(subprocess.run(["sh", "-ec", command], capture_output=True, timeout=PATIENCE,
                                                        check=True).stdout) for _ in range(2))
             assert "expires_ms" in first and second.get("status") == 409, (first, second)
+
+
+def test_the_script_for_a_task_runs_it_once_and_reports_its_result():
+    script = re.search(r"^## TASKS\n.*?^```sh\n(.*?)^```$", MANUAL, re.M | re.S)[1]
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        program = cluster.directory / "report"
+        for name, status, result in (("good", 0, "ok"), ("bad", 1, "failed")):
+            program.write_text(f"#!/bin/sh\necho working\nexit {status}\n")
+            program.chmod(0o755)
+            command = ["sh", "-c", script.replace(":7480", f":{web.port}").replace("shop/report", name)]
+            first, second = (subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, cwd=cluster.directory, check=False)
+                             for _ in range(2))
+            assert (first.returncode, first.stdout, second.returncode, second.stdout) == (status, "working\n", 0, ""), (first, second)
+            assert [run["result"] for run in web.get(f"/v1/jobs/{name}")["runs"]] == [result]
 
 
 def test_the_fields_are_those_of_the_openapi_file():

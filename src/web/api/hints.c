@@ -11,6 +11,7 @@ static struct grant {
         uint64_t session;
         uint32_t ttl_ms;
         uid_t uid;
+        enum hints_task task;
         char client[DLOCK_CLIENT_MAX + 1];
         char lock[DLOCK_NAME_MAX + 1];
 } grants[WEB_HINTS_MAX];
@@ -26,16 +27,27 @@ void hints_note_grant(const struct holding *holding, const struct dlock_answer *
         hint->session = grant->session;
         hint->ttl_ms = grant->ttl_ms;
         hint->uid = holding->uid;
+        hint->task = holding->every_ms != 0 ? HINTS_TASK_GRANTED : HINTS_NO_TASK;
         /* Both fit, because the cluster has accepted them. */
         (void)strcpy(hint->client, holding->client);
         (void)strcpy(hint->lock, holding->lock);
 }
 
-bool hints_find_grant(const struct holding *holding, struct dlock_row *ret_hold)
+/* Returns NULL if the grant of this request is not remembered. */
+static struct grant *find_grant(const struct holding *holding)
 {
-        const struct grant *hint = &grants[holding->token % WEB_HINTS_MAX];
+        struct grant *hint = &grants[holding->token % WEB_HINTS_MAX];
 
         if (hint->token != holding->token || hint->uid != holding->uid || strcmp(hint->lock, holding->lock) != 0)
+                return NULL;
+        return hint;
+}
+
+bool hints_find_grant(const struct holding *holding, struct dlock_row *ret_hold)
+{
+        const struct grant *hint = find_grant(holding);
+
+        if (!hint)
                 return false;
 
         *ret_hold = (struct dlock_row){
@@ -45,6 +57,21 @@ bool hints_find_grant(const struct holding *holding, struct dlock_row *ret_hold)
                 .ttl_ms = hint->ttl_ms,
         };
         return true;
+}
+
+void hints_note_begin(const struct holding *holding)
+{
+        struct grant *hint = find_grant(holding);
+
+        if (hint)
+                hint->task = HINTS_TASK_BEGUN;
+}
+
+enum hints_task hints_find_task(const struct holding *holding)
+{
+        const struct grant *hint = find_grant(holding);
+
+        return hint ? hint->task : HINTS_NO_TASK;
 }
 
 void hints_note_taken(const char *lock, bool is_taken)

@@ -12,6 +12,16 @@ void hints_note_grant(const struct holding *holding, const struct dlock_answer *
  * only lock of its lease, so the lease has then ended too. The row is valid until the next grant is noted. */
 bool hints_find_grant(const struct holding *holding, struct dlock_row *ret_hold);
 
+enum hints_task {
+        HINTS_NO_TASK, /* or the grant is not remembered */
+        HINTS_TASK_GRANTED,
+        HINTS_TASK_BEGUN, /* the client has asked to begin its run, whatever the answer was */
+};
+
+/* Both are about the grant with the lock, the token and the user of this request. */
+void hints_note_begin(const struct holding *holding);
+enum hints_task hints_find_task(const struct holding *holding);
+
 /* Whether this lock was taken when a PUT last looked at it. */
 void hints_note_taken(const char *lock, bool is_taken);
 bool hints_was_taken(const char *lock);

@@ -2,6 +2,7 @@
  *
  * A "showing" is one such request. It asks the cluster for the holders, and then for the waiters. That can take
  * megabytes, so only WEB_SHOWN_MAX showings ask at a time, and the others are queued.
+ * With ?queue=0 it asks only for the holders, which is all that a program needs to follow a leader.
  *
  * server_json() answers the client, and takes over the JSON object. outcome_answer() answers with the cluster's error.
  * The showing is freed after its answer, or when its client leaves. */
@@ -14,12 +15,14 @@
 #include "web/api/lock_row.h"
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
+#include "web/http/body.h"
 #include "web/limits.h"
 
 struct showing {
         enum { SHOWING_QUEUED, SHOWING_ASKING } state;
         TAILQ_ENTRY(showing) link; /* while it is queued */
         struct server_request *request;
+        bool wants_queue;
         struct cluster_call *call;  /* the open request to the cluster */
         struct json_object *object; /* the answer so far; NULL until the holders are known */
 };
@@ -114,7 +117,11 @@ static void on_waiters(const struct dlock_answer *answer, void *context)
 /* If the question cannot be sent, outcome_submit() answers the client. */
 static void ask_about(struct showing *showing, enum dlock_operation operation, cluster_handler handler)
 {
-        const struct dlock_request question = { .operation = operation, .lock = showing->request->name };
+        const struct dlock_request question = {
+                .operation = operation,
+                .lock = showing->request->name,
+                .timeout_ms = WEB_SHOW_MS,
+        };
 
         if (!outcome_submit(showing->request, &question, handler, showing, &showing->call))
                 free_and_begin_next(showing);
@@ -143,7 +150,13 @@ static void on_holders(const struct dlock_answer *answer, void *context)
                 return;
         }
         showing->object = describe_lock(showing->request->name, answer);
-        ask_about(showing, DLOCK_OP_QUEUE, on_waiters);
+        if (showing->wants_queue) {
+                ask_about(showing, DLOCK_OP_QUEUE, on_waiters);
+                return;
+        }
+        json_object_object_add(showing->object, "queue", json_object_new_array());
+        server_json(showing->request, 200, TAKE_POINTER(showing->object));
+        free_and_begin_next(showing);
 }
 
 static void begin_next_showing(void)
@@ -160,7 +173,17 @@ static void begin_next_showing(void)
 
 void locks_show(struct server_request *request)
 {
+        static const struct value fields[] = {
+                { "queue", VALUE_FLAG, VALUE_IN(struct showing, wants_queue), .expected = "1 or 0" },
+                { 0 },
+        };
         struct showing *showing = alloc_zeroed(1, sizeof(*showing));
+
+        showing->wants_queue = true; /* the default */
+        if (!query_read(request, fields, showing)) {
+                free(showing); /* query_read() has answered */
+                return;
+        }
 
         showing->state = SHOWING_QUEUED;
         showing->request = request;

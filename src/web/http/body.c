@@ -89,7 +89,7 @@ static bool read_field(const struct value *field, struct json_object *value, voi
                 return value_parse(field, json_object_get_boolean(value) ? "yes" : "no", target);
 
         /* A number with a parser of its own may also be a word, as in "slots": "shared". */
-        if (field->kind == VALUE_TEXT || field->parse)
+        if (field->kind == VALUE_TEXT || field->kind == VALUE_WORD || field->parse)
                 return read_text(field, value, target);
 
         return false;

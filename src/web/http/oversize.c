@@ -46,8 +46,9 @@ void oversize_refuse(int fd, enum oversize part)
 
         server_log_limit(detail);
         text_add(body, sizeof(body),
-                 "{\"type\":\"urn:dlock:problem:too-large\",\"title\":\"%s\",\"status\":%u,\"detail\":\"%s\"}", title,
-                 status, detail);
+                 "{\"type\":\"urn:dlock:problem:too-large\",\"title\":\"%s\",\"status\":%u,\"detail\":\"%s\","
+                 "\"cause\":\"invalid\",\"temporary\":false}",
+                 title, status, detail);
         text_add(text, sizeof(text), "HTTP/1.1 %u %s\r\nConnection: close\r\n", status, title);
         headers_append_usual(text, sizeof(text));
         text_add(text, sizeof(text), "Content-Type: application/problem+json\r\nContent-Length: %zu\r\n\r\n%s",
