@@ -51,7 +51,7 @@ def test_hosts_reboot_one_at_a_time_and_wait_for_one_that_does_not_come_back_hea
     _, (a, b, c) = three_hosts(labs)
     for host in (a, b, c):
         install(host)
-        assert host.is_active("dlock-reboot.path")
+        assert host.is_active("dlock-reboot.path") and host.ok("test -d /etc/dlock/reboot.d")
     (check,) = section("dlock-reboot", "WHEN A HOST IS HEALTHY")
     c.write(CHECK, check, 0o755)
     c.run("mount -t tmpfs none /srv && sync")
