@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "format/note.h"
+
 /* --- periods --- */
 
 void lock_period_end_early(struct period_record *period)
@@ -87,7 +89,11 @@ void lock_job_add_run(const struct lock_table *table, struct lock_job *job, cons
 
         /* The job keeps the description of the process, without its text about its progress. */
         job->state.holder = holder_view_without_state(lock_record_holder(hold));
-        (void)holder_get(job->state.holder, &holder);
+        (void)holder_get(lock_record_holder(hold), &holder);
+
+        /* Any other state is copied at the end of the run. But a run that is lost has no end (SAFETY.md L40). */
+        if (table->level >= LEVEL_TASKS && strcmp(holder.state, NOTE_RUN_TASK) == 0)
+                (void)strcpy(run.state, NOTE_RUN_TASK);
 
         (void)memcpy(run.host, holder.host, sizeof(holder.host));
         (void)strcpy(run.user, lock_job_user_of(user).text);

@@ -61,8 +61,12 @@ void lock_period_give_back(struct lock_table *table, const struct lock_name *nam
 /* --- a period is reset --- */
 
 /* An alarm goes off if a job with --every stops running. True if this reset also turns that alarm off. */
-static bool silences_alarm(const struct period_record *period, const struct lock_job *job, const struct principal *by)
+static bool silences_alarm(const struct lock_table *table, const struct period_record *period,
+                           const struct lock_job *job, const struct principal *by)
 {
+        /* Whoever resets a task cannot start it afterwards, so the alarm must tell if no replica does. */
+        if (table->level >= LEVEL_TASKS && lock_job_is_task(job))
+                return false;
         if (lock_job_is_scheduled(&job->state))
                 return false; /* a schedule outlasts a reset */
         if (lock_job_is_user(by, PRINCIPAL_ROOT))
@@ -91,7 +95,7 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
         if (table->level >= LEVEL_DUE)
                 lock_job_allow_repeat(&job, period);
 
-        if (silences_alarm(period, &job, by)) {
+        if (silences_alarm(table, period, &job, by)) {
                 /* If the job is late, people must not be told that it has recovered. */
                 lock_job_prevent_false_recovery(&job, age_now_ms(table));
                 job.state.expect_ms = 0; /* the interval of --every */

@@ -61,8 +61,8 @@ static void add_hosts(struct job_lines *lines, const struct job *job)
                          "its hosts differ. On each, repeat job add or job apply, and check the time zone");
         if (broken.first_failure)
                 add_text(lines, "Trouble",
-                         phrase("it failed in its last %zu runs on %s. Correct that, and repeat it there",
-                                broken.failures, broken.first_failure->host));
+                         phrase("it failed in its last %zu runs on %s. Correct that%s", broken.failures,
+                                broken.first_failure->host, job->is_task ? " replica" : ", and repeat it there"));
         if (job->host_count > 0 && (differ || broken.first_failure))
                 add_command(lines, "If a host is gone", "",
                             phrase("dlockctl job forget %s HOST", jobs_quote(job->name)), "");
@@ -113,6 +113,9 @@ static void add_where_output_is(struct job_lines *lines, const struct job *job)
                         phrase("journalctl -u %s --since '%s'", jobs_quote(job->unit), format_utc(last->since_wall_ms)),
                         "");
                 break;
+        case JOB_IN_APPLICATION:
+                add_text(lines, "Output", phrase("%sin the log of its application", host));
+                break;
         case JOB_IN_TERMINAL:
                 add_text(lines, "Output", phrase("%sin the terminal or script that started it", host));
                 break;
@@ -149,6 +152,24 @@ static void add_advice(struct job_lines *lines, const struct job *job)
                 add_command(lines, "Repeat", "", reset, ", then start it on any host");
 }
 
+static void add_advice_for_task(struct job_lines *lines, const struct job *job)
+{
+        const char *word = jobs_quote(job->name);
+
+        if (job->due.is_running && job->late)
+                add_command(lines, "If it hangs", "", jobs_break_command(job->name), "");
+        else if (job->due.is_running)
+                add_text(lines, "Task", "a replica of its application runs it now, and the others skip it");
+        else if (job->period_left_ms == 0)
+                add_text(lines, "Task", "only its application can run it. The next replica that tries it does");
+        else
+                add_command(lines, "Task",
+                            phrase("only its application can run it, which skips it for %s more. To end that: ",
+                                   jobs_span(job->period_left_ms)),
+                            phrase("dlockctl reset-period %s", word), "");
+        add_command(lines, "Retire", "take it out of all replicas, then: ", phrase("dlockctl job remove %s", word), "");
+}
+
 struct job_lines job_lines_make(const struct job *job, const char *own_command)
 {
         struct job_lines lines = { 0 };
@@ -165,7 +186,10 @@ struct job_lines job_lines_make(const struct job *job, const char *own_command)
                 add_text(&lines, job->once_for ? "For" : "Note", phrase("%s", job->note));
         if (job->run_count > 0)
                 add_where_output_is(&lines, job);
-        add_advice(&lines, job);
+        if (job->is_task)
+                add_advice_for_task(&lines, job);
+        else
+                add_advice(&lines, job);
         return lines;
 }
 

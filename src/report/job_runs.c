@@ -90,6 +90,8 @@ enum job_output job_find_output(const struct job *job)
 {
         const char *suffix = strrchr(job->unit, '.');
 
+        if (job->is_task)
+                return JOB_IN_APPLICATION; /* the unit may be that of dlock-web */
         if (strcmp(job->unit, "cron.service") == 0)
                 return JOB_IN_MAIL;
         return suffix && strcmp(suffix, ".service") == 0 ? JOB_IN_JOURNAL : JOB_IN_TERMINAL;

@@ -25,7 +25,7 @@ bool job_is_of_root(const struct job *job);
 /* True: root has run this job, and another user began this run. A leader before 1.11.0 has allowed that. */
 bool job_run_is_foreign(const struct job *job, const struct job_run *run);
 
-enum job_output { JOB_IN_TERMINAL, JOB_IN_JOURNAL, JOB_IN_MAIL };
+enum job_output { JOB_IN_TERMINAL, JOB_IN_JOURNAL, JOB_IN_MAIL, JOB_IN_APPLICATION };
 
 /* dlock does not keep the output. The unit of the last run tells where it is. */
 enum job_output job_find_output(const struct job *job);

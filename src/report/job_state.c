@@ -80,6 +80,21 @@ static bool is_only_alarm_test(const struct job *job)
         return job->run_count == 1 && text_after(job->name, RULE_ALARM) && text_after(job->note, NOTE_ALARM_TEST);
 }
 
+/* The newest run decides. But below LEVEL_TASKS, a run says nothing of a task until it has reported its end. */
+static bool is_task(const struct job *job)
+{
+        if (job->schedule[0] != '\0')
+                return false;
+        for (size_t i = 0; i < job->run_count; i++) {
+                const struct job_run *run = &job->runs[i];
+                const bool has_end = run->result != JOB_RUNS && run->result != JOB_LOST;
+
+                if (run->is_of_task || has_end)
+                        return run->is_of_task;
+        }
+        return false;
+}
+
 void job_judge(struct job *job)
 {
         /* This comes first, because the functions below read it. */
@@ -90,6 +105,7 @@ void job_judge(struct job *job)
         job->late_reason = job->late ? find_late_reason(job) : JOB_WELL;
         job->condition = find_condition(job, job->late_reason);
         job->is_hidden = job->removed || is_only_alarm_test(job);
+        job->is_task = is_task(job);
         job->usual_ms = find_median_ms(job);
 
         /* The node counts a run as a failure until it has succeeded. For a run that still goes on, take back that

@@ -15,6 +15,8 @@
 #include "report/job_words.h"
 #include "report/problems_internal.h"
 
+#define GATEWAY_USER "dlock-web"
+
 void job_users_done(struct job_users *users)
 {
         free(users->jobs);
@@ -143,7 +145,8 @@ static bool remember_doubt(struct job_users *users, const struct job *job, const
                            const struct owners *owners)
 {
         struct job_in_doubt doubt = { .since_wall_ms = job->runs[0].since_wall_ms,
-                                      .runner = remember_user(users, runner) };
+                                      .runner = remember_user(users, runner),
+                                      .is_task = job->is_task };
 
         if (doubt.runner == JOB_USERS_MAX)
                 return false;
@@ -229,6 +232,9 @@ static void judge_job(const struct job_users *users, struct problems *problems, 
 
                 if (!may_be_owner)
                         continue;
+                /* dlock-web owns the tasks of all users until the cluster can tell them apart (SAFETY.md L40). */
+                if (job->is_task && strcmp(owner->name, GATEWAY_USER) == 0)
+                        return;
                 if (have_names(runner, owner) && strcmp(runner->name, owner->name) == 0)
                         return;
                 if (are_surely_others(runner, owner) && (!other || other->name[0] == '\0'))

@@ -26,6 +26,7 @@ struct job_in_doubt {
         uint64_t since_wall_ms; /* of its last run */
         size_t runner;          /* the index of the user who made that run */
         uint64_t owners;        /* a bit for the index of each user who may be its owner */
+        bool is_task;
 };
 
 /* It begins as all zero. */
