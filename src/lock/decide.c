@@ -260,6 +260,13 @@ static bool is_forbidden(const struct lock_table *table, const struct lock_reque
         return answer.outcome != LOCK_YES;
 }
 
+static bool wants_job_of_root(const struct lock_table *table, const struct lock_request *request)
+{
+        const struct principal user = lock_request_user(request);
+
+        return lock_job_is_reserved_for_root(table, &request->name, &user);
+}
+
 static void decide_preempt(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
 {
         enum standing standing;
@@ -277,7 +284,7 @@ static void decide_preempt(const struct lock_table *table, const struct lock_fli
                 refuse(view.slots == request->slots ? LOCK_REENTERED : LOCK_HELD, &view, decision);
         else if (standing == ASKED)
                 refuse(LOCK_LATER, NULL, decision);
-        else if (request->period_ms != 0 && lock_job_is_reserved_for_root(table, &request->name, &request->principal))
+        else if (request->period_ms != 0 && wants_job_of_root(table, request))
                 refuse(LOCK_FOREIGN_JOB, NULL, decision);    /* L33: the grant could use up the period */
         else if ((standing <= RESTING || request->wait) &&
                  lock_table_is_in_vain(table, &request->name, request->period_ms, request->cluster_ms))

@@ -265,6 +265,8 @@ static void attempt(struct sim *sim, struct sim_client *client, struct sim_node 
         if (node->replica && node->paused_until <= sim->now) {
                 uint64_t left = (client->deadline - sim->now) / MS, deadline = node_clock(sim, node) + left;
 
+                if (sim_client_is_web(sim, client))
+                        replica_mark_web(node->replica, &client->request);
                 client->node = node->number;
                 client->connection = origin.connection;
                 if (client->wait.id != 0)
@@ -800,6 +802,11 @@ struct client_id sim_client_id(const struct sim *sim, unsigned number)
 
         id.text[id.size - 1] = (char)('0' + number);
         return id;
+}
+
+bool sim_client_is_web(const struct sim *sim, const struct sim_client *client)
+{
+        return sim->has_holder_ids && client->number % 2 == 1 && !client->over_tcp && !client->is_root;
 }
 
 unsigned sim_client_number(const char *id)

@@ -94,7 +94,7 @@ void operator_evict(struct sim *sim, struct sim_node *asked, unsigned client)
 
         if (!asked->replica || asked->paused_until > sim->now)
                 return;
-        (void)snprintf(text, sizeof(text), "uid:1000@c%u", client);
+        (void)snprintf(text, sizeof(text), "uid:%d@c%u", sim_client_is_web(sim, &sim->clients[client]) ? SIM_WEB_UID : 1000, client);
         (void)principal_set(&request.evicted, text, strlen(text));
         (void)principal_set(&request.by, "uid:0", 5);
         holder_put(&holder, &(struct holder){ .note = "it fills the tables" });

@@ -88,8 +88,10 @@ static void check_yes(struct sim *sim, const struct sim_client *client, const st
                          client->acked_before);
         if ((kind == LOCK_CHANGE_PREEMPT || kind == LOCK_CHANGE_OPEN) && answer->token != answer->index)
                 sim_fail(sim, "client %u was given token %" PRIu64 " for the grant at %" PRIu64, client->number, answer->token, answer->index);
-        if (!principal_equal(&change.principal, &request->principal))
+        if (!principal_equal(change.web.size > 0 ? &change.web : &change.principal, &request->principal))
                 sim_fail(sim, "the principal of client %u was not the one in the log", client->number);
+        if (request->asker.is_web && client->copies == 1 && principal_uid(change.principal.text) != SIM_WEB_UID)
+                sim_fail(sim, "G8: client %u has asked over HTTP, and gets its lock as %s", client->number, change.principal.text);
 }
 
 /* Of those who have it then; or, when nobody has it, of nobody. */

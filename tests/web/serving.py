@@ -72,6 +72,9 @@ class Web:
         self.environment = {**os.environ, "DLOCK_SERVER": ",".join(node.address for node in cluster.nodes), "XDG_STATE_HOME": str(state)}
 
     def __enter__(self):
+        return self.start()
+
+    def start(self):
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.command, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_until(self.answers, lambda: f"dlock-web answers\n{self.log()}")

@@ -116,6 +116,14 @@ static struct look *forget(struct look *look)
         return NULL;
 }
 
+/* What dlock-web has asked for counts for another user, but the client id is its own (SAFETY.md G8). */
+static bool owns_client(const struct look *look, const struct lock_table *table, const struct client_id *client)
+{
+        struct lock_client_view view;
+
+        return lock_table_find_client(table, client, &view) && principal_is_same_user(view.principal, look->principal.text);
+}
+
 /* What it waits for, or held, as the table has it; false: nothing, or not its own. Who has got the lock may have been told so, through another node,
  * before its end: the leader looks again. What is lost with a lock-delay waits for its time to live, and then for that. */
 static bool find_left(const struct look *look, const struct departed_id *left, struct lock_request *request)
@@ -142,7 +150,7 @@ static bool find_left(const struct look *look, const struct departed_id *left, s
                 return false;
         }
         (void)client_id_set(&request->client, client, strlen(client));
-        return principal_is_same_user(principal, look->principal.text);
+        return principal_is_same_user(principal, look->principal.text) || owns_client(look, table, &request->client);
 }
 
 static void give_up(struct departed_table *table, const struct lock_request *request)

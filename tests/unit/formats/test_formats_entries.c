@@ -40,6 +40,7 @@ static void expect_changes(void)
         CHANGE(CLIENT, "", REQUEST_ID);
         CHANGE(PREEMPT, "", REQUEST_ID, LOCK, LEASE, .period_ms = 7000, .slots = 8, .holder = sample_holder("state"));
         CHANGE(PREEMPT, "origin", REQUEST_ID, LOCK, .session = 11, .further = FURTHER, .node = 12, .over_tcp = true);
+        CHANGE(PREEMPT, "web", REQUEST_ID, LOCK, .ttl_ms = 5000, .node = 12, .web = { 7, "uid:990" });
         CHANGE(PREEMPT, "fixed", REQUEST_ID, LOCK, .ttl_ms = 5000, .node = 12, .fixed = true);
         CHANGE(RELEASE, "", OF_HOLD);
         CHANGE(RELEASE, "exited", OF_HOLD, .run = RUN_EXITED + 3);
