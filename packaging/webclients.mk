@@ -3,10 +3,18 @@
 webclientsdir ?= $(prefix)/share/dlock
 WEBCLIENTS_TO = "$(call at_home,$(DESTDIR))$(call at_home,$(webclientsdir))"
 
-# In the tree, the package for npm has the version 0.0.0. Its installed copy gets that of dlock.
+# Without a JDK, there is no jar. Its date and its manifest are fixed, so that each build gives the same bytes.
+JAR := $(if $(shell command -v javac),$(BUILD)/dlock.jar)
+$(BUILD)/dlock.jar: src/webclients/java/dlock/Dlock.java
+	rm -rf $(BUILD)/jar
+	javac -J-XX:TieredStopAtLevel=1 --release 17 -encoding UTF-8 -d $(BUILD)/jar $<
+	install -D -m 644 -t $(BUILD)/jar/META-INF LICENSE
+	printf 'Manifest-Version: 1.0\nAutomatic-Module-Name: dlock\nImplementation-Version: $(VERSION)\n' >$(BUILD)/jar/META-INF/MANIFEST.MF
+	cd $(BUILD)/jar && export LC_ALL=C && jar --create --no-manifest --date=2026-01-01T00:00:00Z --file ../dlock.jar META-INF/MANIFEST.MF META-INF/LICENSE dlock/*
+
 .PHONY: install-webclients
-install-webclients:
+install-webclients: $(JAR)
 	install -D -m 644 -t $(WEBCLIENTS_TO)/go src/webclients/go/go.mod src/webclients/go/dlock.go
 	install -D -m 644 -t $(WEBCLIENTS_TO)/java/dlock src/webclients/java/dlock/Dlock.java
-	install -D -m 644 -t $(WEBCLIENTS_TO)/node src/webclients/node/dlock.mjs src/webclients/node/dlock.d.mts
-	sed 's/"0\.0\.0"/"$(VERSION)"/' src/webclients/node/package.json | install -m 644 /dev/stdin $(WEBCLIENTS_TO)/node/package.json
+	$(if $(JAR),install -m 644 $(JAR) $(WEBCLIENTS_TO)/java,@echo 'install: dlock.jar is missing: install default-jdk-headless, and run this again')
+	install -D -m 644 -t $(WEBCLIENTS_TO)/node $(addprefix src/webclients/node/,package.json dlock.cjs dlock.d.cts)

@@ -100,6 +100,22 @@ def new_project(heading, work_seconds):
     return Project(install, file, program.replace("(2 * ", f"({work_seconds} * "), run)
 
 
+def with_example(heading, language):
+    """The program of a new project, changed as that section says. The language is the heading of the project."""
+    ending = {"GO": "go", "JAVA": "java", "NODE.JS": "mjs"}[language]
+    (text,) = (example.text for example in examples("dlock-clients", PROGRAMMER) if (example.heading, example.language) == (heading, ending))
+    assert len(text.splitlines()) <= 10, text
+    section_text = text_of("dlock-clients").partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    imports = re.findall(rf"^In {language}, .* also import `(.*?)`", section_text, re.M | re.I)
+    program = new_project(language, work_seconds=2).program
+    if language == "GO":
+        program = program.replace("import (\n", "import (\n" + "".join(f'\t"{name}"\n' for name in imports))
+        return re.sub(r"(?ms)(?<=^func main\(\) {\n).*?(?=^})", lambda _: text, program)
+    if language == "JAVA":
+        return "".join(f"import {name};\n" for name in imports) + re.sub(r"(?ms)(?<=Exception {\n).*?(?=^    })", lambda _: text, program)
+    return text
+
+
 def readme(heading):
     """The indented blocks of README.md under that heading."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")

@@ -18,7 +18,7 @@ COMPILED = {"go": "/usr/local/bin/application", "java": "/usr/local/lib/applicat
 # As dlock-clients(7) says. The hosts may run nothing from /tmp.
 COMPILE = f"""set -e; cd /root/shop; export GOTMPDIR=/root
 go mod init shop
-go mod edit -require dlock@v0.0.0 -replace dlock=./go
+install -D -m 644 -t dlock go/dlock.go
 go build -o {COMPILED["go"]} application.go
 javac -Xlint:all -Werror -d classes -sourcepath java Application.java
 jar --create --file {COMPILED["java"]} --main-class Application -C classes .
@@ -52,7 +52,7 @@ def install_compiled(hosts):
     The clients come from the source, because the packages before 1.10.0 have none.
     """
     builder, *others = hosts
-    for file in "go/go.mod", "go/dlock.go", "java/dlock/Dlock.java":
+    for file in "go/dlock.go", "java/dlock/Dlock.java":
         builder.push(ROOT / "src/webclients" / file, f"/root/shop/{file}")
     for file in "application.go", "Application.java":
         builder.push(ROOT / "tests/system/programs" / file, f"/root/shop/{file}")

@@ -15,6 +15,9 @@ NOT_HERE = {
     "dlock-python.7.md: DATABASE TRANSACTIONS": "test_django.py runs it eight times at once",
     "dlock-python.7.md: ONCE IN A PERIOD": "test_periods.py runs it in two workers",
     **{f"dlock-clients.7.md: {language}": "test_new_projects.py runs it twice at once" for language in ("GO", "JAVA", "NODE.JS")},
+    "dlock-clients.7.md: A TASK IN EACH PERIOD": "test_languages.py runs it on two hosts",
+    "dlock-clients.7.md: ELECT A LEADER": "test_new_projects.py runs it twice at once",
+    "dlock-clients.7.md: KNOW WHO LEADS": "it takes no lock",
     "DlockStore.php": "it is no program, and test_redis_clients.py uses it twice",
     "dlock-web.8.md: TERRAFORM": "test_terraform_itself.py runs it twice at once",
 }
@@ -38,7 +41,7 @@ def run_twice(example: Example) -> None:
 
 @needs_more_packages
 def test_two_copies_of_each_example_exclude_each_other() -> None:
-    assert sorted(each.place for each in programs() if each.place in NOT_HERE) == sorted(NOT_HERE)
+    assert {each.place for each in programs()} >= set(NOT_HERE)
     for example in programs():
         if example.place not in NOT_HERE and example.language not in LONG_LANGUAGES:
             run_twice(example)

@@ -1,71 +1,32 @@
-"""The promises of the clients for Go, Java and Node.js. Each test runs all three side by side, with real nodes and gateways."""
+"""What the clients for Go, Java and Node.js promise about a lock."""
 import base64
 import concurrent.futures
-import contextlib
+import json
+import re
 import signal
 import threading
 import time
 
 from asking import history, shown, tokens_of, wait_for_leader, wait_for_queue
-from commands import tool
+from client_trials import (
+    LONG_MS,
+    TTL_MS,
+    break_lock,
+    check_mutations_are_found,
+    check_mutations_fit,
+    finish,
+    gateway,
+    gateway_of,
+    start,
+    start_holders,
+    wait_for_a_whole_lease,
+)
 from hosts import Hosts
 from http_relay import Relay
 from kinds import needs_more_packages, needs_root, takes_long
 from languages import GO, JAVA, LANGUAGES, NODE, Program, url_of
 from network import CUT
-from nodes import PATIENCE, STEADY, Cluster, Port, go_on, ms, pause, wait_until
-from serving import Web
-
-# For a lease that must end, or be renewed, while a test looks. A program may be 0.46 s late with its stop.
-TTL_MS = ms(6)
-LONG_MS = ms(600)
-
-
-@contextlib.contextmanager
-def gateway(cluster=None):
-    """(a stack, the cluster, a dlock-web that knows all nodes)"""
-    for language in LANGUAGES:
-        language.built()
-    with cluster or Cluster(0, STEADY) as running, Web(running) as web, contextlib.ExitStack() as stack:
-        yield stack, running, web
-
-
-def gateway_of(stack, cluster, node):
-    """A dlock-web that knows only this node."""
-    web = Web(cluster)
-    web.environment["DLOCK_SERVER"] = node.address
-    stack.enter_context(web)
-    stack.callback(go_on, [web, node])
-    return web
-
-
-def start(stack, languages, web, **words):
-    return [Program(stack, language, language.address_of(web), **words) for language in languages]
-
-
-def start_holders(stack, languages, web, **words):
-    programs = start(stack, languages, web, **words)
-    for program in programs:
-        program.token = program.wait_for_lock()
-    return programs
-
-
-def finish(programs, kind):
-    for program in programs:
-        program.finish_work()
-    return [program.ends_with(kind) for program in programs]
-
-
-def wait_for_a_whole_lease(web):
-    """This lease begins after those of the programs, so theirs end first unless they are renewed."""
-    web.take("clock", ttl_ms=TTL_MS)
-    assert web.release("clock", web.take("clock", wait_ms=LONG_MS)).status == 204
-
-
-def break_lock(cluster, lock, *options):
-    status, _, error = tool(cluster, "break", "--reason", "a test", *options, lock)
-    assert status == 0, error
-
+from nodes import PATIENCE, ROOT, STEADY, Cluster, Port, go_on, ms, pause, wait_until
 
 # --- acquiring and releasing ---
 
@@ -112,6 +73,30 @@ def test_errors_tell_held_refused_and_no_answer_apart():
         wrong = [Program(stack, language, "http://ann:a@127.0.0.1/secret@127.0.0.1") for language in LANGUAGES]
         assert all("percent-encoded" in " ".join(program.expect("done")) for program in wrong)
         assert not any("secret" in message for message in finish(silent, "no-answer"))
+
+
+@needs_more_packages
+def test_an_error_has_its_cause_and_tells_whether_it_is_temporary(languages=LANGUAGES):
+    def facts(kind, server, **words):
+        return {tuple(message.split()[:2]) for message in finish([Program(stack, each, server, **words) for each in languages], kind)}
+
+    with gateway() as (stack, _, web):
+        web.take("db", ttl_ms=LONG_MS)
+        assert facts("held", web.socket, lock="db") == {("held", "temporary")}
+        assert facts("held", web.socket, lock="db", wait=1) == {("timed-out", "temporary")}
+        assert facts("refused", web.socket, ttl=5) == {("invalid", "lasting")}
+        full = Relay(stack, web, answer=(403, {}, {"cause": "limit", "temporary": True}))
+        assert facts("refused", url_of(full), wait="forever") == {("limit", "temporary")}
+        forbidden = Relay(stack, web, answer=(403, {}, {"cause": "rule", "temporary": False}))
+        assert facts("refused", url_of(forbidden), wait="forever") == {("rule", "lasting")}
+
+
+def test_each_client_names_the_version_and_the_license():
+    version = re.search(r"^VERSION := (.*)", (ROOT / "Makefile").read_text(encoding="utf-8"), re.M)[1]
+    for language in LANGUAGES:
+        first, second, _ = language.source().split("\n", 2)
+        assert f"of dlock {version}. Copyright" in first and "SPDX-License-Identifier: MIT" in second, language.name
+    assert json.loads((ROOT / "src/webclients/node/package.json").read_text(encoding="utf-8"))["version"] == version
 
 
 @needs_more_packages
@@ -180,7 +165,7 @@ def test_a_grant_that_crosses_the_cancel_is_released(languages=LANGUAGES):
 
 @needs_more_packages
 def test_a_wait_that_is_longer_than_one_request_outlasts_a_gateway_that_is_down_between_two():
-    short_parts = {GO: ("= time.Hour //", "= time.Second //"), JAVA: ("= 3_600_000;", "= 1_000;"), NODE: ("= 3600000;", "= 1000;")}
+    short_parts = {GO: ("= time.Hour ", "= time.Second "), JAVA: ("= 3_600_000;", "= 1_000;"), NODE: ("= 3600000;", "= 1000;")}
     languages = [language._replace(bug=change) for language, change in short_parts.items()]
     for language in languages:
         language.built()
@@ -220,7 +205,7 @@ def test_16_workers_of_each_language_lose_no_count():
         file = cluster.directory / "counter"
         file.write_text("0 0")
         gateways = web, *(gateway_of(stack, cluster, node) for node in cluster.followers)
-        programs = [Program(stack, language, language.address_of(each), lock="counter", wait="forever", work="count", workers=16, rounds=5, file=file)
+        programs = [Program(stack, language, each.socket, lock="counter", wait="forever", work="count", workers=16, rounds=5, file=file)
                     for language, each in zip(LANGUAGES, gateways, strict=True)]
         finish(programs, "ok")
         assert int(file.read_text().split()[0]) == 3 * 16 * 5 and tokens_of(cluster, "counter") == []
@@ -319,9 +304,9 @@ def test_work_that_blocks_the_event_loop_of_node_does_not_report_success():
 
 
 @needs_more_packages
-def test_the_work_stops_in_time_if_an_operator_breaks_its_lock():
+def test_the_work_stops_in_time_if_an_operator_breaks_its_lock(languages=LANGUAGES):
     with gateway() as (stack, cluster, web):
-        programs = start_holders(stack, LANGUAGES, web, ttl=TTL_MS)
+        programs = start_holders(stack, languages, web, ttl=TTL_MS)
         for program in programs:
             break_lock(cluster, program.lock)
         for program in programs:
@@ -363,6 +348,17 @@ def test_an_inner_lock_of_java_does_not_swallow_the_interrupt_of_the_outer_one()
             program.send("leave")
             program.wait_for_stop("lost")
             finish([program], "lost")
+
+
+@needs_more_packages
+def test_a_lock_of_java_with_an_action_for_its_loss_interrupts_nobody(languages=(JAVA,)):
+    with gateway() as (stack, cluster, web):
+        (program,) = start_holders(stack, languages, web, ttl=TTL_MS, pool=1)
+        break_lock(cluster, program.lock)
+        program.wait_for_stop("lost", TTL_MS / 1000)
+        program.finish_work()
+        assert program.expect("interrupted") == ["false"]
+        program.ends_with("lost")
 
 
 # --- faults that must not cost the lock ---
@@ -434,47 +430,45 @@ def test_a_waiter_outlasts_an_outage_that_is_longer_than_its_lease_and_its_patie
 # A test, and the bug of each language that it must find.
 BUGS = {
     "Z19: the work is told to stop only when the lease ends": (test_the_work_stops_in_time_if_its_gateway_is_frozen, {
-        GO: ("l.expiresAt.Add(-l.ttl / 6)", "l.expiresAt"),
+        GO: ("Load()) - l.ttl/6", "Load())"),
         JAVA: ("return expiresAt - ttlMs / 6;", "return expiresAt;"),
         NODE: ("this.expiresAt - this.ttlMs / 6", "this.expiresAt")}),
     "Z19: the lease counts from the answer": (test_the_lease_counts_from_the_request_if_its_answer_is_late, {
-        GO: ("grant.sent.Add(", "time.Now().Add("),
+        GO: ("grant.sentAt + ", "now() + "),
         JAVA: ("return sentAt + number(", "return now() + number("),
-        NODE: ("sentAt + Number(", "performance.now() + Number(")}),
+        NODE: ("sentAt + Number(", "now() + Number(")}),
     "Z19: a grant after a wait is not renewed first": (test_a_wait_that_outlasts_the_lease_gets_a_lock_that_is_renewed, {
-        GO: ("if !time.Now().Before(l.renewAt()) {", "if false {"),
-        JAVA: ("if (now() < renewAt()) {", "if (now() != 0) {"),
-        NODE: ("performance.now() >= this.renewAt &&", "false &&")}),
+        GO: ("if now() >= l.renewAt() {", "if false {"),
+        JAVA: ("if (now() >= renewAt()) {", "if (now() == 0) {"),
+        NODE: ("if (now() >= this.renewAt) {", "if (false) {")}),
     "Z20: work that ignores the loss is a success": (test_a_frozen_client_does_not_report_success, {
-        GO: ("loss := l.check()", "var loss *Error"),
+        GO: ("\tloss := l.check()", "\tvar loss *Error"),
         JAVA: ("reason = loss;", "reason = null;"),
         NODE: ("if (loss) throw loss;", "")}),
     "Z20: a release that finds no lock is a success": (test_a_lock_that_was_broken_at_once_since_the_last_renewal_is_no_success, {
-        GO: ("http.StatusNotFound", "http.StatusTeapot"),
-        JAVA: ("answer.status == 404", "false"),
-        NODE: ("answer.status === 404", "false")}),
+        GO: ("released.status == http.StatusNotFound", "false"),
+        JAVA: ("&& answer.status == 404", "&& false"),
+        NODE: ("wasGone = answer.status === 404", "wasGone = false")}),
     "Z21: a grant that crosses the cancel stays held": (test_a_grant_that_crosses_the_cancel_is_released, {
-        GO: ("\t\tlock.withdraw(holder, options)\n", ""),
-        JAVA: ("withdraw(holder);", ""),
-        NODE: ("await this.withdraw(fields);", ";")}),
+        GO: ("\t\ta.withdraw()\n", ""),
+        JAVA: ("withdraw();", ""),
+        NODE: ("await this.withdraw();", ";")}),
+    "Z20: a loss passes for a cancel": (test_the_work_stops_in_time_if_an_operator_breaks_its_lock, {
+        GO: ("target != context.Canceled && ", "")}),
+    "Z19: a loss interrupts the thread that has acquired the lock": (test_a_lock_of_java_with_an_action_for_its_loss_interrupts_nobody, {
+        JAVA: ("if (isWorking && onLost == null) {", "if (isWorking) {")}),
+    "a full limit looks like a rule": (test_an_error_has_its_cause_and_tells_whether_it_is_temporary, {
+        GO: (" || result.Temporary", ""),
+        JAVA: ('Boolean.TRUE.equals(answer.fields.get("temporary"))', "false"),
+        NODE: ("fields.temporary === true", "false")}),
 }
 
 
 @needs_more_packages
 def test_each_mutation_fits_its_client():
-    assert all(language._replace(bug=bug).source() != language.source() for _, bugs in BUGS.values() for language, bug in bugs.items())
+    check_mutations_fit(BUGS)
 
 
 @takes_long
 def test_each_mutation_is_found():
-    def is_found(test, language):
-        language.built()
-        try:
-            test([language])
-        except AssertionError:
-            return True
-        return False
-
-    missed = [(what, language.name) for what, (test, bugs) in BUGS.items() for language, bug in bugs.items()
-              if not is_found(test, language._replace(bug=bug))]
-    assert not missed
+    check_mutations_are_found(BUGS)

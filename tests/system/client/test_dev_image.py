@@ -39,7 +39,7 @@ def follow_the_quick_start(labs: Labs, engine: str) -> Host:
     assert '"status":409' in host.out(lock)
     engines.check_notices(host, f"{engine} exec dlock")
     host.run(f"{engine} cp dlock:/usr/local/share/dlock /srv/wheel && python3 -m zipfile -e /srv/wheel/*.whl /srv/modules")
-    host.run("cd /srv/wheel && ls go/go.mod go/dlock.go java/dlock/Dlock.java node/package.json node/dlock.mjs node/dlock.d.mts")
+    host.run("cd /srv/wheel && ls go/go.mod go/dlock.go java/dlock/Dlock.java node/package.json node/dlock.cjs node/dlock.d.cts")
     notices = host.out("find /srv/modules -name LICENSE -o -name '*.copyright' | xargs cat")
     assert all(author in notices for author in ("the dlock authors", "Ben Hoyt", "Aaron D. Gifford")), notices
     return host

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"dlock"
+	"shop/dlock"
 )
 
 var (

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, readSync, writeFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Dlock, HeldError, LostError, NoAnswerError, RefusedError } from 'dlock-client';
+import { Dlock, HeldError, LostError, NoAnswerError, RefusedError, SkippedError } from 'dlock-client';
 
 const settings = Object.fromEntries(process.argv.slice(2).map((word) => /^(\w+)=(.*)$/s.exec(word).slice(1)));
 const say = (...words) => writeSync(1, `${words.join(' ')}\n`);
@@ -14,10 +14,12 @@ function number(name) {
   return { forever: Infinity, shared: 'shared' }[text] ?? (text && Number(text));
 }
 
-const options = { waitMs: number('wait'), ttlMs: number('ttl'), lockDelayMs: number('delay'), slots: number('slots'), note: settings.note };
+const options = {
+  waitMs: number('wait'), ttlMs: number('ttl'), lockDelayMs: number('delay'), everyMs: number('every'), slots: number('slots'), note: settings.note,
+};
 
 function kindOf(error) {
-  const kinds = { held: HeldError, lost: LostError, 'no-answer': NoAnswerError, refused: RefusedError };
+  const kinds = { held: HeldError, skipped: SkippedError, lost: LostError, 'no-answer': NoAnswerError, refused: RefusedError };
   const other = error.name === 'AbortError' ? 'cancelled' : 'failed';
   return Object.keys(kinds).find((kind) => error instanceof kinds[kind]) ?? other;
 }
@@ -67,15 +69,69 @@ async function increment({ token }) {
   writeFileSync(settings.file, `${count + 1} ${token}`);
 }
 
+function runAll(workers, work) {
+  return Promise.all(Array.from({ length: workers }, (_, worker) => work(worker)));
+}
+
 function count(dlock) {
-  return Promise.all(Array.from({ length: number('workers') }, async () => {
+  return runAll(number('workers'), async () => {
     for (let round = 0; round < number('rounds'); round++) await dlock.withLock(settings.lock, { ...options, signal: null }, increment);
-  }));
+  });
+}
+
+function sayHolder(holder, error) {
+  if (error) say('unknown');
+  else if (holder) say('leader', holder.token, holder.host, holder.note);
+  else say('nobody');
+}
+
+async function holder(dlock) {
+  sayHolder(await dlock.holder(settings.lock));
+}
+
+function follow(dlock) {
+  const cancel = new AbortController();
+  process.stdin.on('end', () => cancel.abort()).resume();
+  return dlock.follow(settings.lock, { signal: cancel.signal }, sayHolder);
+}
+
+async function takeTurns(dlock, lock, workers) {
+  const end = performance.now() + 2000;
+  let turns = 0;
+  await runAll(workers, async () => {
+    for (; performance.now() < end; turns++) await dlock.withLock(lock, options, () => {});
+  });
+  say('turns', turns);
+}
+
+// All workers have the same signal, which must not cause a warning.
+async function crowd(dlock) {
+  const { signal } = new AbortController();
+  const lines = createInterface({ input: process.stdin });
+  const over = once(lines, 'close');
+  let all;
+  for await (const line of lines) {
+    const [lock, workers] = line.split(' ');
+    if (workers) {
+      await takeTurns(dlock, lock, Number(workers));
+      continue;
+    }
+    let holding = 0;
+    all = runAll(number('workers'), (worker) => dlock.withLock(`${settings.lock}-${worker % number('locks')}`, { ...options, signal }, () => {
+      if (settings.hold && ++holding === number('workers')) say('gathered');
+      return over;
+    }));
+    if (!settings.hold) say('gathered');
+  }
+  await all;
 }
 
 try {
-  await (settings.work === 'count' ? count : hold)(new Dlock(settings.server));
+  const dlock = new Dlock(settings.server);
+  await runAll(number('warm') ?? 0, (worker) => dlock.withLock(`${settings.lock}-warm-${worker}`, {}, () => {}));
+  await ({ count, holder, follow, crowd }[settings.work] ?? hold)(dlock);
   say('done ok');
 } catch (error) {
-  say('done', kindOf(error), error.message);
+  const facts = error.lock ? [error.code, error.temporary ? 'temporary' : 'lasting'] : [];
+  say('done', kindOf(error), ...facts, error.message);
 }

@@ -1,0 +1,308 @@
+"""The clients for Go, Java and Node.js with wrong clocks, dead connections, and thousands of locks."""
+import contextlib
+import itertools
+import os
+import ssl
+import subprocess
+import time
+
+import wire
+from asking import pipelined, shown, tokens_of, wait_for_queue
+from client_trials import (
+    LONG_MS,
+    TTL_MS,
+    check_mutations_are_found,
+    check_mutations_fit,
+    finish,
+    gateway,
+    gateway_of,
+    start,
+    wait_for_a_whole_lease,
+)
+from http_relay import Relay, Tunnel
+from kinds import needs_more_packages, takes_long
+from languages import GO, JAVA, LANGUAGES, NODE, Program, url_of
+from nodes import PATIENCE, go_on, ms, pause, wait_until
+from serving import hold_all
+
+HOUR_MS = 3600000
+
+
+# --- clocks ---
+
+def start_with_clocks(stack, languages, web, **words):
+    """Their clocks are shifted by shift_clocks()."""
+    programs = [Program(stack, each, web.socket, {"CLOCKS": str(web.directory / "clocks"), "LD_PRELOAD": str(each.built() / "clocks.so")}, **words)
+                for each in languages]
+    for program in programs:
+        program.wait_for_lock()
+    return programs
+
+
+def shift_clocks(web, wall_ms=0, monotonic_ms=0):
+    (web.directory / "next").write_text(f"{wall_ms} {monotonic_ms}")
+    (web.directory / "next").rename(web.directory / "clocks")
+
+
+@needs_more_packages
+def test_a_client_notices_a_suspend_without_any_answer(languages=LANGUAGES):
+    with gateway() as (stack, cluster, web):
+        own = gateway_of(stack, cluster, cluster.leader)
+        deaf = start_with_clocks(stack, languages, own, ttl=TTL_MS, work="deaf", lock="deaf", slots="shared")
+        listening = start_with_clocks(stack, languages, own, ttl=TTL_MS, lock="listening", slots="shared")
+        pause(deaf + listening)
+        begin = time.monotonic()
+        for lock in "deaf", "listening":
+            web.take(lock, wait_ms=LONG_MS)
+
+        # The monotonic clock has stood still, while the wall clock and the uptime have gone on.
+        pause([own])
+        shift_clocks(web, monotonic_ms=-round(1000 * (time.monotonic() - begin)))
+        for program in deaf:
+            program.finish_work()
+        go_on(deaf + listening)
+        assert [program.expect("held") for program in deaf] == len(deaf) * [["false"]]
+        for program in listening:
+            program.wait_for_stop("lost", TTL_MS / 2 / 1000)
+        finish(deaf + listening, "lost")
+
+
+@needs_more_packages
+def test_a_step_of_the_wall_clock_ends_no_lock(languages=LANGUAGES):
+    with gateway() as (stack, _, web):
+        programs = start_with_clocks(stack, languages, web, ttl=TTL_MS)
+        for wall_ms in HOUR_MS, -HOUR_MS:
+            shift_clocks(web, wall_ms=wall_ms)
+            wait_for_a_whole_lease(web)
+        finish(programs, "ok")
+
+
+# --- connections ---
+
+def make_tls(directory):
+    """Returns the context of a server named localhost, and the variables with which programs trust it."""
+    key, certificate, store = directory / "key.pem", directory / "certificate.pem", directory / "trust.p12"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
+                    "-addext", "subjectAltName=DNS:localhost", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+    subprocess.run(["keytool", "-J-XX:TieredStopAtLevel=1", "-importcert", "-noprompt", "-file", certificate, "-keystore", store, "-storepass", "secret"],
+                   check=True, capture_output=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    context.set_alpn_protocols(["h2", "http/1.1"])
+    return context, {"SSL_CERT_FILE": str(certificate), "NODE_EXTRA_CA_CERTS": str(certificate),
+                     "JAVA_TOOL_OPTIONS": f"-Djavax.net.ssl.trustStore={store} -Djavax.net.ssl.trustStorePassword=secret"}
+
+
+@needs_more_packages
+def test_a_lock_is_kept_if_all_old_connections_are_dead(languages=LANGUAGES):
+    """The tunnel with TLS offers HTTP/2, and passes on only what dlock-web understands."""
+    with gateway() as (stack, cluster, web):
+        tls, trust = make_tls(cluster.directory)
+        secure, plain = Tunnel(stack, web, tls), Tunnel(stack, web, delay_s=0.1)
+        programs = [Program(stack, each, f"https://localhost:{secure.port}", trust, lock=f"tls-{each.name}", ttl=2 * TTL_MS) for each in languages]
+        for program in programs:
+            program.wait_for_lock()
+        secure.forget()
+        for language in languages:
+            programs.append(Program(stack, language, url_of(plain), ttl=2 * TTL_MS, warm=8))
+            programs[-1].wait_for_lock()
+        plain.forget()
+        web.take("clock", ttl_ms=2 * TTL_MS)
+        web.take("clock", wait_ms=LONG_MS)
+        finish(programs, "ok")
+        assert all(tokens_of(cluster, program.lock) == [] for program in programs)
+
+
+@needs_more_packages
+def test_an_endless_wait_ends_with_the_cause_if_dlock_web_was_never_there(languages=LANGUAGES):
+    with gateway() as (stack, cluster, web):
+        tls, trust = make_tls(cluster.directory)
+        servers = {str(cluster.directory / "missing.sock"): "missing.sock", url_of(Relay(stack, web, answer=(502, {}, {}))): "502",
+                   # The certificate has another name.
+                   f"https://127.0.0.1:{Tunnel(stack, web, tls).port}": "127.0.0.1"}
+        programs = {Program(stack, each, server, trust, wait="forever"): cause for server, cause in servers.items() for each in languages}
+        for program, cause in programs.items():
+            assert cause in program.ends_with("no-answer")
+
+
+@takes_long
+def test_no_wait_ends_in_a_long_restart_of_dlock_web(languages=LANGUAGES):
+    with gateway() as (stack, cluster, web):
+        token = web.take("db-0", ttl_ms=LONG_MS)
+        programs = start(stack, languages, web, lock="db", wait="forever", work="crowd", workers=100, locks=1)
+        gather(programs)
+        wait_for_queue(cluster, "db-0", 64 * len(programs))
+        web.process.kill()
+        web.process.wait()
+
+        # Each of these takes as long as the others would wait if they had never reached dlock-web.
+        finish(start(stack, [GO], web), "no-answer")
+        finish(start(stack, [GO], web), "no-answer")
+        web.__enter__()
+        assert web.release("db-0", token).status == 204
+        finish(programs, "ok")
+
+
+@takes_long
+def test_a_wait_notices_a_dead_host_within_a_minute_and_a_healthy_one_keeps_its_place(languages=LANGUAGES):
+    def queue_of(lock):
+        return [waiter["waiter"] for waiter in web.get(f"/v1/locks/{lock}")["queue"]]
+
+    with gateway() as (stack, cluster, web):
+        tunnels = {"dead": Tunnel(stack, web), "healthy": Tunnel(stack, web)}
+        for lock, tunnel in tunnels.items():
+            web.take(lock, ttl_ms=LONG_MS)
+            for language in languages:
+                Program(stack, language, url_of(tunnel), lock=lock, wait="forever")
+            wait_for_queue(cluster, lock, len(languages))
+        dead, healthy = queue_of("dead"), queue_of("healthy")
+        tunnels["dead"].forget()
+        wait_until(lambda: time.sleep(0.5) or len(set(queue_of("dead")) - set(dead)) == len(languages), "new waits", 60)
+        assert queue_of("healthy") == healthy
+
+
+@needs_more_packages
+def test_a_waiter_pauses_as_long_as_dlock_web_asks(languages=LANGUAGES):
+    with gateway() as (stack, _, web):
+        relays = [Relay(stack, web, answer=(503, {"Retry-After": "1"}, {"cause": "limit"})) for _ in languages]
+        for language, relay in zip(languages, relays, strict=True):
+            Program(stack, language, url_of(relay), wait="forever")
+        wait_until(lambda: all(len(relay.seen) >= 3 for relay in relays), "three requests of each")
+        assert all(later.at - earlier.at > 0.9 for relay in relays for earlier, later in itertools.pairwise(relay.seen))
+
+
+# --- many locks ---
+
+def gather(programs):
+    for program in programs:
+        program.send("gather")
+    for program in programs:
+        program.expect("gathered", 4 * PATIENCE)
+
+
+def count_turns(program, lock, workers):
+    program.send(f"{lock} {workers}")
+    return int(program.expect("turns")[0])
+
+
+@needs_more_packages
+def test_the_waiters_for_one_lock_need_few_connections_and_all_get_it(languages=LANGUAGES):
+    with gateway() as (stack, cluster, web):
+        for language in languages:
+            token = web.take("db-0", ttl_ms=LONG_MS)
+            (program,) = start(stack, [language], web, lock="db", ttl=LONG_MS, wait="forever", work="crowd", workers=150, locks=1)
+            gather([program])
+            wait_until(lambda: (shown(cluster, "db-0")["waiting"] or 0) >= 64, "the first waiters")
+            count_turns(program, "other", 1)
+            assert shown(cluster, "db-0")["waiting"] == 64
+            assert web.release("db-0", token).status == 204
+            finish([program], "ok")
+
+
+@needs_more_packages
+def test_held_locks_need_few_connections_and_threads(languages=LANGUAGES):
+    with gateway() as (stack, _, web):
+        programs = start(stack, languages, web, ttl=2 * TTL_MS, wait="forever", work="crowd", hold=1, workers=300, locks=300)
+        gather(programs)
+        web.take("clock", ttl_ms=2 * TTL_MS)
+        peak = dict.fromkeys(("fd", "task"), 0)
+        while web.acquire("clock", wait_ms=100).status != 201:
+            peak = {folder: max(most, *(program.count_in_proc(folder) for program in programs)) for folder, most in peak.items()}
+        assert peak["fd"] < 150 and peak["task"] < 100, peak
+        finish(programs, "ok")
+
+
+def check_speed_beside_crowd(languages, settle, **words):
+    """The best of three counts, because other tests run too."""
+    def measure():
+        return [max(count_turns(program, lock, workers) for _ in range(3)) for lock, workers in (("own", 1), ("busy", 8))]
+
+    for language in languages:
+        with gateway(languages=[language]) as (stack, cluster, web):
+            (program,) = start(stack, [language], web, lock="db", wait="forever", work="crowd", workers=5000, **words)
+            alone = measure()
+            with settle(cluster):
+                gather([program])
+                count_turns(program, "warm-up", 1)
+                beside = measure()
+                assert program.count_in_proc("fd") < 1100
+            assert all(2 * after >= before for before, after in zip(alone, beside, strict=True)), (language.name, alone, beside)
+            program.finish_work()
+            assert program.expect("done", 4 * PATIENCE)[0] == "ok"
+
+
+@contextlib.contextmanager
+def held_by_another(cluster, count):
+    names = [f"db-{number}" for number in range(count)]
+    hold_all(cluster, names)
+    yield
+    with cluster.leader.client("many") as client:
+        frames = [(wire.RELEASE, wire.request_body(wire.RELEASE, ms(30), name, os.urandom(16), 1)) for name in names]
+        assert all(answer.outcome == wire.YES for answer in pipelined(client, frames))
+
+
+@takes_long
+def test_locks_keep_half_their_speed_beside_5000_waiters_for_one_lock(languages=LANGUAGES):
+    check_speed_beside_crowd(languages, lambda cluster: held_by_another(cluster, 1), locks=1)
+
+
+@takes_long
+def test_locks_keep_half_their_speed_beside_5000_waiters_for_as_many_locks(languages=LANGUAGES):
+    check_speed_beside_crowd(languages, lambda cluster: held_by_another(cluster, 5000), locks=5000)
+
+
+@takes_long
+def test_locks_keep_half_their_speed_beside_5000_held_ones_and_none_is_lost(languages=LANGUAGES):
+    check_speed_beside_crowd(languages, lambda _: contextlib.nullcontext(), locks=5000, hold=1, ttl=ms(15))
+
+
+# --- mutations ---
+
+BUGS = {
+    "Z22: the clock stands still in a suspend": (test_a_client_notices_a_suspend_without_any_answer, {
+        GO: ("return monotonic + clock.uptimeAhead", "return monotonic"),
+        JAVA: ("Math.max(0, asleepMs)", "0"),
+        NODE: ("return monotonic + clock.uptimeAhead;", "return monotonic;")}),
+    "Z22: a step of the wall clock counts as a suspend": (test_a_step_of_the_wall_clock_ends_no_lock, {
+        GO: ("/proc/uptime", "/proc/none"),
+        JAVA: ("/proc/uptime", "/proc/none"),
+        NODE: ("1000 * os.uptime()", "wall")}),
+    "Z25: a renewal waits on a dead connection until the end": (test_a_lock_is_kept_if_all_old_connections_are_dead, {
+        GO: ("clamp(l.ttl/3, 0, patience)", "l.ttl"),
+        JAVA: ("Math.min(ttlMs / 3, PATIENCE_MS)", "ttlMs"),
+        NODE: ("Math.min(this.ttlMs / 3, PATIENCE_MS)", "this.ttlMs")}),
+    "Z26: a wait for a missing dlock-web never ends": (test_an_endless_wait_ends_with_the_cause_if_dlock_web_was_never_there, {
+        GO: ("if !a.gate.isReached.Load() {", "if false {"),
+        JAVA: ("(gate.isReached ? waitEnd : beginAt)", "waitEnd"),
+        NODE: ("(this.gate.isReached ? this.waitEnd : this.beginAt)", "this.waitEnd")}),
+    "Z26: a restart of dlock-web ends a wait": (test_no_wait_ends_in_a_long_restart_of_dlock_web, {
+        GO: ("if !a.gate.isReached.Load() {", "if true {"),
+        JAVA: ("(gate.isReached ? waitEnd : beginAt)", "beginAt"),
+        NODE: ("(this.gate.isReached ? this.waitEnd : this.beginAt)", "this.beginAt")}),
+    "Z26: a wait does not probe its connection": (test_a_wait_notices_a_dead_host_within_a_minute_and_a_healthy_one_keeps_its_place, {
+        GO: ("KeepAlive: keepAlive", "KeepAlive: -1"),
+        JAVA: ("hastenProbes(channel);", ""),
+        NODE: ("KEEP_ALIVE_MS = 5000", "KEEP_ALIVE_MS = 500000")}),
+    "Z27: Retry-After is ignored": (test_a_waiter_pauses_as_long_as_dlock_web_asks, {
+        GO: ("time.Duration(seconds) * time.Second", "time.Duration(seconds)"),
+        JAVA: ("1000 * Long.parseLong(retryAfter)", "1"),
+        NODE: ("1000 * Number(response", "Number(response")}),
+    "Z27: each waiter asks dlock-web": (test_the_waiters_for_one_lock_need_few_connections_and_all_get_it, {
+        GO: ("make(lane, waitsForOneLock)", "make(lane, mostWaits)"),
+        JAVA: ("new Lane(WAITS_FOR_ONE_LOCK)", "new Lane(MOST_WAITS)"),
+        NODE: ("new Lane(WAITS_FOR_ONE_LOCK)", "new Lane(MOST_WAITS)")}),
+    "Z27: each renewal has its own connection or thread": (test_held_locks_need_few_connections_and_threads, {
+        GO: ("\t\tl.renew()\n\t\tl.isRenewing.Store(false)", "\t\tgo func(l *lease) { l.renew(); l.isRenewing.Store(false) }(l)"),
+        JAVA: ("keeper.add(this);", "keeper.add(this); THREADS.execute(() -> LockSupport.parkNanos(ttlMs * 1_000_000));"),
+        NODE: ("await lease.renew();", "lease.renew();")}),
+}
+
+
+@needs_more_packages
+def test_each_mutation_fits_its_client():
+    check_mutations_fit(BUGS)
+
+
+@takes_long
+def test_each_mutation_is_found():
+    check_mutations_are_found(BUGS)
